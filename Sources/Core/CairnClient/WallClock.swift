@@ -1,6 +1,6 @@
 import FoundationEssentials
 
-/// The time of day, read once here; whatever depends on it takes a closure.
+/// The system clock. Other code takes it as a closure, so that tests can replace it.
 package enum WallClock {
     /// Milliseconds since 1970.
     @Sendable package static func nowMs() -> UInt64 {

@@ -1,14 +1,15 @@
 import Contracts
 package import LedgerCore
 
-/// Compares two states of one log, from what a node sends: works the newer root out from the older
-/// log's edge and the blocks between, and counts what they hold. The node is not believed.
+/// Audits a log between two states without trusting the node that sends the data. It recomputes the
+/// newer root from the older log's right edge and the blocks between, and counts their
+/// transactions.
 package struct AuditDiff {
     /// What is known of the two states beforehand.
     package struct Known: Sendable {
-        /// The older state; `nil` takes the node's word, which the newer one then covers.
+        /// The older state; if `nil`, the node's is used and checked against the newer state.
         package var from: Checkpoint?
-        /// The newer state; `nil` takes what the node shows.
+        /// The newer state; if `nil`, the node's checkpoint is used.
         package var to: Checkpoint?
         /// Whose signatures count; `nil` checks none.
         package var trust: ProofTrust?
@@ -22,7 +23,7 @@ package struct AuditDiff {
 
     /// Largest message: a block.
     package static let messageBytesMax = WireLimit.blockBytes
-    /// The head carries the genesis and all that admitted members.
+    /// The first message carries the genesis and all member admissions.
     static let headBytesMax = 64 * 1024 * 1024
 
     private let known: Known
@@ -84,7 +85,7 @@ package struct AuditDiff {
         timeMs = header.timeMs
         directory = try AuditDirectory(genesis, channel: head.channel)
         try directory.add(head.membership, size: log.size, root: log.root)
-        // Who is not known by now may have been admitted since: `finish` asks once more.
+        // An unknown signer may have been admitted later, so `finish` checks again.
         if let from = known.from { _ = directory.note(signersOf: from) }
         older = directory
         let state = AuditReport.State(
@@ -94,10 +95,10 @@ package struct AuditDiff {
             network: genesis.digest, channel: head.channel, from: state, to: state)
     }
 
-    /// Whether another block belongs to it.
+    /// Whether more blocks are expected.
     package var wantsMore: Bool { next <= toHeight }
 
-    /// Takes the next block.
+    /// Verifies and counts the next block.
     package mutating func add(_ bytes: [UInt8]) throws(AuditRefusal) {
         let height = next
         let mismatch = AuditRefusal(
@@ -125,7 +126,7 @@ package struct AuditDiff {
         var refusals = block.refusals[...]
         var index = 0
         for bytes in submissions {
-            // What does not decode was left out when the block was made.
+            // Malformed submissions were skipped when the block was built.
             guard let submission = try? Submission(bytes: bytes) else { continue }
             for transaction in submission.transactions {
                 if let refusal = refusals.first, refusal.index == index {
@@ -179,7 +180,7 @@ package struct AuditDiff {
         lines[key] = line
     }
 
-    /// Compares the log that came of it with the newer checkpoint, and checks signatures.
+    /// Compares the recomputed log with the newer checkpoint, and checks signatures.
     package mutating func finish() throws(AuditRefusal) -> AuditReport {
         guard !wantsMore else {
             throw AuditRefusal(.damaged, "the node's response ends before height \(toHeight)")
@@ -190,7 +191,7 @@ package struct AuditDiff {
                 "the log extended from the first state to \(log.size) leaves does not match "
                     + "the second checkpoint\(bothSigned(checkpoint))")
         }
-        // Without them a minority could pass for a quorum.
+        // If admissions were omitted, a minority could pass for a quorum.
         for signed in [known.from, checkpoint].compactMap({ $0 }) {
             if let member = directory.note(signersOf: signed) {
                 throw AuditRefusal(
@@ -211,7 +212,7 @@ package struct AuditDiff {
         return report
     }
 
-    /// Whether one key vouches for both, which convicts it.
+    /// Names a key that signed both conflicting checkpoints, for the error message.
     private func bothSigned(_ to: Checkpoint) -> String {
         guard let from = known.from else { return "" }
         let keys = directory.keys.filter { $0.verify(from) != nil && $0.verify(to) != nil }
@@ -240,7 +241,7 @@ package struct AuditDiff {
         return "\(trusted) \(source)"
     }
 
-    /// How many of the keys signed, in words; refuses fewer than the quorum.
+    /// Returns "N of M" signers; throws if they are fewer than the quorum.
     private func signers(
         of checkpoint: Checkpoint, among keys: [NoteKey], _ quorum: WireFinalityQuorum
     ) throws(AuditRefusal) -> String {

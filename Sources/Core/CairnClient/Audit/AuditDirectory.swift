@@ -1,21 +1,21 @@
 import Contracts
 import LedgerCore
 
-/// Which member a node is of, and what the members' checkpoint keys are: from the genesis and the
-/// commands in the log. That they were accepted their places in the log say; contracts are not run,
-/// so that whether a proposal was carried out shows by what the member that it admits does then.
+/// Each node's member and each member's checkpoint key, derived from the genesis and the log.
+/// Inclusion in the log shows that a command was accepted. Contracts are not run, so a proposed
+/// admission is inferred from approvals or from the new member's later signatures.
 struct AuditDirectory {
     private let origin: String
     private var members: [Identifier: Identifier] = [:]
     private(set) var names: [Identifier: String] = [:]
     private var checkpointKeys: [Identifier: [UInt8]] = [:]
-    /// Members that take no part any more.
+    /// Removed members.
     private var struck: Set<Identifier> = []
     /// How many members make a checkpoint final.
     private(set) var quorum: WireFinalityQuorum
     /// Proposals that change who must sign, by the proposed intent's id.
     private var motions: [Digest: Motion] = [:]
-    /// Of members whose admission was proposed, until they sign.
+    /// Keys of members whose admission was proposed, until they sign.
     private var proposedKeys: [Identifier: [UInt8]] = [:]
 
     private enum Change {
@@ -26,7 +26,7 @@ struct AuditDirectory {
 
     private struct Motion {
         let change: Change
-        /// Members whose nodes handed in an approval: each does so for its own people alone.
+        /// Members whose nodes submitted an approval. A node submits only for its own people.
         var approving: Set<Identifier> = []
     }
 
@@ -52,9 +52,9 @@ struct AuditDirectory {
         }
     }
 
-    /// Takes note of who signed a checkpoint of this log as a member.
+    /// Records the members that signed a checkpoint of this log.
     ///
-    /// - Returns: one of whose admission nothing was shown.
+    /// - Returns: a signer whose admission is unknown, if any.
     mutating func note(signersOf checkpoint: Checkpoint) -> Identifier? {
         var stranger: Identifier?
         for line in checkpoint.signatures where line.name.hasPrefix(origin + "/") {
@@ -67,7 +67,7 @@ struct AuditDirectory {
         return stranger
     }
 
-    /// Takes what admitted members before the older state, each shown to be in its log.
+    /// Applies the membership transactions before the older state, verifying each one's inclusion.
     mutating func add(
         _ list: [WireAuditMembership], size: UInt64, root: Digest
     ) throws(AuditRefusal) {
@@ -89,7 +89,7 @@ struct AuditDirectory {
         }
     }
 
-    /// Takes an accepted transaction of a block, and tells what it did to members and people.
+    /// Applies an accepted transaction, and reports its changes to members and people.
     mutating func note(
         _ transaction: UnverifiedTransaction, from node: Identifier, height: UInt64,
         into report: inout AuditReport
@@ -172,7 +172,7 @@ struct AuditDirectory {
         (kind, Hex.encode([UInt8](node)), member.flatMap { names[$0] } ?? "")
     }
 
-    /// Takes note of a proposal, or of what somebody says to one.
+    /// Records a proposal, an approval or a refusal.
     private mutating func vote(
         _ transaction: UnverifiedTransaction, from node: Identifier
     ) -> [(kind: String, subject: String, name: String)] {
@@ -196,9 +196,9 @@ struct AuditDirectory {
         }
     }
 
-    /// - Parameter hasPolicy: whether it needs more than the majority. If that was met is not known
-    ///   here, so a member goes on counting, a new one counts once it signs, and the quorum is the
-    ///   lower of the two.
+    /// - Parameter hasPolicy: whether it needs more than a majority. The outcome is then unknown
+    ///   here, so a removed member still counts, a new one counts once it signs, and the lower
+    ///   quorum applies.
     private mutating func propose(_ intent: Intent, _ proposal: Digest, hasPolicy: Bool) {
         guard intent.contract == Contracts.Name.members.rawValue,
             let command = try? Wire.decode(
@@ -221,17 +221,17 @@ struct AuditDirectory {
         }
     }
 
-    /// Carries out what more than half of the members have approved.
+    /// Records an approval, and applies the proposal once a majority has approved.
     private mutating func approve(
         _ proposal: Digest, from node: Identifier
     ) -> [(kind: String, subject: String, name: String)] {
         guard let member = members[node] else { return [] }
-        // Only a member's approval is accepted.
+        // The ledger accepts approvals only from members, so this one was admitted.
         admit(member)
         guard var motion = motions[proposal] else { return [] }
         motion.approving.insert(member)
         var voting = Set(checkpointKeys.keys)
-        // Members whose admission was only proposed ask for more approvals, never for fewer.
+        // Count proposed members too: that can only raise the approvals needed.
         if case .strike = motion.change { voting.formUnion(proposedKeys.keys) }
         voting.subtract(struck)
         guard motion.approving.intersection(voting).count * 2 > voting.count else {

@@ -1,7 +1,7 @@
-/// Why a comparison of two states of a log does not hold.
+/// Why an audit between two states of a log failed.
 package typealias AuditRefusal = VerifierRefusal<AuditFault>
 
-/// Every reason by its word.
+/// The reasons for an audit failure, with their codes.
 package enum AuditFault: String, Sendable, CaseIterable {
     /// What the node sent is malformed, or ends early.
     case damaged = "audit-damaged"
@@ -9,9 +9,9 @@ package enum AuditFault: String, Sendable, CaseIterable {
     case otherLog = "other-log"
     /// One log cannot have been in both states: it was forked, or rewritten.
     case fork = "fork"
-    /// The log is shorter than the checkpoint says that it was.
+    /// The log is shorter than the checkpoint.
     case rolledBack = "rolled-back"
-    /// What a block shows is not what its header says.
+    /// A block's content does not match its header.
     case blockMismatch = "block-mismatch"
     /// No quorum of the members, or of the trusted keys, signed the checkpoint.
     case notTrusted = "checkpoint-not-trusted"

@@ -1,21 +1,21 @@
 package import LedgerCore
 
-/// What happened on a ledger between two states of its log. Everything in it was counted from
-/// blocks whose transactions are leaves of the log, or refusals in a header that is one.
+/// What happened on a ledger between two states of its log. All counts come from transactions that
+/// are log leaves, or from refusals committed to by a header that is a leaf.
 package struct AuditReport: Sendable {
-    /// Of one contract, handed in by nodes of one member.
+    /// Counts for one contract and one submitting member.
     package struct Line: Hashable, Sendable {
         package let contract: String
         /// The member's id; `nil` where no member has such a node.
         package let member: Identifier?
         package var accepted = 0
-        /// Record versions, of the contract `records`.
+        /// Record versions written through the `records` contract.
         package var writes = 0
-        /// By reason.
+        /// Refusal counts by reason.
         package var refused: [String: Int] = [:]
     }
 
-    /// Something about members or people that was accepted.
+    /// An accepted change to members or people.
     package struct Event: Hashable, Sendable {
         /// For example `member-admitted`.
         package let kind: String
@@ -26,13 +26,13 @@ package struct AuditReport: Sendable {
         package let name: String
     }
 
-    /// A state of the log, and who vouches for it.
+    /// A state of the log, with the result of its signature check.
     package struct State: Sendable {
         package var height: UInt64
         package var size: UInt64
         package var root: Digest
         package var timeMs: UInt64
-        /// What was checked of signatures.
+        /// The result of the signature check, as text.
         package var signatures: String
     }
 
@@ -41,7 +41,7 @@ package struct AuditReport: Sendable {
     package internal(set) var from: State
     package internal(set) var to: State
     package internal(set) var blocks: UInt64 = 0
-    /// Of the first and last block between; 0 where there is none.
+    /// Times of the first and last audited block; 0 if there are none.
     package internal(set) var firstMs: UInt64 = 0
     package internal(set) var lastMs: UInt64 = 0
     package internal(set) var lines: [Line] = []
@@ -52,7 +52,7 @@ package struct AuditReport: Sendable {
     package var accepted: Int { lines.reduce(0) { $0 + $1.accepted } }
     package var refused: Int { lines.reduce(0) { $0 + $1.refused.values.reduce(0, +) } }
 
-    /// What the report rests on, and what it does not say.
+    /// The report's assumptions and limits.
     package static let basis = [
         "the newer log was recomputed, leaf by leaf, from the older log and the blocks between",
         "counts cover the transactions in those blocks; block headers commit to the refusals",

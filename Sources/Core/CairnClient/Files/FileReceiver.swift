@@ -1,23 +1,23 @@
 import NIOCore
 import Synchronization
 
-/// Reads a file, and goes on where a connection or the server broke off (RFC 9110, section 14).
+/// Downloads a file, resuming with range requests after a failure (RFC 9110, section 14).
 package struct FileReceiver: Sendable {
     private let client: CairnHTTPClient
 
-    /// Failures one after the other, each waited for a little longer.
+    /// Most consecutive failures, retried with backoff.
     private static let failuresMax = 8
 
     package init(client: CairnHTTPClient) { self.client = client }
 
     private struct State {
         var bytes = 0
-        /// What the first answer said of the whole.
+        /// Length and ETag from the first response.
         var totalBytes: Int?
         var tag: String?
     }
 
-    /// Hands a resource's bytes on, each once and in order.
+    /// Streams a resource's bytes to `sink`, each once and in order.
     ///
     /// - Parameter target: path and query of a Binary.
     package func receive(

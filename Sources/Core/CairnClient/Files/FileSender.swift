@@ -1,23 +1,23 @@
 import LedgerCore
 
-/// Sends a file in parts, and goes on where a connection or the server broke off: the client's side
-/// of draft-ietf-httpbis-resumable-upload. The author stamps the whole.
+/// Uploads a file in parts and resumes after a failure, as a client of
+/// draft-ietf-httpbis-resumable-upload. The author signs the whole file.
 package struct FileSender: Sendable {
     private let client: CairnHTTPClient
     private let stamps: StampBuilder
 
-    /// Failures one after the other, each waited for a little longer: a minute or two.
+    /// Most consecutive failures, retried with backoff for a minute or two.
     private static let failuresMax = 12
 
     package init(client: CairnHTTPClient, stamps: StampBuilder) {
-        // Each request is made once: what came of it is asked for.
+        // No automatic retries: after a failure, the upload's offset is queried first.
         var once = client
         once.retries = .never
         self.client = once
         self.stamps = stamps
     }
 
-    /// What is sent.
+    /// The file to upload.
     package struct File: Sendable {
         let path: String
         let mediaType: String
@@ -31,20 +31,20 @@ package struct FileSender: Sendable {
         }
     }
 
-    /// How far it is.
+    /// The progress of an upload.
     package struct Progress: Sendable {
-        /// The upload's id, by which it can be gone on with.
+        /// The upload's id, for resuming it.
         package let upload: String
         package let sentBytes: Int
         package let totalBytes: Int
     }
 
-    /// Sends a file to its end.
+    /// Uploads a whole file.
     ///
     /// - Parameters:
-    ///   - upload: an unfinished upload of the same file to go on with.
-    ///   - report: called at the beginning and after each part.
-    /// - Returns: the answer that a single request would have had.
+    ///   - upload: an unfinished upload of the same file to resume.
+    ///   - report: called at the start and after each part.
+    /// - Returns: the response that a single request would have received.
     package func send(
         _ file: File, resuming upload: String? = nil, report: (Progress) -> Void
     ) async throws -> ClientResponse {
@@ -73,7 +73,7 @@ package struct FileSender: Sendable {
                 let pause = RetryPlan().pauseMs(
                     after: failures, retryAfterSeconds: nil, random: Double.random(in: 0..<1))
                 try await Task.sleep(for: .milliseconds(pause))
-                // Where it does not answer yet, the next part fails as this one did.
+                // If the server is still down, the next part fails and is retried.
                 if let status = try? await status(sending.id) { sending.offset = status.offset }
             }
         }
@@ -153,7 +153,7 @@ package struct FileSender: Sendable {
         return (offset, try answer.header("cairn-stamp").map { try StampedRequest(header: $0) })
     }
 
-    /// Sends the next part. Returns the answer to the last one.
+    /// Sends the next part. Returns the response only for the last part.
     private func sendPart(
         of file: OpenFile, _ sending: inout Sending, atMost bytes: Int
     ) async throws -> ClientResponse? {
@@ -161,7 +161,7 @@ package struct FileSender: Sendable {
         let part = try ahead ?? Part(of: file, at: sending.offset, atMost: bytes)
         let end = sending.offset + part.bytes.count
         let isLast = end >= file.sizeBytes
-        // Otherwise nothing would be sent, for ever.
+        // Otherwise the loop would send empty parts forever.
         guard isLast || !part.bytes.isEmpty else {
             throw ClientError.file(path: file.path, cause: "was truncated during the upload")
         }
@@ -171,7 +171,7 @@ package struct FileSender: Sendable {
             (name: "Upload-Complete", value: isLast ? "?1" : "?0"),
         ]
         if isLast {
-            // The first stamp's window may have ended meanwhile.
+            // Sign again: the first signature may have expired.
             let stamp = try sending.stamp.again().finish(sending.commitment)
             headers.append((name: "Cairn-Stamp", value: stamp.header))
         }
@@ -179,7 +179,7 @@ package struct FileSender: Sendable {
             .patch, Self.target(sending.id), headers: headers,
             body: part.bytes.isEmpty ? .none : .bytes(part.bytes, digest: part.digest))
         async let response = client.send(request)
-        // What fails here fails again when its turn comes.
+        // A failed read-ahead is repeated, and throws, when that part is due.
         let next = isLast ? nil : try? Part(of: file, at: end, atMost: bytes)
         let answer = try await response
         sending.ahead = next
@@ -188,27 +188,27 @@ package struct FileSender: Sendable {
     }
 }
 
-/// How much goes at once. Two parts are in memory, the server syncs its disks after each, and one
-/// that breaks off is sent again whole: so it follows what the connection brings in some seconds.
+/// The upload part size, adapted so that a part takes several seconds. Two parts are in memory, the
+/// server syncs its disks after each, and an interrupted part is resent in full.
 struct PartSize {
     private(set) var bytes = 8 * 1024 * 1024
     /// Three packs. From 32 MiB on, the allocator would map fresh pages for each part.
     static let most = 24 * 1024 * 1024
     static let least = 1024 * 1024
 
-    /// A part was taken.
+    /// Adapts to the duration of a successful part.
     mutating func note(took time: Duration) {
         if time < .seconds(10) { bytes = min(2 * bytes, PartSize.most) }
         if time > .seconds(30) { noteFailure() }
     }
 
-    /// A part broke off.
+    /// Halves the size after a failed part.
     mutating func noteFailure() { bytes = max(bytes / 2, PartSize.least) }
 }
 
 extension ClientError {
-    /// Whether the same may succeed in a while: nobody answers, or the upload stands elsewhere. A
-    /// full disk does not mend itself.
+    /// Whether a retry may succeed: no response, a server error or an offset conflict. A full disk
+    /// (507) is not transient.
     var mayPass: Bool {
         switch self {
         case .unreachable: true

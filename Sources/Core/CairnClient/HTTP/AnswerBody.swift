@@ -2,11 +2,10 @@ import AsyncHTTPClient
 import NIOCore
 
 extension HTTPClientResponse {
-    /// Reads the answer's body. The deadline of a request ends where the answer begins: without one
-    /// of its own, a server that sends a byte now and then would be waited for without an end.
+    /// Reads the response body with its own timeout. The request deadline covers only the response
+    /// head, so a server that trickles bytes could otherwise block forever.
     ///
-    /// - Throws: errors of the connection, and where it is larger than `limitBytes`, or not there
-    ///   in time.
+    /// - Throws: connection errors, also if the body exceeds `limitBytes` or times out.
     func bytes(upTo limitBytes: Int, within time: Duration = .seconds(10)) async throws -> [UInt8] {
         let body = body
         return try await withThrowingTaskGroup(of: [UInt8].self) { group in

@@ -2,7 +2,7 @@ import Identity
 import LedgerCore
 
 extension CairnHTTPClient {
-    /// The fields that say in whose name a request is made.
+    /// The authentication headers for a request.
     func authentication(
         _ request: ClientRequest, digest: Digest?
     ) throws(ClientError) -> [(name: String, value: String)] {

@@ -5,21 +5,21 @@ package import NIOCore
 import NIOHTTP1
 import NIOPosix
 
-/// Talks to one node: signs each request (RFC 9421), retries what may be repeated, and says in a
-/// closed list why something failed.
+/// An HTTP client for one node that signs requests (RFC 9421), retries idempotent ones and throws
+/// ``ClientError``.
 ///
-/// Whoever makes one calls ``shutdown()``, or uses ``with(server:credentials:body:)``.
+/// Call ``shutdown()`` when done, or use ``with(server:credentials:body:)``.
 package struct CairnHTTPClient: Sendable {
     package let server: ServerAddress
     let credentials: Credentials
     package var retries = RetryPlan()
     private let http: HTTPClient
-    /// For large bodies, which may be on their way for longer than a server is silent.
+    /// For large bodies, whose upload can outlast the read timeout.
     private let uploads: HTTPClient
 
-    /// In whose name requests are made.
+    /// How requests are authenticated.
     package enum Credentials: Sendable {
-        /// Nobody's: public paths alone.
+        /// Anonymous: public routes only.
         case none
         /// A person's own key signs each request (tier 2).
         case wallet(Wallet)
@@ -27,26 +27,25 @@ package struct CairnHTTPClient: Sendable {
         case token(String)
     }
 
-    /// Connecting takes milliseconds where somebody listens.
+    /// Connecting to a running server takes milliseconds.
     static let connectTimeout = TimeAmount.seconds(10)
     /// A transaction of thousands of writes is answered within seconds; a quiet minute is a
     /// failure.
     static let readTimeout = TimeAmount.seconds(90)
-    /// How long the server's machine may acknowledge nothing. A node that waits for room reads
-    /// nothing for most of a minute.
+    /// TCP timeout for unacknowledged data. A node that waits for memory can stop reading for most
+    /// of a minute.
     private static let goneSeconds: Int = 90
-    /// Bodies beyond this are large, and of the slowest connection that still counts: 10 kB a
-    /// second.
+    /// Larger bodies get a deadline based on the slowest supported connection: 10 kB a second.
     private static let largeBytes = 256 * 1024
     private static let bytesPerMs = 10
     /// A buffer beyond this is rounded up to 32 MiB, for which the allocator maps fresh pages.
     private static let bufferedBytesMax = 16 * 1024 * 1024
     /// Largest answer that is held in memory; files go through ``download(_:into:)``.
     package static let answerBytesMax = 64 * 1024 * 1024
-    /// Attempts where nobody answers: a server that restarts is back in seconds.
+    /// Attempts without any response: a restarting server is back in seconds.
     static let unreachableAttemptsMax = 3
 
-    /// Connections side by side; more requests at once wait for one.
+    /// Default number of concurrent connections; further requests wait.
     package static let connectionsUsual = 8
 
     package init(
@@ -67,19 +66,18 @@ package struct CairnHTTPClient: Sendable {
         // One connection serves a request at a time; signing names one authority.
         configuration.httpVersion = .http1Only
         http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
-        // That time counts from the moment at which a body is handed over, not from when it is
-        // sent.
+        // The read timeout starts when a body is queued, not when it has been sent.
         configuration.timeout.read = nil
         uploads = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
     }
 
     package func shutdown() async {
-        // Nothing is under way any more; a failure to close sockets leaves nothing to do.
+        // No request is in flight, and a failure to close sockets cannot be handled.
         try? await http.shutdown()
         try? await uploads.shutdown()
     }
 
-    /// Makes a client for the time of `body`.
+    /// Runs `body` with a new client, then shuts the client down.
     package static func with<Result: Sendable>(
         server: ServerAddress, credentials: Credentials = .none,
         connections: Int = connectionsUsual, body: (CairnHTTPClient) async throws -> Result
@@ -96,7 +94,7 @@ package struct CairnHTTPClient: Sendable {
         }
     }
 
-    /// Sends a request and gives an answer that says it was done, its body in memory.
+    /// Sends a request and returns its successful response, with the body in memory.
     ///
     /// - Throws: ``ClientError``, `CancellationError`.
     package func send(_ request: ClientRequest) async throws -> ClientResponse {
@@ -109,12 +107,11 @@ package struct CairnHTTPClient: Sendable {
         }
     }
 
-    /// Sends a request and hands the answer's body on in pieces, as they come.
+    /// Sends a request and streams the response body.
     ///
     /// - Parameters:
-    ///   - head: sees status and header fields before them.
-    ///   - sink: takes the pieces in order. What was handed on before a failure stays with it: such
-    ///     a request is not sent again.
+    ///   - head: receives the status and headers first.
+    ///   - sink: receives the chunks in order. Once streaming has begun, a failure is not retried.
     package func download(
         _ request: ClientRequest, head: @Sendable (ClientResponse) throws -> Void = { _ in },
         into sink: @Sendable (ByteBuffer) async throws -> Void
@@ -165,7 +162,7 @@ package struct CairnHTTPClient: Sendable {
         try await Task.sleep(for: .milliseconds(pause))
     }
 
-    /// One attempt: signed anew, for a signature holds once.
+    /// Makes one attempt with a new signature, since each is accepted only once.
     private func attempt(_ request: ClientRequest) async
         -> Swift.Result<
             HTTPClientResponse, ClientError
@@ -211,7 +208,7 @@ package struct CairnHTTPClient: Sendable {
         } catch let error as ChannelError {
             throw unreachable(error)
         } catch let error as HTTPParserError {
-            // Among others, an answer that ends before its end.
+            // For example, a truncated response.
             throw unreachable(error)
         }
     }
@@ -259,7 +256,7 @@ package struct CairnHTTPClient: Sendable {
         }
         switch status {
         case 300..<400:
-            // A proxy's, such as one that sends http to https. The node has heard nothing.
+            // A proxy's redirect, such as http to https. The request never reached the node.
             let place = headers.first(name: "location").map { " to \($0.prefix(200))" } ?? ""
             return .refused(
                 status: status,
@@ -275,7 +272,7 @@ package struct CairnHTTPClient: Sendable {
 }
 
 extension ClientError {
-    /// Whether nobody answered.
+    /// Whether no response arrived.
     package var isUnreachable: Bool {
         if case .unreachable = self { true } else { false }
     }

@@ -1,23 +1,23 @@
 package import LedgerCore
 
-/// Why a request gave nothing: a closed list, so that callers decide by kind.
+/// Why a request failed.
 package enum ClientError: Error, Sendable {
-    /// No answer: nobody listens, the name does not resolve, the connection broke, time ran out.
+    /// No response: connection refused or lost, DNS failure or timeout.
     case unreachable(server: String, cause: String)
-    /// The server answered that it cannot, with 5xx; retries included.
+    /// The server responded with 5xx or 429, after any retries.
     case server(status: Int, Answer)
-    /// The server will not: 4xx.
+    /// The server refused the request: 4xx.
     case refused(status: Int, Answer)
-    /// There is no such thing: 404, or 410 for what was deleted.
+    /// 404, or 410 for a deleted resource.
     case notFound(status: Int, Answer)
-    /// A stamped write did not name what it follows: 409 with the record and its version.
+    /// A signed write did not name the current version: 409, with the record and that version.
     case follows(record: Identifier, version: UInt32, Answer)
-    /// The answer is not of the form that the contract says.
+    /// The response does not have the expected format.
     case unexpected(what: String)
-    /// A file of this machine could not be read.
+    /// A local file could not be read.
     case file(path: String, cause: String)
 
-    /// What an error answer says.
+    /// The content of an error response.
     package struct Answer: Sendable, Hashable {
         /// A stable code, for example `not-found`.
         package var code: String
@@ -31,7 +31,7 @@ package enum ClientError: Error, Sendable {
         }
     }
 
-    /// One line for a person.
+    /// A one-line message for the user.
     package var message: String {
         switch self {
         case .unreachable(let server, let cause): "no response from \(server): \(cause)"

@@ -10,7 +10,7 @@ package struct ClientRequest: Sendable {
         case delete = "DELETE"
     }
 
-    /// What is sent, with the SHA-256 that `Content-Digest` needs where it is known already.
+    /// The request body, with its SHA-256 for `Content-Digest` if already known.
     package enum Body: Sendable {
         case none
         case bytes([UInt8], digest: Digest?)
@@ -34,20 +34,20 @@ package struct ClientRequest: Sendable {
         self.body = body
     }
 
-    /// Whether sending it twice does no more than sending it once.
+    /// Whether the request is idempotent.
     var isRepeatable: Bool {
         method != .post || headers.contains { $0.name.lowercased() == "idempotency-key" }
     }
 }
 
-/// What came back, its body in memory.
+/// A response with its body in memory.
 package struct ClientResponse: Sendable {
     package let status: Int
     /// Names in lower case.
     let headers: [(name: String, value: String)]
     package let body: [UInt8]
 
-    /// The first line of a header.
+    /// The first value of a header.
     package func header(_ name: String) -> String? {
         let name = name.lowercased()
         return headers.first { $0.name == name }?.value

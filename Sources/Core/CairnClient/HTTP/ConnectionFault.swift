@@ -3,7 +3,7 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 
-/// A few words on why no answer came, without a library's own phrases.
+/// Describes a connection failure in plain words instead of the library's.
 enum ConnectionFault {
     static func text(_ error: any Error) -> String {
         switch error {

@@ -1,9 +1,9 @@
 import NIOCore
 
 extension Channel {
-    /// Ends the connection once the other end has acknowledged nothing for so long: the machine is
-    /// gone, or a firewall on the way has forgotten the connection. By itself the system waits for
-    /// a quarter of an hour, and where nothing is to be sent, for ever.
+    /// Closes the connection if the peer acknowledges nothing for `seconds`, as when its host is
+    /// down or a firewall dropped the connection. By default the kernel waits 15 minutes, or
+    /// forever if idle.
     func endUnacknowledged(afterSeconds seconds: Int) -> EventLoopFuture<Void> {
         // TCP_KEEPIDLE, TCP_KEEPINTVL and TCP_USER_TIMEOUT (milliseconds): tcp(7).
         let options: [(ChannelOptions.Types.SocketOption, Int)] = [

@@ -1,8 +1,8 @@
 import FHIR
 
-/// Reads what an error answer says: an OperationOutcome under /fhir, `{"error":{…}}` elsewhere.
+/// Parses an error response: an OperationOutcome under /fhir, `{"error":{…}}` elsewhere.
 enum ErrorBody {
-    /// Longest text that is passed on; a server's message is a line, not a page.
+    /// Longest message or hint kept; longer ones are truncated.
     static let textBytesMax = 1_000
 
     static func read(status: Int, _ body: [UInt8]) -> ClientError.Answer {

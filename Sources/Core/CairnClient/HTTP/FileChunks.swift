@@ -16,7 +16,7 @@ package struct FileChunks: AsyncSequence, Sendable {
 
     let path: String
 
-    /// Large enough that a call's cost vanishes, small enough for four at a time.
+    /// Large enough to amortise the system call, small enough to hold four at a time.
     package static let sizeBytes = 256 * 1024
 
     package init(path: String) { self.path = path }
@@ -42,16 +42,16 @@ package struct FileChunks: AsyncSequence, Sendable {
 package final class OpenFile {
     let path: String
     private let descriptor: CInt
-    /// As it was when opened.
+    /// The size when the file was opened.
     package let sizeBytes: Int
 
     /// - Throws: ``ClientError/file(path:cause:)``.
     package init(_ path: String) throws(ClientError) {
         self.path = path
-        // A pipe that nobody writes to would be waited for; a regular file is never waited for.
+        // O_NONBLOCK, because opening a pipe without a writer would block. Files ignore it.
         descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else {
-            // A socket.
+            // ENXIO: the path is a socket.
             if errno == ENXIO { throw .file(path: path, cause: OpenFile.notRegular) }
             throw OpenFile.error(path)
         }
@@ -102,14 +102,14 @@ package final class OpenFile {
         return bytes
     }
 
-    /// Everything from here on.
+    /// Reads the rest of the file.
     ///
-    /// - Throws: ``ClientError/file(path:cause:)``, also where there is more than `max`.
+    /// - Throws: ``ClientError/file(path:cause:)``, also if it has more than `max` bytes.
     package func readAll(max: Int) throws(ClientError) -> [UInt8] {
         guard sizeBytes <= max else {
             throw .file(path: path, cause: "is larger than \(max >> 20) MiB")
         }
-        // One byte more than expected, so that the end shows without another growth.
+        // Ask for one extra byte, to reach the end without growing the buffer.
         var bytes = try read(max: Swift.max(sizeBytes, 1) + 1)
         while true {
             let more = try read(max: FileChunks.sizeBytes)
@@ -128,7 +128,7 @@ package final class OpenFile {
     }
 }
 
-// `read` inside `OpenFile` is its own; this reaches the C library's.
+// Calls libc's `read`, which `OpenFile.read` shadows.
 private func readBytes(_ file: CInt, _ buffer: UnsafeMutableRawPointer?, _ count: Int) -> Int {
     read(file, buffer, count)
 }

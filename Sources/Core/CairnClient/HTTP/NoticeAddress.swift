@@ -1,17 +1,17 @@
 package import NIOCore
 
-/// Where somebody wants to be told: `https://host[:port]/path?query`.
+/// A webhook URL: `https://host[:port]/path?query`.
 package struct NoticeAddress: Hashable, Sendable {
     package let isSecure: Bool
     /// A name or an address, in lower case; an IPv6 one without its brackets.
     package let host: String
     package let port: Int
-    /// Host, and the port unless it is the scheme's, as `Host` says it.
+    /// The `Host` header: the host, and the port unless it is the default.
     package let authority: String
     package let path: String
     package let query: String?
 
-    /// Reads the text; `nil` where it is no such address, or could be read in two ways.
+    /// Parses a URL; `nil` if it is invalid or ambiguous.
     package init?(_ text: String) {
         let schemes = [("https://", true, 443), ("http://", false, 80)]
         guard let (start, isSecure, usual) = schemes.first(where: { text.hasPrefix($0.0) }),
@@ -51,26 +51,25 @@ package struct NoticeAddress: Hashable, Sendable {
         query = mark == whole.endIndex ? nil : String(whole[whole.index(after: mark)...])
     }
 
-    /// The whole address again.
+    /// The normalised URL.
     package var url: String {
         "\(isSecure ? "https" : "http")://\(authority)\(path)" + (query.map { "?\($0)" } ?? "")
     }
 
-    /// HOST:PORT, as operators name what they allow.
+    /// HOST:PORT, as written in the operator's allowlist.
     package var hostAndPort: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
 }
 
-/// Which addresses lie outside, where anybody may be told: not this machine, not the operator's
-/// network, nothing that stands for one of these.
+/// Tells public IP addresses from loopback, private and other special ones, to prevent SSRF.
 package enum OutsideAddress {
-    /// Networks in IPv4 that are none of the public ones (IANA's registry for special purposes).
+    /// Non-public IPv4 networks (IANA special-purpose address registry).
     private static let special4: [(UInt32, Int)] = [
         (0x0000_0000, 8), (0x0a00_0000, 8), (0x6440_0000, 10), (0x7f00_0000, 8),
         (0xa9fe_0000, 16), (0xac10_0000, 12), (0xc000_0000, 24), (0xc000_0200, 24),
         (0xc058_6300, 24), (0xc0a8_0000, 16), (0xc612_0000, 15), (0xc633_6400, 24),
         (0xcb00_7100, 24), (0xe000_0000, 3),
     ]
-    /// In IPv6 public ones begin with 001, but for these: tunnels to IPv4, and examples.
+    /// Public IPv6 addresses are in 2000::/3, except these tunnel and documentation ranges.
     private static let special6: [(UInt32, Int)] = [
         (0x2001_0000, 23), (0x2001_0db8, 32), (0x2002_0000, 16), (0x3fff_0000, 20),
     ]
@@ -88,7 +87,7 @@ package enum OutsideAddress {
         }
     }
 
-    /// The first four bytes of an IP address, which stands at that place of the system's structure.
+    /// The first four bytes of the IP address at offset `place` of a `sockaddr`.
     private static func start<Address>(of address: Address, at place: Int) -> UInt32 {
         withUnsafeBytes(of: address) {
             UInt32(bigEndian: $0.loadUnaligned(fromByteOffset: place, as: UInt32.self))

@@ -8,23 +8,22 @@ import NIOPosix
     import Glibc
 #endif
 
-/// Posts notices to servers that people named, and reads what applications publish, and so reaches
-/// nothing inside the operator's network.
+/// Posts notifications to user-supplied URLs and fetches applications' documents, with protection
+/// against SSRF.
 ///
-/// A name is looked up once for each request, all its addresses have to be public, and the
-/// connection goes to one of these: a name that changes its address meanwhile changes nothing.
-/// Redirections are not followed.
+/// Each request resolves the host once, requires all its addresses to be public and connects to one
+/// of them, which defeats DNS rebinding. Redirects are not followed.
 package struct NoticeClient: Sendable {
-    /// HOST:PORT that may lie inside, and be reached without TLS.
+    /// Allowlist of HOST:PORT that may be private and be reached without TLS.
     let inside: Set<String>
     let lookUp: @Sendable (String, Int) async throws -> [SocketAddress]
 
     private static let connectTimeout = TimeAmount.seconds(5)
-    /// Until an answer has to begin, where nothing else is said.
+    /// Default timeout for the response head.
     package static let secondsUsual: UInt32 = 10
     private static let answerBytesMax = 64 * 1024
-    /// For names alone: whoever names a receiver may run its name server, which lets others wait
-    /// for as long as the system asks it. More than there are receivers waited for at once.
+    /// Dedicated to DNS, because a receiver's name server can stall lookups until they time out.
+    /// There are more threads than concurrent deliveries.
     private static let threads: NIOThreadPool = {
         let pool = NIOThreadPool(numberOfThreads: 96)
         pool.start()
@@ -32,8 +31,8 @@ package struct NoticeClient: Sendable {
     }()
 
     /// - Parameters:
-    ///   - inside: HOST:PORT that the operator allows besides.
-    ///   - lookUp: gives the addresses of a host.
+    ///   - inside: the operator's allowlist of HOST:PORT.
+    ///   - lookUp: resolves a host.
     package init(
         inside: Set<String> = [],
         lookUp: @escaping @Sendable (String, Int) async throws -> [SocketAddress] = NoticeClient
@@ -43,21 +42,21 @@ package struct NoticeClient: Sendable {
         self.lookUp = lookUp
     }
 
-    /// Why nobody is told at an address.
+    /// Why an address is refused.
     package enum Refusal: String, Error {
         case malformed = "the address is not a valid https URL"
         case insecure = "notifications require https"
-        /// Also where there is no such host: what names there are inside is not told.
+        /// Also for unknown hosts, so that internal names cannot be probed.
         case inside = "the host has no public address, and the operator does not allow it"
     }
 
-    /// Sends one and gives the answer's status.
+    /// Posts a notification and returns the response status.
     ///
     /// - Parameters:
-    ///   - authorization: goes along as that field; empty: nothing does.
-    ///   - seconds: until the answer has to begin.
-    ///   - sign: gives the fields that sign the request.
-    /// - Throws: ``Refusal``, and errors of the connection.
+    ///   - authorization: the `Authorization` header; omitted if empty.
+    ///   - seconds: the timeout for the response head.
+    ///   - sign: returns the signature headers.
+    /// - Throws: ``Refusal`` or a connection error.
     package func post(
         _ url: String, mediaType: String, _ body: [UInt8], authorization: String,
         within seconds: UInt32 = NoticeClient.secondsUsual,
@@ -76,18 +75,17 @@ package struct NoticeClient: Sendable {
             request.headers.add(name: "authorization", value: authorization)
         }
         request.body = .bytes(ByteBuffer(bytes: body))
-        // What it says besides is nothing to this node.
+        // The response body is ignored.
         return Int(
             try await send(
                 request, to: address, within: seconds, limitBytes: NoticeClient.answerBytesMax
             ).answer.status.code)
     }
 
-    /// Reads a document.
+    /// Fetches a document.
     ///
-    /// - Returns: with for how long it may be kept, where `Cache-Control` says so.
-    /// - Throws: ``Refusal``, and errors of the connection, also where it is larger than
-    ///   `limitBytes`.
+    /// - Returns: the status, the body and the cache lifetime from `Cache-Control`, if any.
+    /// - Throws: ``Refusal`` or a connection error, also if the body exceeds `limitBytes`.
     package func get(
         _ url: String, limitBytes: Int
     ) async throws -> (status: Int, body: [UInt8], keptSeconds: UInt64?) {
@@ -101,7 +99,7 @@ package struct NoticeClient: Sendable {
         return (Int(answer.status.code), try body.get(), isFleeting ? 0 : ages.min())
     }
 
-    /// - Returns: the answer with its body, or why that did not come.
+    /// - Returns: the response, and its body or the error from reading it.
     private func send(
         _ request: HTTPClientRequest, to address: NoticeAddress,
         within seconds: UInt32 = NoticeClient.secondsUsual, limitBytes: Int
@@ -115,7 +113,7 @@ package struct NoticeClient: Sendable {
         configuration.connectionPool.retryConnectionEstablishment = false
         configuration.httpVersion = .http1Only
         if place != address.host { configuration.dnsOverride = [address.host: place] }
-        // A client of its own: the address that was looked up counts for this request alone.
+        // A client per request, so that the resolved address is not reused.
         let http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
         do {
             let answer = try await http.execute(
@@ -144,7 +142,7 @@ package struct NoticeClient: Sendable {
         return place
     }
 
-    /// Asks the system, on a thread that may wait.
+    /// Resolves a host with `getaddrinfo`, on a thread that may block.
     package static let addresses: @Sendable (String, Int) async throws -> [SocketAddress] = {
         host, port in
         try await NoticeClient.threads.runIfActive {

@@ -3,19 +3,19 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 
-/// Posts to services outside of the network: witnesses, timestamp authorities, and where staff have
-/// their accounts. It follows no redirection, and gives whatever answer comes.
+/// Posts to external services: witnesses, timestamp authorities and identity providers. It follows
+/// no redirects and returns responses of any status.
 ///
-/// Whoever makes one calls ``shutdown()``.
+/// Call ``shutdown()`` when done.
 package struct OutsideClient: Sendable {
     private let http: HTTPClient
-    /// Tells people at addresses of theirs.
+    /// Sends notifications to user-supplied URLs.
     package let notices: NoticeClient
     /// The operator's mail server, where there is one.
     package let mail: MailServer?
 
     private static let connectTimeout = TimeAmount.seconds(5)
-    /// Until the answer begins: these services answer within a second.
+    /// Timeout for the response head; these services respond within a second.
     private static let deadline = TimeAmount.seconds(10)
 
     package init(notices: NoticeClient = NoticeClient(), mail: MailServer? = nil) {
@@ -32,10 +32,10 @@ package struct OutsideClient: Sendable {
     /// Closes all connections.
     package func shutdown() async { try? await http.shutdown() }
 
-    /// Sends a body and reads the answer.
+    /// Posts a body and reads the response.
     ///
-    /// - Parameter authorization: goes along as that field; `nil`: no credentials do.
-    /// - Throws: errors of the connection, and where the answer is larger than `limitBytes`.
+    /// - Parameter authorization: the `Authorization` header, if any.
+    /// - Throws: connection errors, also if the response exceeds `limitBytes`.
     package func post(
         _ url: String, mediaType: String, _ body: [UInt8], limitBytes: Int,
         authorization: String? = nil

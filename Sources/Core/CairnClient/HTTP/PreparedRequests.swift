@@ -2,11 +2,10 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 
-/// Requests that were made ahead, sent over connections that stay open, the next as soon as the
-/// last one is answered: what a client costs when it does nothing else, for measuring what a server
-/// does.
+/// A minimal client for benchmarks that sends prebuilt requests back to back over keep-alive
+/// connections.
 ///
-/// It repeats nothing, follows nothing, and knows HTTP/1.1 without TLS.
+/// It speaks only HTTP/1.1 without TLS, and neither retries nor follows redirects.
 package struct PreparedRequests: Sendable {
     private let server: ServerAddress
     private let headers: [(String, String)]
@@ -17,7 +16,7 @@ package struct PreparedRequests: Sendable {
         self.headers = headers
     }
 
-    /// What is asked: a GET, or a POST where there is a body.
+    /// A GET, or a POST if there is a body.
     package struct Request: Sendable {
         /// Path and query.
         let target: String
@@ -33,7 +32,7 @@ package struct PreparedRequests: Sendable {
     package struct Answer: Sendable {
         package let status: Int
         package let body: [UInt8]
-        /// From the moment at which the request was sent.
+        /// The time since the request was sent.
         package let took: Duration
     }
 
@@ -88,7 +87,7 @@ package struct PreparedRequests: Sendable {
     }
 }
 
-/// One connection's requests, one after the other. It works on the connection's own thread.
+/// Sends one connection's requests in sequence, on the connection's event loop.
 private final class Exchange: ChannelInboundHandler {
     typealias InboundIn = HTTPClientResponsePart
     typealias OutboundOut = HTTPClientRequestPart

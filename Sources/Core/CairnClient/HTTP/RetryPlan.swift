@@ -4,7 +4,7 @@ package struct RetryPlan: Sendable {
     package var attemptsMax = 6
     /// The first pause; each further one is twice as long.
     package var pauseFirstMs = 250
-    /// The longest pause, also where `Retry-After` asks for more: a stamp is good for 4 minutes.
+    /// Longest pause, even if `Retry-After` asks for more: an e-stamp is valid for 4 minutes.
     package var pauseMaxMs = 15_000
 
     package init() {}
@@ -19,19 +19,19 @@ package struct RetryPlan: Sendable {
     /// Milliseconds to wait after attempt `attempt` (from 1).
     ///
     /// - Parameters:
-    ///   - retryAfterSeconds: what the server asked for; it is waited for in full, up to the
-    ///     longest pause, and some more, so that many clients do not come back at once.
+    ///   - retryAfterSeconds: the server's `Retry-After`. It is capped at `pauseMaxMs`, then jitter
+    ///     is added so that clients do not all return at once.
     ///   - random: from 0 up to 1.
     func pauseMs(after attempt: Int, retryAfterSeconds: Int?, random: Double) -> Int {
         let doubled = pauseFirstMs << min(max(attempt - 1, 0), 10)
         let own = min(doubled, pauseMaxMs)
         guard let asked = retryAfterSeconds else { return own / 2 + Int(Double(own / 2) * random) }
-        // The server's number: it may be as large as it likes.
+        // The server's value can be arbitrarily large.
         let (wished, overflow) = max(asked, 0).multipliedReportingOverflow(by: 1000)
         let wanted = overflow ? pauseMaxMs : min(wished, pauseMaxMs)
         return wanted + Int(Double(max(wanted / 4, pauseFirstMs)) * random)
     }
 
-    /// Statuses that ask to come back: nothing was done.
+    /// Whether the status means that nothing was done and the client should retry.
     static func asksToRetry(_ status: Int) -> Bool { status == 429 || status == 503 }
 }

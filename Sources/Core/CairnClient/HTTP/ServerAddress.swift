@@ -2,12 +2,12 @@
 package struct ServerAddress: Hashable, Sendable, CustomStringConvertible {
     /// `http` or `https`.
     package let scheme: String
-    /// Host, and the port unless it is the scheme's default: what `Host` says and what is signed.
+    /// Host, and the port unless it is the default; sent as `Host` and signed.
     package let authority: String
     /// A path before every target, without a trailing slash; mostly empty.
     package let prefix: String
 
-    /// Reads the text; `nil` where it is no such address.
+    /// Parses an address; `nil` if it is invalid.
     package init?(_ text: String) {
         let known = [("http://", "http", ":80"), ("https://", "https", ":443")]
         guard let (start, scheme, port) = known.first(where: { text.hasPrefix($0.0) }),

@@ -1,7 +1,7 @@
 import Identity
 package import LedgerCore
 
-/// What an intent about members or people does, in words: what whoever stamps it should read.
+/// Describes a `members` or `people` intent, for a person to read before signing it.
 package enum ActWords {
     /// One line; commands that are not known here are named by contract and version.
     package static func text(_ intent: Intent) -> String {
@@ -77,7 +77,7 @@ package enum ActWords {
             return "let " + (members.isEmpty ? "each member" : members.joined(separator: ", "))
                 + " vouch for \(authorities.attribute)"
         case .recover(let recover):
-            // Whoever is asked compares this with what the person tells them.
+            // A trustee compares this key id with the one that the person gives them.
             return "give \(Hex.encode(recover.person)) the new key \(id(of: recover.key))"
         case nil: return nil
         }

@@ -2,9 +2,9 @@ package import Contracts
 package import Identity
 package import LedgerCore
 
-/// Commands that concern the whole ledger, and what people do about proposals.
+/// Encodes governance commands and votes on proposals.
 package enum Act {
-    /// Begins versions of contracts at a height.
+    /// Activates contract versions at a block height.
     package static func activate(
         _ versions: [(name: String, version: UInt32)], height: UInt64, release: String
     ) -> [UInt8] {
@@ -20,7 +20,7 @@ package enum Act {
         return Wire.encode(command)
     }
 
-    /// Takes back the activation that waits for a height.
+    /// Cancels the activation pending for a height.
     package static func cancel(height: UInt64) -> [UInt8] {
         var command = WireMembersCommand()
         command.cancelActivation.height = height
@@ -34,21 +34,21 @@ package enum Act {
         return Wire.encode(command)
     }
 
-    /// Lets a paused contract go on.
+    /// Resumes a paused contract.
     package static func resume(_ contract: String) -> [UInt8] {
         var command = WireMembersCommand()
         command.resume.contract = contract
         return Wire.encode(command)
     }
 
-    /// Ends a member's part in the network; of version 3 of members.
+    /// Removes a member. Requires `members` version 3.
     package static func strike(_ member: Identifier) -> [UInt8] {
         var command = WireMembersCommand()
         command.strike.member = member.bytes.field
         return Wire.encode(command)
     }
 
-    /// Adds a role with the permissions of a built-in one, or retires it; of version 4 of members.
+    /// Adds a role with a built-in role's permissions, or retires it. Requires `members` version 4.
     package static func role(_ name: String, like: Role?) -> [UInt8] {
         var command = WireMembersCommand()
         command.role.name = name
@@ -56,14 +56,14 @@ package enum Act {
         return Wire.encode(command)
     }
 
-    /// Moves ordering to etcd, or names its new endpoints; of version 5 of members.
+    /// Moves ordering to etcd, or sets new endpoints. Requires `members` version 5.
     package static func useEtcd(_ endpoints: [String]) -> [UInt8] {
         var command = WireMembersCommand()
         command.useEtcd.endpoints = endpoints
         return Wire.encode(command)
     }
 
-    /// Sets how many members make a checkpoint final; of version 5 of members.
+    /// Sets the finality quorum. Requires `members` version 5.
     package static func setQuorum(_ quorum: WireFinalityQuorum) -> [UInt8] {
         var command = WireMembersCommand()
         command.setQuorum.quorum = quorum
@@ -82,14 +82,14 @@ package enum Act {
         return Wire.encode(command)
     }
 
-    /// Stamps a proposal, by the id of its intent.
+    /// Approves a proposal, given the id of its intent.
     package static func approve(_ proposal: Digest) -> [UInt8] {
         var command = WireApprovalsCommand()
         command.approve.intent = proposal.bytes.field
         return Wire.encode(command)
     }
 
-    /// Refuses a proposal, or takes one's own back; the reason is a code.
+    /// Refuses a proposal, or withdraws one's own; the reason is a code.
     package static func refuse(_ proposal: Digest, reason: String) -> [UInt8] {
         var command = WireApprovalsCommand()
         command.refuse.intent = proposal.bytes.field
@@ -98,31 +98,31 @@ package enum Act {
     }
 }
 
-/// An intent with the stamps that it has so far, as people pass it on in a file: the message
+/// An intent with the signatures collected so far, passed between signers as a file. The format is
 /// `SubmitItem` of proto/cairn/v1/api.proto.
 package struct CollectedAct: Sendable {
     package let intentBytes: [UInt8]
     package let intent: Intent
-    /// In the order in which they were made; the author's is not always the first.
+    /// Signatures in signing order; the author's is not always the first.
     package private(set) var stamps: [EStamp]
 
     /// Largest file in bytes.
     package static let bytesMax = WireLimit.transactionBytes
-    /// How long it can be passed on: with what ``StampBuilder`` allows for clocks, a network's
-    /// longest window, by default ten minutes.
+    /// How long the file stays valid. With ``StampBuilder``'s allowance for clock skew, this is the
+    /// default maximum validity window of ten minutes.
     package static let lastsMs: UInt64 = 540_000
 
     /// The transaction's id.
     package var id: Digest { Intent.id(of: intentBytes) }
 
-    /// An act that nobody has stamped.
+    /// Wraps an intent that has no signatures yet.
     package init(_ intent: Intent) {
         self.intent = intent
         intentBytes = intent.bytes
         stamps = []
     }
 
-    /// Reads a file; throws where it is none.
+    /// Parses a file; throws if it is malformed.
     package init(file bytes: [UInt8]) throws {
         let wire = try Wire.decode(
             WireSubmitItem.self, from: bytes, what: "act", limitBytes: CollectedAct.bytesMax)
@@ -134,7 +134,7 @@ package struct CollectedAct: Sendable {
         stamps = try wire.stamps.map { try EStamp($0) }
     }
 
-    /// What the file holds.
+    /// The encoded file.
     package var bytes: [UInt8] { Wire.encode(wire) }
 
     var wire: WireSubmitItem {
@@ -144,7 +144,7 @@ package struct CollectedAct: Sendable {
         return wire
     }
 
-    /// Adds the wallet's stamp: the author's, or an approval; one that is there is made anew.
+    /// Signs as author or approver, replacing any earlier signature by the same key.
     package mutating func stamp(with wallet: Wallet) throws {
         let key = try wallet.defaultKey.signingKey.publicKey().id
         stamps.removeAll { $0.key == key }
@@ -153,6 +153,6 @@ package struct CollectedAct: Sendable {
                 intent: id, purpose: wallet.person == intent.author ? .author : .approve))
     }
 
-    /// Adds a stamp behind the others.
+    /// Appends a signature.
     mutating func add(_ stamp: EStamp) { stamps.append(stamp) }
 }

@@ -1,15 +1,14 @@
 import FHIR
 package import LedgerCore
 
-/// Commands of the contract basis by which patients permit and forbid, and members ask more of
-/// their own staff.
+/// Commands of the `basis` contract: patients' consent rules and members' staff access policies.
 package enum ConsentAct: Sendable {
-    /// What a node prepared, and keeps the terms of.
+    /// Opens a basis that a node has prepared and whose terms it stores.
     case open(WireOpenBasis)
     case end(Digest, reason: String)
     case policy(WireAccessPolicy)
 
-    /// The contract's own message.
+    /// The encoded command.
     package var bytes: [UInt8] {
         var command = WireBasisCommand()
         switch self {
@@ -24,10 +23,10 @@ package enum ConsentAct: Sendable {
 }
 
 extension CairnHTTPClient {
-    /// Has the terms of a FHIR Consent kept; gives what is to be stamped, and the patient as the
-    /// node names them.
+    /// Stores a FHIR Consent's terms on the node, and returns the command to sign and the patient's
+    /// id there.
     ///
-    /// - Parameter statute: of the law that demands it, where one does.
+    /// - Parameter statute: the law that requires the access, if any.
     package func prepareConsent(
         _ consent: [UInt8], statute: String? = nil
     ) async throws -> (command: WireOpenBasis, subject: String) {

@@ -1,7 +1,7 @@
 import FHIR
 package import LedgerCore
 
-/// Which versions of which contracts a ledger runs, as a node says.
+/// The contract versions that a ledger runs, as reported by a node.
 package struct ContractsStatus: Sendable {
     package let height: UInt64
     package let members: Int
@@ -9,9 +9,10 @@ package struct ContractsStatus: Sendable {
     package let roll: [(id: Identifier, name: String)]
     package let contracts: [Row]
     package let pending: Pending?
-    /// The newest versions that the node's program has.
+    /// The newest contract versions that the node's release supports.
     package let program: [String: UInt32]
-    /// Who vouches for attributes of these names; for others everybody's own member does.
+    /// The members that may vouch for each attribute. For other attributes, the person's own member
+    /// does.
     package let authorities: [(attribute: String, members: [Identifier])]
 
     /// A contract that the ledger runs.
@@ -77,17 +78,17 @@ package struct ContractsStatus: Sendable {
     }
 }
 
-/// An act that waits on the ledger for stamps, as a node says. The intent is what its id names:
-/// that is checked.
+/// A command that awaits approvals on the ledger, as reported by a node. The intent is checked
+/// against the id.
 package struct Proposal: Sendable {
     package let id: Digest
     /// `waiting`, `carried-out`, `refused` or `expired`.
     package let standing: String
     package let proposer: String
-    /// From when deadlines of its policy's parts count, in ms since 1970.
+    /// When the policy's deadlines start counting, in ms since 1970.
     package let sinceMs: UInt64
     package let deadlineMs: UInt64
-    /// While it waits.
+    /// Present only while the proposal is waiting.
     package let intent: Intent?
     package let policy: String?
     package let reason: String?
@@ -133,7 +134,7 @@ extension CairnHTTPClient {
         }
     }
 
-    /// One of them, by the id of the proposed intent.
+    /// One proposal, by the id of its intent.
     package func proposal(_ id: Digest, channel: String) async throws -> Proposal {
         let proposal = try Proposal(try await ledger(channel, "proposals/\(id)"))
         guard proposal.id == id else {

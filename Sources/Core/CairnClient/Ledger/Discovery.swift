@@ -1,7 +1,7 @@
 import FHIR
 package import LedgerCore
 
-/// What a node says about itself to anybody: `/.well-known/cairn`.
+/// A node's public discovery document: `/.well-known/cairn`.
 package struct Discovery: Sendable {
     package let name: String
     /// The digest of the network's genesis.

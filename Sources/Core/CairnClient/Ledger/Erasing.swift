@@ -1,21 +1,21 @@
 import FHIR
 package import LedgerCore
 
-/// Commands of the contract erasure, as people give them.
+/// Commands of the `erasure` contract.
 package enum ErasureAct: Sendable {
-    /// Asks that records go; a privacy officer who gives a reason decides at once.
+    /// Requests erasure; a privacy officer who gives a reason approves it at the same time.
     case request(records: [Identifier], ground: String, reason: String?)
     case decide(Digest, approved: Bool, reason: String)
     case appeal(Digest, reason: String)
-    /// Keeps records; with `patients`, all that is said of these patients.
+    /// Places a legal hold on records; with `patients`, on all records of those patients.
     case hold(records: [Identifier], patients: Bool, reason: String)
     case lift(Digest, reason: String)
     case retention([WireRetentionRule])
 
-    /// Records that one request or hold names: more the ledger refuses.
+    /// Most records that the ledger accepts in one request or hold.
     package static let recordsMax = 16_384
 
-    /// The contract's own message.
+    /// The encoded command.
     package var bytes: [UInt8] {
         var command = WireErasureCommand()
         switch self {
@@ -46,7 +46,7 @@ package enum ErasureAct: Sendable {
     }
 }
 
-/// A record that an erasure takes, as a node says.
+/// A record that an erasure would cover, as reported by a node.
 package struct ErasedScope: Sendable {
     package let record: Identifier
     /// Type and id.
@@ -54,11 +54,11 @@ package struct ErasedScope: Sendable {
 }
 
 extension CairnHTTPClient {
-    /// The records that go with one record, or with a patient.
+    /// The records that erasing a record or a patient would cover.
     ///
     /// - Parameters:
     ///   - query: `record` or `subject`, as the API takes it.
-    ///   - ground: refused where something stands in its way.
+    ///   - ground: if given, the request fails if erasure on this ground is blocked.
     package func erasureScope(
         _ query: (name: String, value: String), ground: String?
     ) async throws -> [ErasedScope] {
@@ -76,7 +76,7 @@ extension CairnHTTPClient {
         }
     }
 
-    /// The certificate of an erasure; it is waited for while the erasure is under way.
+    /// Fetches an erasure's certificate, waiting while the erasure is in progress.
     package func erasureCertificate(_ id: Digest) async throws -> [UInt8] {
         let answer = try await send(
             ClientRequest(.get, "/api/v1/erasures/\(id)/certificate"))
@@ -88,7 +88,7 @@ extension CairnHTTPClient {
         return answer.body
     }
 
-    /// What a node has left of what a certificate names, signed by it.
+    /// The node's signed statement of what remains of the erased records.
     package func erasureAbsence(_ id: Digest, nonce: Identifier) async throws -> [UInt8] {
         try await send(
             ClientRequest(.get, "/api/v1/erasures/\(id)/absence?nonce=\(nonce)")

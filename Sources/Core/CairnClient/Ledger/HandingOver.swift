@@ -3,7 +3,7 @@ package import Identity
 package import LedgerCore
 
 extension CollectedAct {
-    /// The hand-overs among the stamps; `nil` while one of them waits to be accepted.
+    /// The chain of hand-overs; `nil` while one awaits acceptance.
     package var chain: HandOverChain? {
         get throws(HandOverChain.Fault) {
             do {
@@ -15,12 +15,12 @@ extension CollectedAct {
         }
     }
 
-    /// The key that may accept what was handed over last; `nil` where nothing waits for that.
+    /// The key that may accept the pending hand-over; `nil` if there is none.
     package var receiver: Digest? {
         get throws(HandOverChain.Fault) { try chain == nil ? stamps.last?.receiver : nil }
     }
 
-    /// Hands over to whoever has a key: the author does so first, then whoever accepted last.
+    /// Hands over to a key's owner. The author does so first, then the last person to accept.
     package mutating func handOver(to receiver: Digest, by wallet: Wallet) throws {
         add(
             try EStamp(
@@ -28,7 +28,7 @@ extension CollectedAct {
                 signingWith: wallet.defaultKey.signingKey))
     }
 
-    /// Accepts what was handed over last.
+    /// Accepts the pending hand-over.
     package mutating func accept(by wallet: Wallet) throws {
         add(
             try EStamp(
@@ -37,14 +37,13 @@ extension CollectedAct {
     }
 }
 
-/// A resource on its way into somebody's hands: its next version has the same content, and stamps
-/// of all through whose hands it went.
+/// A hand-over of a resource: a new version with the same content, signed by each holder in turn.
 package struct HandOver: Sendable {
-    /// Intent and stamps, which go to the receiver and back. They say nothing of the content.
+    /// The intent and signatures, sent to the receiver and back. They reveal no content.
     package var act: CollectedAct
     private let content: WireContent
 
-    /// The oldest version of the contract records that takes hand-overs.
+    /// The first version of the `records` contract that supports hand-overs.
     package static let recordsVersion: UInt32 = 2
 
     /// Makes the next version of a resource.
@@ -75,7 +74,7 @@ package struct HandOver: Sendable {
         try act.stamp(with: wallet)
     }
 
-    /// What is handed in once the chain is accepted to its end.
+    /// The transaction to submit once the last hand-over is accepted.
     package var stamped: StampedIntent {
         var intent = StampedIntent(act)
         intent.contents = [content]
@@ -84,7 +83,7 @@ package struct HandOver: Sendable {
 }
 
 extension CairnHTTPClient {
-    /// Reads a resource's newest version, and hands it over to whoever has a key.
+    /// Reads a resource's newest version, and hands it over to a key's owner.
     ///
     /// - Parameter resource: type and id.
     package func handOver(

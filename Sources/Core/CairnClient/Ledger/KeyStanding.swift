@@ -2,26 +2,25 @@ import Contracts
 package import LedgerCore
 import StandardContracts
 
-/// What the ledger says of a person's key.
+/// The status of a person's key on the ledger.
 package enum KeyStanding: Sendable, Hashable {
     case inForce, revoked
-    /// It is not known, or is somebody else's.
+    /// The key is unknown or belongs to another person.
     case unknown
 }
 
 extension CairnHTTPClient {
-    /// The state's next root comes within a second: a key that was enrolled a moment ago is not
-    /// under the newest one yet.
+    /// A newly enrolled key is provable only from the next state root, due within a second.
     private static let standingAttemptsMax = 5
     private static let standingPauseMs = 500
 
-    /// Asks how a person's key stands, for a proof: the node's word alone is not believed. It can
-    /// still show what was true a while ago.
+    /// Fetches a key's status and verifies it with a state proof. The node can still return a stale
+    /// status.
     ///
     /// - Parameters:
-    ///   - network: digest of the genesis that is trusted.
-    ///   - channel: whose ledger.
-    /// - Throws: ``ClientError``; ``ProofRefusal`` where the proof does not hold.
+    ///   - network: digest of the trusted genesis.
+    ///   - channel: the ledger to query.
+    /// - Throws: ``ClientError``, or ``ProofRefusal`` if the proof is invalid.
     package func standing(
         of key: Digest, person: Identifier, network: Digest, channel: String
     ) async throws -> KeyStanding {

@@ -1,10 +1,11 @@
 import FHIR
 
 extension CairnHTTPClient {
-    /// The clock by which people stamp: this machine's, but never before the newest block.
+    /// The clock for signing: local time, but never earlier than the newest block.
     ///
-    /// No block is older than the one before. Where the ordering node's clock was hours ahead, and
-    /// is right again, the ledger's time stands nearly still, and stamps for now come too late.
+    /// Block times never decrease. After the ordering node's clock has run ahead and been
+    /// corrected, ledger time stays ahead, and intents signed for local time would already have
+    /// expired.
     package func stampClock(_ channel: String) async -> @Sendable () -> UInt64 {
         let newestMs = try? await ledger(channel, "head")["timeMs"]?.numberText.flatMap {
             UInt64($0)

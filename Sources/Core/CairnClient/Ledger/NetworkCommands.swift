@@ -1,13 +1,13 @@
 import FHIR
 package import LedgerCore
 
-/// A member that knocked and waits to be admitted.
+/// An organisation's pending request to join the network.
 package struct JoinRequest: Sendable {
     package let member: Identifier
     package let name: String
     /// SHA-256 of its authority's certificate, in hexadecimal.
     package let authorityFingerprint: String
-    /// Digest of the secret of the invitation that it came with, in hexadecimal.
+    /// Digest of its invitation's secret, in hexadecimal.
     package let invitation: String
     /// The command of the members contract that admits it.
     package let command: [UInt8]
@@ -38,7 +38,7 @@ extension CairnHTTPClient {
                     limitBytes: WireLimit.intentBytes),
                 [UInt8](decoded.member.id) == member.bytes
             else { throw ClientError.unexpected(what: "a join request is malformed") }
-            // What is shown is what is stamped, not what the node says beside it.
+            // Show fields of the command to be signed, not the node's description of it.
             var command = WireMembersCommand()
             command.admit = decoded
             return JoinRequest(

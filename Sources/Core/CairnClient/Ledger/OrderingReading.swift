@@ -1,7 +1,7 @@
 import FHIR
 package import LedgerCore
 
-/// What orders a ledger and what makes a checkpoint final, as a node says.
+/// A ledger's ordering service and finality quorum, as reported by a node.
 package struct OrderingRules: Sendable {
     /// The etcd cluster; empty while the founder's node orders.
     package let endpoints: [String]
@@ -13,7 +13,7 @@ package struct OrderingRules: Sendable {
 }
 
 extension CairnHTTPClient {
-    /// What orders the channel, and its finality quorum.
+    /// Fetches the channel's ordering service and finality quorum.
     package func ordering(channel: String) async throws -> OrderingRules {
         let root = try await ledger(channel, "ordering")
         guard let endpoints = root["endpoints"],

@@ -9,19 +9,19 @@ package enum PeopleCommand: Sendable {
     case revokeRole(person: Identifier, role: String)
     case grantAttribute(person: Identifier, name: String, value: String)
     case revokeAttribute(person: Identifier, name: String, value: String)
-    /// Ends all that somebody may do; the reason is a code.
+    /// Revokes all of a person's keys, roles and attributes; the reason is a code.
     case leave(person: Identifier, reason: String)
-    /// Whom somebody trusts to give them a new key: people, and members, for which any of their
-    /// administrators speaks; nobody where there are none.
+    /// Names the trustees who may give a person a new key: people, or members acting through any
+    /// administrator. Empty lists disable recovery.
     case planRecovery(
         person: Identifier, trustees: [Identifier], members: [Identifier], needed: UInt32,
         delayMs: UInt64)
-    /// Which members vouch for attributes of a name from now on; none: everybody's own.
+    /// Sets the members that vouch for an attribute; if empty, each person's own member.
     case nameAuthorities(attribute: String, members: [Identifier])
     /// A new key for somebody who has lost theirs.
     case recover(person: Identifier, key: PublicKey)
 
-    /// The version of the contract that knows this command.
+    /// The first contract version that supports this command.
     package var version: UInt32 {
         switch self {
         case .enrol(_, _, let keys, _): keys.contains { $0.relyingParty != nil } ? 2 : 1
@@ -33,7 +33,7 @@ package enum PeopleCommand: Sendable {
         }
     }
 
-    /// The contract's own message.
+    /// The encoded command.
     package var bytes: [UInt8] {
         var command = WirePeopleCommand()
         switch self {

@@ -1,8 +1,8 @@
 package import Contracts
 package import LedgerCore
 
-/// Members by the labels that people write in policies: a member's name in lower case, all that is
-/// neither letter nor digit as one hyphen. Where two names come to the same, ids must do.
+/// Maps the labels used in policies to members. A label is the name in lower case, with each run of
+/// non-alphanumeric characters as one hyphen. Ambiguous labels are dropped.
 package struct MemberLabels: Sendable {
     package let ids: [String: Identifier]
 
@@ -24,7 +24,7 @@ package struct MemberLabels: Sendable {
         return Name.isValid(label) ? label : nil
     }
 
-    /// A policy with labels in place of ids; as it is, where it cannot be read.
+    /// The policy with labels in place of ids; unchanged if it cannot be parsed.
     package func text(_ policy: String) -> String {
         let labels = Dictionary(
             ids.map { ($0.value, $0.key) }, uniquingKeysWith: { first, _ in first })
@@ -33,10 +33,10 @@ package struct MemberLabels: Sendable {
 }
 
 extension SignaturePolicy {
-    /// How long a stamp for this policy may hold so that it counts, in ms: it is taken as made at
-    /// its end, and no later than a part's deadline.
+    /// The validity, in ms, to give a signature for this policy. A signature counts as made at the
+    /// end of its window, so the window must end by the next deadline.
     ///
-    /// - Parameter sinceMs: the beginning of the proposal's window.
+    /// - Parameter sinceMs: the start of the proposal's window.
     package func stampLastsMs(sinceMs: UInt64, nowMs: UInt64) -> UInt64 {
         let open = deadlines(sinceMs: sinceMs).filter { $0 >= nowMs + StampBuilder.leastMs }
         return min(StampBuilder.afterMs, (open.min() ?? .max) - nowMs)
@@ -44,7 +44,7 @@ extension SignaturePolicy {
 }
 
 extension Proposal {
-    /// How long a stamp made now may hold so that it counts, in ms.
+    /// The validity, in ms, to give a signature made now so that it counts.
     package func stampLastsMs(nowMs: UInt64) -> UInt64 {
         let policy = policy.flatMap { try? SignaturePolicy(text: $0) }
         return policy?.stampLastsMs(sinceMs: sinceMs, nowMs: nowMs) ?? StampBuilder.afterMs

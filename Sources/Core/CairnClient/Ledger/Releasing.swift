@@ -4,16 +4,16 @@ package import Identity
 package import LedgerCore
 import NIOCore
 
-/// Commands of the contract release: files that several people must agree to hand out.
+/// Commands of the `release` contract, for files whose release needs several approvals.
 package enum ReleaseAct: Sendable {
-    /// For what the holder's node prepared, answered by a time in ms since 1970.
+    /// Requests a prepared release, to be answered by `untilMs` (ms since 1970).
     case ask(PreparedRelease, purpose: String, untilMs: UInt64)
-    /// `reason` is a code that stands on the ledger.
+    /// Approves or refuses; `reason` is a code that is recorded on the ledger.
     case answer(Digest, agrees: Bool, reason: String)
-    /// Whom the member's files take from now on, and for how long they can be fetched; 0: a day.
+    /// Sets who must approve the member's releases, and the download period (0 means a day).
     case policy(SignaturePolicy, openMs: UInt64)
 
-    /// The contract's own message.
+    /// The encoded command.
     package var bytes: [UInt8] {
         var command = WireReleaseCommand()
         switch self {
@@ -34,14 +34,14 @@ package enum ReleaseAct: Sendable {
     }
 }
 
-/// What a node keeps for somebody who is about to ask for a file.
+/// Release terms that a node has stored ahead of the request.
 package struct PreparedRelease: Hashable, Sendable {
     package let holder: Identifier
     let terms: Digest
 }
 
 extension CairnHTTPClient {
-    /// Tells the holder's node which record is wanted, and the card that it is to be sealed to.
+    /// Tells the holder's node which record is wanted, and the public keys to encrypt it to.
     package func prepareRelease(
         _ record: String, for card: SealingCard
     ) async throws -> PreparedRelease {
@@ -61,7 +61,7 @@ extension CairnHTTPClient {
         return PreparedRelease(holder: holder, terms: terms)
     }
 
-    /// Fetches a file that all agreed to hand out. It comes once, sealed.
+    /// Downloads an approved release. It is encrypted and can be fetched only once.
     package func fetchRelease(
         _ id: Digest, into sink: @Sendable ([UInt8]) async throws -> Void
     ) async throws {

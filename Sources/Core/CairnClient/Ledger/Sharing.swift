@@ -1,13 +1,13 @@
 import FHIR
 package import LedgerCore
 
-/// Commands of the contract sharing, as people give them.
+/// Commands of the `sharing` contract.
 package enum SharingAct: Sendable {
     /// Lets another member read what was prepared, until a time or until it is ended.
     case share(PreparedShare, with: Identifier, purpose: String, untilMs: UInt64?)
     case end(Digest, reason: String)
 
-    /// The contract's own message.
+    /// The encoded command.
     package var bytes: [UInt8] {
         var command = WireSharingCommand()
         switch self {
@@ -26,20 +26,20 @@ package enum SharingAct: Sendable {
     }
 }
 
-/// Terms that a node keeps until somebody stamps the share that names them.
+/// Terms that a node stores until the share that refers to them is signed.
 package struct PreparedShare: Sendable {
     package let handles: [Identifier]
     package let terms: Digest
-    /// The patient, as the node names them.
+    /// The node's id for the patient.
     package let subject: String
     /// How many records there are now.
     package let count: Int
 }
 
 extension CairnHTTPClient {
-    /// Has terms kept for sharing a patient's records.
+    /// Stores terms on the node for sharing a patient's records.
     ///
-    /// - Parameter records: these alone; none for all.
+    /// - Parameter records: the records to share; empty for all.
     package func prepareShare(subject: String, records: [String]) async throws -> PreparedShare {
         let query = [("subject", subject)] + records.map { ("record", $0) }
         let answer = try await send(

@@ -1,7 +1,7 @@
 import FHIR
 
 extension CairnHTTPClient {
-    /// Where a record, or all that is said of a patient, lies sealed.
+    /// Where the encrypted fragments of a record, or of a patient's records, are stored.
     ///
     /// - Parameter query: `record` or `subject`, as the API takes it.
     package func storagePlaces(
@@ -13,7 +13,7 @@ extension CairnHTTPClient {
                 "/api/v1/storage/places?\(query.name)=\(RequestTarget.segment(query.value))"))
     }
 
-    /// Has the node look at every fragment. Returns when that began, milliseconds since 1970.
+    /// Starts a scrub of all fragments, and returns its start time in ms since 1970.
     package func beginScrub() async throws -> Int {
         let answer = try await send(ClientRequest(.post, "/api/v1/storage/scrub"))
         let began = try JSONDocument(parsing: answer.body).root["beganMs"]?.numberText

@@ -1,20 +1,20 @@
 package import Identity
 package import LedgerCore
 
-/// A transaction that a person stamps and hands to a node.
+/// A signed intent, ready to submit to a node.
 package struct StampedIntent: Sendable {
     package let intentBytes: [UInt8]
     package let stamps: [EStamp]
     /// The transaction's id.
     package let id: Digest
-    /// What a command of records commits to, in order.
+    /// The contents that a `records` command commits to, in order.
     var contents: [WireContent] = []
 
-    /// Stamps a command with the wallet's default key.
+    /// Signs a command with the wallet's default key.
     ///
     /// - Parameters:
-    ///   - lastsMs: how long it may be handed in, from `nowMs` on.
-    ///   - version: of the contract.
+    ///   - lastsMs: how long it is valid, from `nowMs`.
+    ///   - version: the contract version.
     package init(
         contract: String, command: [UInt8], channel: String, wallet: Wallet, nowMs: UInt64,
         lastsMs: UInt64 = StampBuilder.afterMs, nonce: Identifier, version: UInt32 = 1
@@ -27,14 +27,14 @@ package struct StampedIntent: Sendable {
         stamps = [try wallet.defaultKey.stamp(intent: id, purpose: .author)]
     }
 
-    /// An act with all its stamps.
+    /// Wraps an intent whose signatures have all been collected.
     package init(_ act: CollectedAct) {
         intentBytes = act.intentBytes
         id = act.id
         stamps = act.stamps
     }
 
-    /// The wallet's person's intent, from a little before now until so long afterwards.
+    /// An intent by the wallet's owner, valid from shortly before `nowMs` to `nowMs + lastsMs`.
     package static func intent(
         contract: String, version: UInt32 = 1, command: [UInt8], channel: String, wallet: Wallet,
         nowMs: UInt64, lastsMs: UInt64 = StampBuilder.afterMs, nonce: Identifier
@@ -48,12 +48,12 @@ package struct StampedIntent: Sendable {
 }
 
 extension CairnHTTPClient {
-    /// Stamps one command with the wallet's default key and hands it in.
+    /// Signs one command with the wallet's default key and submits it.
     ///
     /// - Parameters:
-    ///   - version: of the contract.
-    ///   - nowMs: from when on it may be handed in; without it, from now.
-    ///   - lastsMs: for how long.
+    ///   - version: the contract version.
+    ///   - nowMs: the signing time; by default, now.
+    ///   - lastsMs: how long it is valid.
     /// - Returns: the transaction's id.
     @discardableResult
     package func submit(
@@ -68,7 +68,7 @@ extension CairnHTTPClient {
         return intent.id
     }
 
-    /// Hands in transactions, and waits until they are in a block.
+    /// Submits transactions, and waits until they are in a block.
     ///
     /// - Returns: a receipt for each that was accepted.
     /// - Throws: ``ClientError``, `refused` with the contract's reason for the first that was not.
@@ -90,7 +90,7 @@ extension CairnHTTPClient {
                     ("Content-Type", "application/x-protobuf"),
                     ("Accept", "application/x-protobuf"),
                 ], body: .bytes(Wire.encode(request), digest: nil)),
-            // What writes a record would be told first that it has a next version already.
+            // A repeated record write would fail as a version conflict, not as a duplicate.
             mayRepeat: intents.allSatisfy(\.contents.isEmpty))
         let response: WireSubmitResponse
         do {
@@ -108,8 +108,8 @@ extension CairnHTTPClient {
         }
     }
 
-    /// Sends intents, and where no answer came the very same once more, for the ledger takes each
-    /// once. Whoever did it by hand would share twice, and end one of the shares.
+    /// Sends intents, and resends them once if the outcome is unknown: the ledger drops duplicates.
+    /// A manual retry would sign a new intent and could, for example, create a second share.
     private func handIn(
         _ request: ClientRequest, mayRepeat: Bool
     ) async throws -> (answer: ClientResponse, isAgain: Bool) {
@@ -121,7 +121,7 @@ extension CairnHTTPClient {
         }
     }
 
-    /// Codes with which a node says that it cannot, not that it will not.
+    /// Error codes that mean a server failure, not a refusal.
     private static let inability: Set = [
         "busy", "damaged", "unavailable", "halted", "storage-full",
     ]
@@ -135,7 +135,7 @@ extension CairnHTTPClient {
             ? .server(status: 503, answer) : .refused(status: 400, answer)
     }
 
-    /// - Parameter isAgain: the ledger may have it from before.
+    /// - Parameter isAgain: this was a retry, so a `duplicate` refusal counts as success.
     private static func receipt(
         _ intent: StampedIntent, _ result: WireSubmitResult, isAgain: Bool
     ) throws -> WriteReceipt {
@@ -158,7 +158,7 @@ extension CairnHTTPClient {
 }
 
 extension ClientError {
-    /// Whether what was asked for may have been done all the same.
+    /// Whether the request may have taken effect despite the error.
     fileprivate var leavesOpen: Bool {
         switch self {
         case .unreachable: true

@@ -1,8 +1,8 @@
 import FHIR
 
-/// The resources of a bundle that is no request, which are sent one by one. What they call each
-/// other only the bundle tells, so those names become `Type/id`: a finding would be nobody's else,
-/// and for all to see.
+/// Splits a bundle that is not a batch or transaction into separate resources. References to
+/// `fullUrl`s are rewritten as `Type/id`; otherwise a record would have no patient and be visible
+/// to all.
 struct BundleParts {
     /// `Type/id` by the `fullUrl` of the entry.
     private var references: [String: String] = [:]
@@ -17,7 +17,7 @@ struct BundleParts {
         }
     }
 
-    /// The id of a resource that has none but in the name of its entry.
+    /// The id in a `urn:uuid:` `fullUrl`, for a resource that has no id.
     private static func id(in name: String) -> String? {
         let scheme = "urn:uuid:"
         let id = String(name.dropFirst(scheme.count))
@@ -32,11 +32,11 @@ struct BundleParts {
         if resource["id"] == nil, let id = entry["fullUrl"]?.string.flatMap(BundleParts.id) {
             edits.append(Edit(offset: 1, deleted: 0, inserted: Array(#""id":"\#(id)","#.utf8)))
         }
-        // A document inside keeps its own names.
+        // A nested Bundle keeps its own references.
         let found = type.isString("Bundle") ? [] : ReferenceFinder.references(in: resource)
         for occurrence in found {
-            // A whole URL can be what something is called for good, such as a code system. Where a
-            // letter lies is no name.
+            // Of `uri` values, rewrite only URNs: a URL can be a canonical identifier, such as a
+            // code system's.
             guard occurrence.kind != .uri || occurrence.text.hasPrefix("urn:"),
                 let reference = references[occurrence.text]
             else { continue }

@@ -25,7 +25,7 @@ enum FileDigest {
         }
     }
 
-    /// SHA-256 and commitment in one pass, and how many bytes there were.
+    /// SHA-256, commitment and size in one pass.
     static func committing(
         path: String, secret: Digest
     ) throws(ClientError) -> (digest: Digest, commitment: Commitment, sizeBytes: Int) {

@@ -1,19 +1,19 @@
 import FHIR
 
-/// What a file is to `cairn load`, told from its name and its first bytes.
+/// How `cairn load` treats a file, judged by its name and first bytes.
 package enum FileKind: Hashable, Sendable {
     /// A Bundle that is POSTed as it is.
     case batch, transaction
     /// Another Bundle, or an array of resources: each resource by itself.
     case bundle
-    /// One resource, or a `.json` file that fails as one.
+    /// One resource, or an invalid `.json` file, which is then reported as a bad resource.
     case resource
     /// One resource on each line.
     case lines
     /// Anything else: a Binary and a DocumentReference.
     case document
 
-    /// Bytes that are looked at. Bundles say their type before their entries, nearly always.
+    /// Bytes to inspect. A Bundle's `type` nearly always precedes its entries.
     static let peekBytes = 4096
 
     /// Looks at the file; reads it whole where a JSON file's first bytes leave its kind open.
@@ -62,8 +62,8 @@ struct JSONPeek {
         byte == 0x20 || byte == 0x0a || byte == 0x0d || byte == 0x09
     }
 
-    /// The values of the named members, as far as they stand before the cut. Escapes end the
-    /// search: the names and values that are asked for have none.
+    /// The values of the named members that precede the cut. An escape ends the search, since the
+    /// wanted names and values have none.
     mutating func members(_ names: Set<String>) -> [String: String] {
         var found = [String: String]()
         skipSpace()
@@ -107,7 +107,7 @@ struct JSONPeek {
         return String(decoding: bytes[start..<at], as: UTF8.self)
     }
 
-    /// Passes one value; false where it is cut off.
+    /// Skips one value; false if it is cut off.
     private mutating func skipValue() -> Bool {
         var depth = 0
         var inString = false

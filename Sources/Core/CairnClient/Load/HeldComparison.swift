@@ -5,7 +5,7 @@ import FHIR
 /// The order of members does not count, numbers are equal digit for digit, and what the server sets
 /// itself is passed over: `id`, `meta.versionId` and `meta.lastUpdated`.
 struct HeldComparison {
-    /// A conditional reference of the file, and what stands in its place on the server.
+    /// A conditional reference in the file, and the server's resolved reference.
     struct Conditional: Hashable {
         /// `Type?query`.
         let query: String
@@ -13,7 +13,7 @@ struct HeldComparison {
     }
 
     private(set) var isEqual = true
-    /// Where the two are equal but for these, only searches tell whether they lead to the same.
+    /// References that differ only by resolution. A search must confirm that each still matches.
     private(set) var conditional: Set<Conditional> = []
 
     init(sent: JSONView, held: JSONView) {

@@ -3,8 +3,8 @@ import Identity
 
 /// Which files a load sends, in which order. It holds names and sizes, never content.
 package struct LoadPlan: Sendable {
-    /// What may be sent at the same time. The phases follow one another, for what comes later
-    /// refers to what came before.
+    /// Groups of files that may be sent concurrently. Phases run in order, because later files
+    /// refer to earlier ones.
     package enum Phase: Int, Sendable, CaseIterable {
         /// Batches about hospitals and practitioners, one after the other in order of name.
         case information
@@ -17,7 +17,7 @@ package struct LoadPlan: Sendable {
         package let sizeBytes: Int
     }
 
-    /// A file that could not be looked at.
+    /// A file that could not be read.
     package struct Unreadable: Sendable {
         package let path: String
         package let error: ClientError
@@ -30,8 +30,8 @@ package struct LoadPlan: Sendable {
 
     package var fileCount: Int { phases.values.reduce(0) { $0 + $1.count } }
 
-    /// Looks at files and folders, these with all that is in them. Names that begin with a dot are
-    /// passed over inside folders, and folders are not followed through symbolic links.
+    /// Scans files and, recursively, folders. Inside folders, it skips dot files and symbolic links
+    /// to folders.
     ///
     /// - Parameter asDocuments: treats every file as a document, whatever it contains.
     package init(paths: [String], asDocuments: Bool = false) {
@@ -67,7 +67,7 @@ package struct LoadPlan: Sendable {
         do throws(ClientError) {
             let size = try OpenFile(path).sizeBytes
             let kind = asDocuments ? .document : try FileKind.of(path: path)
-            // A wallet often lies beside what is loaded, and whoever reads a record would have it.
+            // Wallets often lie beside the data, and loading one would expose its keys to readers.
             guard kind != .document || !SecretFile.hasKeys(path) else {
                 throw ClientError.file(path: path, cause: "contains secret keys and was not loaded")
             }

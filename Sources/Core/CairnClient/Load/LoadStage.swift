@@ -1,7 +1,7 @@
-/// The order in which single resources are sent. A node decides at the write whose record it is,
-/// also by a patient's identifier or through an encounter, so those must be stored by then.
+/// The order in which single resources are sent. The node determines a record's patient at write
+/// time, possibly by identifier or through an encounter, so those must be stored first.
 enum LoadStage: CaseIterable {
-    /// Patients, and what their conditional references name.
+    /// Patients, and the types that their conditional references point to.
     case parties
     case encounters
     case others

@@ -6,7 +6,7 @@ package struct LoadSummary: Sendable {
     package var created = 0
     /// Resources of which a new version was written.
     package var updated = 0
-    /// What the server held already, just so, or the same load replaces later on.
+    /// Resources that the server already had unchanged, or that this load later replaces.
     package var existing = 0
     package var failed = 0
     /// Files that are stored as a Binary with a DocumentReference.
@@ -14,9 +14,9 @@ package struct LoadSummary: Sendable {
     package var seconds = 0.0
     /// The first failures; `failed` counts them all.
     package var failures: [Failure] = []
-    /// Nothing more was sent, for it would have failed too.
+    /// The error that stopped the load, because all further requests would fail too.
     package var stopped: ClientError?
-    /// Whether a failure was the server's, or nobody answered.
+    /// Whether any failure was a server error or a missing response.
     package var hasServerFailure = false
 
     /// Failures that are kept to be listed at the end.
@@ -55,12 +55,12 @@ package struct LoadSummary: Sendable {
     }
 }
 
-/// Where something stands: a file, and what in it.
+/// A position in the input: a file and a part of it.
 package struct LoadPlace: Hashable, Sendable, CustomStringConvertible {
     package let path: String
     package let part: Part
 
-    /// What of a file.
+    /// A part of a file.
     package enum Part: Hashable, Sendable {
         /// All of it: a bundle that is sent as it is, a lone resource, a document.
         case whole
@@ -77,7 +77,7 @@ package struct LoadPlace: Hashable, Sendable, CustomStringConvertible {
         self.part = part
     }
 
-    /// The number of an idempotency key.
+    /// The suffix of this part's idempotency key.
     var number: Int {
         switch part {
         case .whole: 0
@@ -99,7 +99,7 @@ package struct LoadPlace: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// What became of one piece of work.
+/// The outcome of one work item.
 struct LoadResult: Sendable {
     var created = 0
     var updated = 0
@@ -127,7 +127,7 @@ struct LoadResult: Sendable {
             stops = error
         case .server(let status, _):
             hasServerFailure = true
-            // Not ready or full, after all retries: the next request would hear the same.
+            // Still unavailable or full after all retries: further requests would fail too.
             if status == 503 || status == 507 { stops = error }
         case .refused(let status, _):
             if status == 401 { stops = error }
@@ -155,17 +155,16 @@ struct LoadResult: Sendable {
     }
 }
 
-/// What one answered write did.
+/// The effect of one successful write.
 enum LoadEffect: Sendable {
-    /// Something new is there.
+    /// A resource was created.
     case created
-    /// A resource has a new version, or is gone.
+    /// A resource was updated or deleted.
     case updated
     /// Nothing was written.
     case existing
 
-    /// Of a POST: 201 made something new, unless it is the answer of an earlier request under the
-    /// same idempotency key; everything else was there.
+    /// The effect of a POST: created on 201, unless it is an idempotent replay.
     init(creation response: ClientResponse) {
         self = response.status == 201 && !response.isReplay ? .created : .existing
     }
@@ -173,12 +172,12 @@ enum LoadEffect: Sendable {
 
 /// How far a load has come.
 package struct LoadProgress: Sendable {
-    /// Created, updated and found there.
+    /// Resources created, updated or already present.
     package let resources: Int
     package let failed: Int
     package let doneBytes: Int
     package let totalBytes: Int
     package let seconds: Double
-    /// Since the last report.
+    /// Failures since the last report.
     package let failures: [LoadSummary.Failure]
 }

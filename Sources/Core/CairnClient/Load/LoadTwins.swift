@@ -1,10 +1,10 @@
 import FHIR
 
-/// Resources that one load names more than once, with different content: the last one counts, in
-/// the order of the plan. Without this a load that is run again would write one after the other.
+/// Finds resources that occur more than once in a load, so that the last in plan order wins.
+/// Otherwise a repeated load would write each occurrence again.
 actor LoadTwins {
     private let files: [LoadPlan.File]
-    /// The last place of each resource that has several; found when it is first asked for.
+    /// The last position of each repeated resource, computed on first use.
     private var last: [String: LoadPlace]?
 
     init(_ files: [LoadPlan.File]) { self.files = files }
@@ -17,8 +17,8 @@ actor LoadTwins {
     }
 
     private func scan() -> [String: LoadPlace] {
-        // Hashes alone, for a load may have millions: where two are the same by chance, a resource
-        // is noted that has one place only, its own.
+        // Keep only hashes, since a load may have millions. A collision is harmless: it records a
+        // resource's only position as its last.
         var seen: Set<Int> = []
         var last: [String: LoadPlace] = [:]
         var reader = LoadWorkReader(files)

@@ -8,7 +8,7 @@ enum LoadWork: Sendable {
     /// One resource, with the hash of its file. `source` is its place in a parsed bundle or array.
     case entry(LoadPlace, file: Digest, content: [UInt8], source: JSONView?)
     case document(LoadPlan.File)
-    /// What could not be read; it fails in its place.
+    /// Unreadable input, reported as a failure at its position.
     case unreadable(LoadPlace, ClientError, sizeBytes: Int)
 
     var place: LoadPlace {
@@ -75,7 +75,7 @@ struct LoadWorkReader {
                     place, file: digest, content: Array(resource.rawBytes), source: resource)
             }
         }
-        // Its first entries are the newest, and what was deleted has none.
+        // A history lists the newest versions first, and has no resource for deletions.
         guard root["type"]?.isString("history") != true else {
             throw .file(
                 path: file.path,

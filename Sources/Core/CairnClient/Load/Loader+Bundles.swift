@@ -42,14 +42,15 @@ extension Loader {
         do {
             response = try await client.send(request)
         } catch let error as ClientError {
-            // An entry updates what exists: a stamp cannot say which version, the node can.
+            // An entry updates an existing record. A bundle's signature cannot name its version, so
+            // resend unsigned and let the node sign.
             guard case .refused(409, _) = error.asRefusal else { throw error }
             response = try await client.send(plain)
         }
         try await count(response, of: bundle, digest, place: place, into: &result)
     }
 
-    /// Reads the answer entry by entry.
+    /// Counts the response entry by entry.
     private func count(
         _ response: ClientResponse, of bundle: BundleReader, _ digest: Digest, place: LoadPlace,
         into result: inout LoadResult
@@ -72,7 +73,7 @@ extension Loader {
             case 200..<400: break
             case 409
             where entry.request?.method == .put && entry.request?.interaction.changedRecord != nil:
-                // As above: alone it can say what it follows.
+                // Sent on its own, the update's signature can name the version it replaces.
                 try await send(
                     resource: Array(entry.resource?.rawBytes ?? []), place: here, file: digest,
                     source: entry.resource, into: &result)
@@ -99,7 +100,7 @@ extension Loader {
         if isReplay { return .existing }
         switch entry.request?.method {
         case .put, .patch: return status == 201 ? .created : .updated
-        // What was not there has no version to name.
+        // Deleting a missing resource returns no ETag.
         case .delete: return response?["etag"] == nil ? .existing : .updated
         default: return status == 201 ? .created : .existing
         }
@@ -123,12 +124,12 @@ extension Loader {
 }
 
 extension ClientResponse {
-    /// Whether it is the answer of an earlier request with the same idempotency key.
+    /// Whether this replays the response to an earlier request with the same idempotency key.
     var isReplay: Bool { header("idempotency-replayed") == "true" }
 }
 
 extension ClientError {
-    /// A conflict that names its record, as the plain refusal it also is.
+    /// The error with `follows` mapped to a plain 409 refusal.
     var asRefusal: ClientError {
         if case .follows(_, _, let answer) = self { .refused(status: 409, answer) } else { self }
     }

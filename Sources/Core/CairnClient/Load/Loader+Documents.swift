@@ -65,8 +65,8 @@ struct LoadDocument: Hashable, Sendable {
     /// A FHIR id.
     let patient: String?
 
-    /// What both idempotency keys begin with: everything that the two resources depend on, so that
-    /// files of the same bytes under two names, or for two patients, are two documents.
+    /// The prefix of both idempotency keys. It covers all inputs of the two resources, so the same
+    /// bytes under two names, or for two patients, are two documents.
     func key(file: Digest) -> Digest {
         var writer = JSONWriter()
         writer.beginArray()
@@ -78,7 +78,7 @@ struct LoadDocument: Hashable, Sendable {
         return Digest.sha256(writer.bytes)
     }
 
-    /// The DocumentReference. Of a sealed file it does not tell the name.
+    /// The DocumentReference. It omits the name of an end-to-end encrypted file.
     func reference(binary: String, sizeBytes: Int) -> [UInt8] {
         var writer = JSONWriter()
         writer.beginObject()
@@ -112,7 +112,7 @@ struct LoadDocument: Hashable, Sendable {
         return writer.bytes
     }
 
-    /// That its file is sealed.
+    /// Writes the security label of an end-to-end encrypted file.
     private static func writeLabel(to writer: inout JSONWriter) {
         writer.key("securityLabel")
         writer.beginArray()

@@ -2,7 +2,7 @@ import FHIR
 import LedgerCore
 
 extension Loader {
-    /// Another writer may come between twice, not for ever.
+    /// Limits retries after conflicts with concurrent writers.
     private static let attemptsMax = 3
 
     /// Sends one resource: PUT under its id, else POST.
@@ -50,7 +50,7 @@ extension Loader {
         return "/fhir/\(RequestTarget.segment(type))/\(RequestTarget.segment(id))"
     }
 
-    /// Sends one stamped write.
+    /// Sends one signed write.
     func write(
         _ method: ClientRequest.Method, _ target: String, _ body: [UInt8], key: String? = nil,
         follows: StampedRequest.Follows? = nil
@@ -63,11 +63,11 @@ extension Loader {
                 body: .bytes(body, digest: Digest.sha256(body))))
     }
 
-    /// Stores a resource under its id, unless the server holds the same already.
+    /// Stores a resource under its id, unless the server already has identical content.
     ///
-    /// The first request is stamped as a creation: where the resource is there, or was, the node
-    /// refuses it and names the version that a stamp must follow. Only then is anything read and
-    /// compared. An idempotency key would answer for what was changed or deleted since.
+    /// The first request is signed as a create. If the resource exists or existed, the node refuses
+    /// and names the current version; only then is it read and compared. An idempotency key would
+    /// replay the old response even after a later change or deletion.
     private func put(
         _ target: String, _ resource: JSONView, _ place: LoadPlace
     ) async throws -> LoadEffect {
@@ -91,8 +91,8 @@ extension Loader {
                 hint: "try again"))
     }
 
-    /// Whether the newest version at `target` is this resource. What is gone, or is a file too
-    /// large for JSON, is not.
+    /// Whether the newest version at `target` equals this resource. False if it was deleted, or is
+    /// a file too large for JSON.
     private func serverHolds(_ resource: JSONView, at target: String) async throws -> Bool {
         let held: ClientResponse
         do {
@@ -111,7 +111,7 @@ extension Loader {
         return true
     }
 
-    /// Whether a conditional reference still leads to what the server once put in its place.
+    /// Whether a conditional reference still resolves to the stored reference.
     private func leads(_ reference: HeldComparison.Conditional) async throws -> Bool {
         let answer = try await client.send(
             ClientRequest(

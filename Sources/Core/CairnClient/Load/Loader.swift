@@ -6,12 +6,12 @@ import LedgerCore
 /// file's hash and the entry's number; a PUT is sent only where the server does not hold the same.
 package struct Loader: Sendable {
     let client: CairnHTTPClient
-    /// Stamps with the wallet.
+    /// Signs writes.
     let stamps: StampBuilder
     package var options = Options()
-    /// What the run under way names more than once.
+    /// Resources that occur more than once in the current run.
     private(set) var twins = LoadTwins([])
-    /// In a later pass, what the pass before deferred: nothing else is sent or counted again.
+    /// In a retry pass, the deferred items; nothing else is sent or counted again.
     private var due: Set<LoadPlace>?
 
     /// Largest JSON body that a server takes.
@@ -31,8 +31,8 @@ package struct Loader: Sendable {
         self.stamps = stamps
     }
 
-    /// Runs the plan; failures are counted and passed over, until one that concerns all the rest.
-    /// What failed on a conditional reference is sent again for as long as a pass stores anything.
+    /// Runs the plan; failures are counted and skipped, unless they would affect every request.
+    /// Unresolved conditional references are retried as long as a pass stores anything.
     ///
     /// - Parameter report: called after each piece of work, from one task at a time.
     /// - Throws: `CancellationError` alone.

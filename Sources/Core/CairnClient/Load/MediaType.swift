@@ -2,7 +2,7 @@ import Identity
 
 /// The media type of a file, by its first bytes or else its name.
 package enum MediaType {
-    /// Bytes that are looked at: DICOM's mark stands behind 128 others.
+    /// Bytes to inspect: DICOM's magic number follows a 128-byte preamble.
     package static let headBytes = 132
 
     package static func of(name: String, head: [UInt8]) -> String {

@@ -1,5 +1,4 @@
-/// Where mail goes, or comes from: `name@host`, in ASCII and without quotation marks, so that it
-/// can stand in a command as it is.
+/// An email address in unquoted ASCII, safe to insert into an SMTP command.
 package struct MailAddress: Hashable, Sendable, CustomStringConvertible {
     package let name: String
     package let domain: String
@@ -8,7 +7,7 @@ package struct MailAddress: Hashable, Sendable, CustomStringConvertible {
     private static let nameBytesMax = 64
     private static let domainBytesMax = 255
 
-    /// Reads the text; `nil` where it is none of these.
+    /// Parses an address; `nil` if it is invalid.
     package init?(_ text: String) {
         let parts = text.split(separator: "@", omittingEmptySubsequences: false)
         guard parts.count == 2, (1...MailAddress.nameBytesMax).contains(parts[0].utf8.count),

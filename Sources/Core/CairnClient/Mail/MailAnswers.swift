@@ -1,19 +1,19 @@
-/// What a mail server says, taken apart into answers (RFC 5321 section 4.2).
+/// Splits an SMTP server's output into replies (RFC 5321 section 4.2).
 struct MailAnswers {
     private var bytes: [UInt8] = []
 
-    /// Of one answer; servers list what they can do in some hundred bytes.
+    /// Largest reply; an EHLO reply takes a few hundred bytes.
     private static let bytesMax = 16 * 1024
 
-    /// Whether nothing came behind the last answer.
+    /// Whether no bytes follow the last reply.
     var isEmpty: Bool { bytes.isEmpty }
 
     mutating func add(_ piece: some Sequence<UInt8>) { bytes += piece }
 
-    /// The lines of the next answer; `nil` where more of it has to come.
+    /// The lines of the next reply; `nil` if it is incomplete.
     ///
-    /// - Parameter code: with which it has to begin.
-    /// - Throws: `MailServer.Refusal` where it begins with another, or does not end.
+    /// - Parameter code: the expected prefix of the reply code.
+    /// - Throws: `MailServer.Refusal` on another code, or if the reply is too long.
     mutating func next(_ code: String) throws -> [String]? {
         var lines = [String]()
         var start = 0
@@ -22,7 +22,7 @@ struct MailAnswers {
                 decoding: bytes[start..<end].filter { $0 != 0x0d }, as: UTF8.self)
             lines.append(line)
             start = end + 1
-            // The last line has a blank behind its code.
+            // A hyphen after the code marks a continuation line.
             guard line.dropFirst(3).first != "-" else { continue }
             guard line.hasPrefix(code) else {
                 throw MailServer.Refusal(

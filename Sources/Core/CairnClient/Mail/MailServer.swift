@@ -3,31 +3,30 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 
-/// The operator's mail server (SMTP, RFC 5321), spoken to over TLS alone: from the first byte (RFC
-/// 8314), or once it has gone over to it (`StartTLS`).
+/// An SMTP client (RFC 5321) for the operator's mail server. It requires TLS, either implicit (RFC
+/// 8314) or through `StartTLS`.
 ///
-/// One connection for each mail: there are few, and each says the same.
+/// Mail is rare, so each message gets its own connection.
 package struct MailServer: Sendable {
     private let host: String
     private let port: Int
     private let startTLS: Bool
-    /// As it stands in `MAIL FROM` and in the mail itself.
+    /// The address in `MAIL FROM` and the `From` header.
     private let sender: MailAddress
     private let account: (user: String, password: String)?
     private let tls: NIOSSLContext
 
-    /// For mail from programs, and between servers (RFC 6409, RFC 5321).
+    /// The submission and relay ports (RFC 6409, RFC 5321).
     private static let startTLSPorts = [587, 25]
-    /// From the first byte to the last.
+    /// Timeout for the whole SMTP exchange.
     private static let deadline = Duration.seconds(30)
     private static let connectTimeout = TimeAmount.seconds(10)
 
     /// - Parameters:
-    ///   - startTLS: whether the server begins in the clear; `nil`: as is usual at its port.
-    ///   - account: with which the server knows its senders; `nil` where it needs none.
-    ///   - certificates: whom its certificate may be issued by, in PEM; `nil`: whom this machine
-    ///     trusts.
-    /// - Throws: errors of the certificates.
+    ///   - startTLS: whether to use STARTTLS; `nil` decides by port.
+    ///   - account: SMTP credentials, if required.
+    ///   - certificates: trusted CA certificates in PEM; `nil` uses the system's.
+    /// - Throws: if the certificates are invalid.
     package init(
         host: String, port: Int, startTLS: Bool?, sender: MailAddress,
         account: (user: String, password: String)?, certificates: [UInt8]?
@@ -53,13 +52,13 @@ package struct MailServer: Sendable {
         package let description: String
     }
 
-    /// Hands one over; returns once the server has taken it.
+    /// Sends a message, and returns once the server has accepted it.
     ///
     /// - Parameters:
     ///   - subject: printable ASCII.
-    ///   - lines: of the text, printable ASCII.
-    ///   - date: as RFC 5322 has it.
-    ///   - id: of this mail, letters and digits.
+    ///   - lines: the body, printable ASCII.
+    ///   - date: in RFC 5322 format.
+    ///   - id: the message id, letters and digits.
     package func send(
         to receiver: MailAddress, subject: String, _ lines: [String], date: String, id: String
     ) async throws {
@@ -114,13 +113,13 @@ package struct MailServer: Sendable {
             try await talk.say("RCPT TO:<\(receiver)>", "25")
             try await talk.say("DATA", "354")
             try await talk.say(text.joined(separator: "\r\n") + "\r\n.", "250")
-            // It is taken: what comes after that changes nothing.
+            // The message is accepted, so a failed QUIT does not matter.
             _ = try? await talk.say("QUIT", "221")
         }
     }
 }
 
-/// What client and server say to each other in turn.
+/// One SMTP session's commands and replies.
 private struct MailTalk {
     var pieces: NIOAsyncChannelInboundStream<ByteBuffer>.AsyncIterator
     let outbound: NIOAsyncChannelOutboundWriter<ByteBuffer>

@@ -1,14 +1,13 @@
 import NIOCore
 import NIOSSL
 
-/// Goes over to TLS on a connection that begins in the clear (STARTTLS, RFC 3207), and then takes
-/// itself out of the way.
+/// Upgrades a plaintext connection to TLS (STARTTLS, RFC 3207), then leaves the pipeline.
 ///
 /// Contract:
-/// - Nothing is said before that but the node's domain. A server that offers no TLS, or that
-///   somebody on the way keeps from offering it, gets nothing else.
-/// - Nothing that came in the clear is handed on, and no byte may stand behind an answer: somebody
-///   on the way could have put it there, to be taken for the server's word under TLS.
+/// - Only the node's domain is sent in plaintext, even if the server offers no TLS or an attacker
+///   strips the offer.
+/// - No plaintext input is passed on, and no bytes may follow a reply: an attacker could inject
+///   them to be read as if sent under TLS.
 final class StartTLS: ChannelInboundHandler, RemovableChannelHandler {
     typealias InboundIn = ByteBuffer
     typealias InboundOut = ByteBuffer
@@ -21,7 +20,7 @@ final class StartTLS: ChannelInboundHandler, RemovableChannelHandler {
     private var awaited = Awaited.greeting
     private var answers = MailAnswers()
 
-    /// - Parameter domain: as which the node presents itself.
+    /// - Parameter domain: the name sent in EHLO.
     init(_ tls: NIOSSLClientHandler, domain: String) {
         self.tls = tls
         self.domain = domain
@@ -58,7 +57,7 @@ final class StartTLS: ChannelInboundHandler, RemovableChannelHandler {
         case .consent:
             let pipeline = context.pipeline.syncOperations
             try pipeline.addHandler(tls, position: .before(self))
-            // The server greets once: who comes next finds it as if TLS had been there before.
+            // The server greets only once, so synthesise a greeting for the next handler.
             context.fireChannelRead(wrapInboundOut(ByteBuffer(string: "220 TLS\r\n")))
             context.fireChannelReadComplete()
             pipeline.removeHandler(self, promise: nil)

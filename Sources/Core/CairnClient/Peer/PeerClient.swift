@@ -7,36 +7,35 @@ import NIOPosix
 import NIOSSL
 import Synchronization
 
-/// Talks to another member's node over mutual TLS 1.3. Before anything is sent on a connection, the
-/// certificate at its other end is handed to a check.
+/// An HTTP client for another member's node, over mutual TLS 1.3. The peer's certificate is checked
+/// before anything is sent on a connection.
 ///
-/// Whoever makes one calls ``shutdown()``.
+/// Call ``shutdown()`` when done.
 package struct PeerClient: Sendable {
     package let server: ServerAddress
     private let http: HTTPClient
     private let tls: PeerTLS
 
-    /// Connecting takes milliseconds where somebody listens.
+    /// Connecting to a running node takes milliseconds.
     private static let connectTimeout = TimeAmount.seconds(5)
-    /// While it streams, the other side says something every two seconds, or has gone.
+    /// Read timeout for streams, on which a live peer sends something every two seconds.
     package static let streamSilenceSeconds: Int64 = 10
-    /// How long its machine may acknowledge nothing.
+    /// TCP timeout for unacknowledged data.
     private static let goneSeconds: Int = 10
-    /// How long the other side may take for a request, and for its answer, beside what their bytes
-    /// need: it may have to wait for room, to read files, or to store what came.
+    /// Timeout for a request, and again for its response, on top of the transfer time. The peer may
+    /// have to wait for memory, read files or store the data.
     package var patienceMs = 60_000
-    /// Of the slowest connection that still counts: 10 kB a second.
+    /// The slowest supported connection: 10 kB a second.
     private static let bytesPerMs = 10
     /// A genesis is the largest answer that is neither a stream nor a fragment.
     package static let answerBytesMax = WireLimit.genesisBytes
 
     /// - Parameters:
-    ///   - silenceSeconds: how long the other side may say nothing. It counts from the moment at
-    ///     which a request is handed over here: a large one would be given up on its way over a
-    ///     slow connection, and so each time. So this is for streams alone.
-    ///   - connections: how many requests are under way at once.
-    ///   - certificate: what this node shows; asked before each request.
-    ///   - check: refuses a certificate (DER) that is not the sought node's.
+    ///   - silenceSeconds: the read timeout. Use it only for streams: it starts when a request is
+    ///     queued, so a large request on a slow connection would always time out.
+    ///   - connections: the most concurrent requests.
+    ///   - certificate: returns this node's certificate; called before each request.
+    ///   - check: throws if a certificate (DER) is not the expected node's.
     package init(
         server: ServerAddress, silenceSeconds: Int64? = nil, connections: Int = 8,
         certificate: @escaping @Sendable () -> NodeCertificate,
@@ -79,8 +78,8 @@ package struct PeerClient: Sendable {
         }
     }
 
-    /// Closes all connections. A stream's other side is not listening while it writes, and answers
-    /// the farewell of TLS late or never: nobody waits for that.
+    /// Closes all connections. It waits only briefly, because a streaming peer answers TLS
+    /// close_notify late or never.
     package func shutdown() async {
         let (done, finish) = AsyncStream.makeStream(of: Never.self)
         http.shutdown { _ in finish.finish() }
@@ -149,7 +148,7 @@ package struct PeerClient: Sendable {
         }
     }
 
-    /// Passes another client's request on, and gives the answer as it comes, of any status.
+    /// Proxies another client's request and streams the response, whatever its status.
     ///
     /// - Parameter bodyBytes: the body's length, where that is known.
     package func relay<Body: AsyncSequence & Sendable>(
@@ -199,7 +198,7 @@ package struct PeerClient: Sendable {
     }
 }
 
-/// TLS with the certificate of the moment.
+/// Caches the TLS configuration for the node's current certificate.
 private final class PeerTLS: Sendable {
     private let certificate: @Sendable () -> NodeCertificate
     private let newest: Mutex<(certificate: [UInt8], configuration: TLSConfiguration)>
@@ -228,22 +227,22 @@ private final class PeerTLS: Sendable {
         ]
         tls.privateKey = .privateKey(
             try NIOSSLPrivateKey(bytes: certificate.privateKey, format: .der))
-        // No list of authorities decides here, but the ledger: TLS proves that the other side holds
-        // the key of its certificate, and the client's check says whether it is the right one.
+        // The ledger replaces CA validation: TLS proves that the peer holds its certificate's key,
+        // and the client's check decides whether it is the right key.
         tls.certificateVerification = .none
         return tls
     }
 }
 
-/// Why another node gave no answer.
+/// Why a request to another node failed.
 package enum PeerError: Error, Sendable {
-    /// No connection: what was to be sent has not left.
+    /// No connection was made, so nothing was sent.
     case unreachable(server: String, cause: String)
-    /// The certificate at the other end is not the sought node's: nothing was sent.
+    /// The peer's certificate is not the expected node's; nothing was sent.
     case stranger(any Error)
     /// The connection broke: what was sent may have arrived.
     case broken(server: String, cause: String)
-    /// The other node will not or cannot, and says why.
+    /// The peer responded with an error.
     case refused(status: Int, ClientError.Answer)
 
     struct NoCertificate: Error {}
@@ -265,7 +264,7 @@ package enum PeerError: Error, Sendable {
         }
     }
 
-    /// One line for a person.
+    /// A one-line message for the user.
     package var message: String {
         switch self {
         case .unreachable(let server, let cause): "no response from \(server): \(cause)"

@@ -15,7 +15,7 @@ package struct RelayedAnswer: Sendable {
     /// The first value of a header field.
     package func header(_ name: String) -> String? { response.headers.first(name: name) }
 
-    /// Hands the body on piece by piece. May be called once.
+    /// Streams the body to `take`. May be called once.
     package func forEach(_ take: (ByteBuffer) async throws -> Void) async throws {
         for try await piece in response.body { try await take(piece) }
     }

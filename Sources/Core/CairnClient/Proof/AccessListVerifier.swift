@@ -1,10 +1,10 @@
 import Contracts
 package import LedgerCore
 
-/// Checks a list of who read a patient's records at a node, offline: that the node committed on the
-/// ledger to exactly these receipts, and to no other of this patient.
+/// Verifies offline that a list holds exactly the audit events that a node committed to on the
+/// ledger for one patient.
 ///
-/// What a node never wrote down cannot show here (docs/guides/audit-log.md).
+/// It cannot detect reads that the node never logged (docs/guides/audit-log.md).
 package struct AccessListVerifier: Sendable {
     let proofs: ProofVerifier
 
@@ -39,7 +39,7 @@ package struct AccessListVerifier: Sendable {
             restarts: state.restarts, committedMs: state.atMs, proof: report)
     }
 
-    /// The receipts with their digests, and what the map must have of them.
+    /// Parses the audit events, and computes their digests and the patient's expected map entry.
     private func read(
         _ list: WireAccessList, _ subject: Identifier
     ) throws -> (WireSubjectAccess, [ProvenAccess.Entry], [Digest]) {
@@ -76,14 +76,14 @@ package struct AccessListVerifier: Sendable {
         return (access, entries, digests)
     }
 
-    /// What a receipt counts as; `nil` where it says who read, and has a hash for that as well.
+    /// An audit event's digest; `nil` if it has both a reader and a hash in place of the reader.
     private func digest(of receipt: WireAccessReceipt, _ listed: WireListedAccess) -> Digest? {
         guard !listed.reader.isEmpty else { return AccessChain.digest(of: receipt) }
         guard receipt.withoutReader.rest == receipt else { return nil }
         return Digest(listed.reader).map { AccessChain.digest(of: receipt, reader: $0) }
     }
 
-    /// The way to the subject's place in the map, with what must stand there.
+    /// The Merkle proof of the patient's expected map entry, or of its absence.
     private func proof(_ list: WireAccessList, _ access: WireSubjectAccess) -> StateProof? {
         let siblings = list.path.compactMap { Digest($0) }
         guard siblings.count == list.path.count else { return nil }
@@ -101,7 +101,7 @@ package struct AccessListVerifier: Sendable {
     }
 }
 
-/// Why a list does not hold.
+/// Why an access list is invalid.
 package typealias AccessListRefusal = VerifierRefusal<AccessListFault>
 
 /// Stable codes.
@@ -112,38 +112,37 @@ package enum AccessListFault: String, Sendable, CaseIterable {
     case notProven = "not-proven"
     case otherSubject = "other-subject"
     case disordered
-    /// A receipt is missing, was changed, or is none of the node's.
+    /// An audit event is missing, altered or not from this node.
     case incomplete
-    /// It does not go on from an earlier list.
+    /// The list does not extend an earlier one.
     case rewritten
 }
 
-/// Everything that was read of a patient at one node, up to a moment.
+/// All reads of a patient's records at one node, up to a point in time.
 package struct ProvenAccess: Sendable {
     package let subject: Identifier
     package let node: Identifier
     package let member: Identifier
     /// The oldest first.
     package let entries: [Entry]
-    /// What each of them counts as.
+    /// The digest of each entry.
     let digests: [Digest]
-    /// How often the node's journal went on from an older one: what was read in between is not in
-    /// it.
+    /// How often the node's audit log was restored from an older copy, losing the reads since.
     package let restarts: UInt32
-    /// When the ledger took the node's word, in ms since 1970.
+    /// When the node's commitment reached the ledger, in ms since 1970.
     package let committedMs: UInt64
     package let proof: ProofReport
 
     /// One read.
     package enum Entry: Sendable {
-        /// Without who read, where the member does not tell patients.
+        /// The reader is omitted if the member does not disclose readers to patients.
         case shown(WireAccessReceipt)
-        /// It counts, and is not shown yet; a code says why.
+        /// Committed to but not disclosed yet; a code gives the reason.
         case withheld(because: String)
     }
 
-    /// Refuses this list where it does not begin with all of an earlier one: a list holds by itself
-    /// also where its node dropped a receipt before it committed anew.
+    /// Throws unless this list extends an earlier one. On its own, a list also verifies if the node
+    /// dropped an audit event and committed again.
     package func require(continuing earlier: ProvenAccess) throws(AccessListRefusal) {
         guard earlier.subject == subject, earlier.node == node else {
             throw AccessListRefusal(

@@ -1,7 +1,7 @@
 package import FHIR
 import LedgerCore
 
-/// Makes disclosures, for whoever holds a proof with its content.
+/// Builds a selective disclosure from a proof that includes its content.
 package enum DisclosureMaker {
     /// A disclosure file, and how much of the resource it shows.
     package struct Made: Sendable {
@@ -10,11 +10,11 @@ package enum DisclosureMaker {
         package let hidden: Int
     }
 
-    /// Why there is none.
+    /// Why a disclosure cannot be made.
     package enum Problem: Error, Hashable, Sendable {
-        /// The proof has no content, or another one than was committed to.
+        /// The proof has no content, or content that does not match the commitment.
         case notOpened
-        /// The version was committed to as a whole: nobody can prove a part of it.
+        /// The version has no per-element commitment.
         case notByElements
         /// A path names nothing.
         case selection(ElementSelection.Problem)
@@ -23,7 +23,7 @@ package enum DisclosureMaker {
     /// The disclosure of the elements that the paths name.
     ///
     /// - Parameters:
-    ///   - file: a proof file with an opening; nothing of that goes along.
+    ///   - file: a proof file with an opening, which is left out of the result.
     ///   - paths: as `ElementSelection` reads them.
     /// - Throws: `Problem`, and `MalformedBytes` where the file is no proof.
     package static func make(proof file: [UInt8], only paths: [String]) throws -> Made {

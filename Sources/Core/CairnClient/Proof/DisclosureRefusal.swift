@@ -1,27 +1,27 @@
 import LedgerCore
 
-/// Why a disclosure does not hold, where its proof does.
+/// Why a disclosure is invalid although its proof is valid.
 package typealias DisclosureRefusal = VerifierRefusal<DisclosureFault>
 
-/// What does not hold. The raw values are stable, and stand in docs/reference/proof-format.md.
+/// The failed check. The raw values are stable; see docs/reference/proof-format.md.
 package enum DisclosureFault: String, Sendable, CaseIterable {
     /// The file is no disclosure, or a byte of it was altered.
     case damaged = "disclosure-damaged"
     /// The proof is of no record, or of a version that was committed to as a whole.
     case notByElements = "not-by-elements"
-    /// What is shown is not a path with a value.
+    /// A disclosed element is not a valid path and value.
     case elementMalformed = "element-malformed"
-    /// The pieces are not in the order of their places.
+    /// The pieces are not in leaf order.
     case elementDisordered = "element-disordered"
-    /// A place of the tree is neither shown nor hidden: something was taken out.
+    /// A leaf is neither disclosed nor covered by a hash: a piece was removed.
     case elementMissing = "element-missing"
-    /// A place of the tree is taken twice: something was put in.
+    /// A leaf is covered twice: a piece was inserted.
     case elementAdded = "element-added"
-    /// Path, value or hash is not what was stamped.
+    /// A path, value or hash does not match the signed commitment.
     case elementAltered = "element-altered"
     /// Two elements cannot be in one resource.
     case elementContradicts = "element-contradicts"
-    /// It is not shown what kind of resource this is.
+    /// `resourceType` is not disclosed.
     case resourceTypeHidden = "resource-type-hidden"
 
     init(_ fault: ElementTree.Fault) {

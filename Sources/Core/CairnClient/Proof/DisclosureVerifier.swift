@@ -1,8 +1,8 @@
 import FHIR
 package import LedgerCore
 
-/// Checks a disclosure offline: its proof, as ``ProofVerifier`` does, and that the elements shown
-/// are among those that the proven version was committed to by.
+/// Verifies a disclosure offline: its proof, as ``ProofVerifier`` does, and that the disclosed
+/// elements match the proven version's commitment.
 package struct DisclosureVerifier: Sendable {
     let proofs: ProofVerifier
 
@@ -49,7 +49,7 @@ package struct DisclosureVerifier: Sendable {
             shown: elements.count, leaves: Int(disclosure.size))
     }
 
-    /// The file, well formed.
+    /// Parses the file and checks its structure.
     private func read(_ bytes: [UInt8]) throws -> (WireDisclosure, [ElementTree.Piece]) {
         do {
             let disclosure = try DisclosureFile.read(bytes)
@@ -89,12 +89,12 @@ package struct DisclosureVerifier: Sendable {
     }
 }
 
-/// What a disclosure that holds says.
+/// The content of a valid disclosure.
 package struct DisclosureReport: Hashable, Sendable {
     package let proof: ProofReport
     /// The elements that are shown, as a resource.
     package let resource: [UInt8]
-    /// How many they are.
+    /// The number of disclosed elements.
     package let shown: Int
     /// Leaves of the tree: how many elements the whole resource has at most.
     package let leaves: Int

@@ -2,14 +2,14 @@ import Contracts
 package import Identity
 package import LedgerCore
 
-/// Checks the certificate of an erasure offline: that the ledger says what it says, and that the
-/// node of every member that held the records signed that nothing is left of them.
+/// Verifies an erasure certificate offline: that it matches the ledger, and that the node of every
+/// member that held the records signed that nothing is left of them.
 ///
 /// This is attested destruction: nobody can show that no copy was ever made
 /// (docs/guides/erasure.md).
 package struct ErasureVerifier: Sendable {
     let proofs: ProofVerifier
-    /// Whose timestamps are believed; without it a stamp in the certificate is passed over.
+    /// The trusted timestamp authority; if `nil`, the certificate's timestamp is ignored.
     let authority: TimestampAuthority?
 
     package init(trust: ProofTrust, authority: TimestampAuthority? = nil) {
@@ -52,7 +52,7 @@ package struct ErasureVerifier: Sendable {
             stampedMs: try await stamped(certificate, proof))
     }
 
-    /// A receipt that the ledger names, signed by the node that reported.
+    /// Checks that a receipt matches the ledger and is signed by the reporting node.
     private func holder(
         _ named: WireErasureHolder, _ signed: WireSignedReceipt, _ report: ProofReport
     ) throws -> ProvenErasure.Holder {
@@ -60,7 +60,7 @@ package struct ErasureVerifier: Sendable {
             throw ErasureRefusal(.receiptInvalid, "a receipt does not match the one on the ledger")
         }
         guard let node = Identifier(named.node), let member = Identifier(named.member),
-            // It may have had another one since.
+            // The node may have rotated its key since.
             let key = report.stampKeys[node]?.lazy.compactMap({ try? ParsedKey($0) })
                 .first(where: { (try? signed.read(key: $0)) != nil }),
             let receipt = try? signed.read(key: key), Identifier(receipt.node) == node
@@ -68,7 +68,7 @@ package struct ErasureVerifier: Sendable {
         return ProvenErasure.Holder(member: member, node: node, key: key, receipt: receipt)
     }
 
-    /// Refuses where the custodian's node does not speak of every record.
+    /// Throws unless the custodian's receipt covers every record.
     private func requireAll(
         _ state: WireErasureState, _ holders: [ProvenErasure.Holder]
     ) throws {
@@ -80,7 +80,7 @@ package struct ErasureVerifier: Sendable {
         }
     }
 
-    /// When a timestamp authority says that the ledger held it, at the latest.
+    /// Verifies the timestamp, an upper bound on when the erasure was on the ledger.
     private func stamped(
         _ certificate: WireErasureCertificate, _ proof: [UInt8]
     ) async throws -> UInt64? {
@@ -110,7 +110,7 @@ package struct ErasureVerifier: Sendable {
     }
 }
 
-/// Why a certificate does not hold.
+/// Why an erasure certificate is invalid.
 package typealias ErasureRefusal = VerifierRefusal<ErasureFault>
 
 /// Stable codes.
@@ -122,10 +122,10 @@ package enum ErasureFault: String, Sendable, CaseIterable {
     /// The ledger does not say that every holder has reported.
     case notDone = "not-done"
     case receiptMissing = "receipt-missing"
-    /// A receipt is another one, or not signed by its node, or leaves a record out.
+    /// A receipt does not match the ledger, is not signed by its node, or omits a record.
     case receiptInvalid = "receipt-invalid"
     case timestampInvalid = "timestamp-invalid"
-    /// A node's answer is malformed, not signed by it, or to another question.
+    /// A node's response is malformed, not signed by it, or for another request.
     case answerInvalid = "answer-invalid"
     /// A node says that something is left.
     case present
@@ -148,13 +148,13 @@ package struct ProvenErasure: Sendable {
         let key: ParsedKey
         package let receipt: WireErasureReceipt
 
-        /// Providers that the node could not ask, and since when they are none of its own: what
-        /// they may have is sealed, and its keys are destroyed.
+        /// Storage backends that the node could not check, and when each was removed. Any fragments
+        /// left there are encrypted under destroyed keys.
         package var unasked: [(provider: String, leftMs: UInt64)] {
             receipt.providers.filter { $0.leftMs > 0 }.map { ($0.provider, $0.leftMs) }
         }
 
-        /// Reads what this holder's node answers now. Returns how many providers it cannot ask.
+        /// Verifies the node's statement of absence. Returns how many backends it could not check.
         ///
         /// - Throws: ``ErasureRefusal``: `present` where something is left, `answerInvalid`.
         @discardableResult

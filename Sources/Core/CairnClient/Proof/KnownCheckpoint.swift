@@ -1,9 +1,9 @@
 import LedgerCore
 
-/// A checkpoint that the checker has kept, against the log that a proof shows: what was rolled back
-/// or forked since shows here, however many members signed the other log.
+/// Compares a proof's log with a checkpoint that the verifier has kept. This detects a later
+/// rollback or fork, however many members signed the other log.
 enum KnownCheckpoint {
-    /// Refuses unless the checkpoint's log goes on from the known one.
+    /// Throws unless the checkpoint's log extends the known one.
     static func check(
         _ known: Checkpoint, _ proof: WireProof, _ checkpoint: Checkpoint,
         report: inout ProofReport

@@ -2,9 +2,9 @@ import Contracts
 import LedgerCore
 import StandardContracts
 
-/// What the replayed transactions lead to.
+/// The state after the replay.
 extension MembershipReplay {
-    /// The finality quorum. An unreadable entry cannot come of a replay; it would count as strict.
+    /// The finality quorum. Replay cannot produce an unreadable entry; one would mean two thirds.
     var quorum: WireFinalityQuorum { (try? Consensus.quorum(state)) ?? .twoThirds }
 
     /// How often the members changed the quorum.
@@ -12,15 +12,14 @@ extension MembershipReplay {
         (try? state.value(.quorum, as: WireQuorumState.self))?.changes.count ?? 0
     }
 
-    /// The members' checkpoint keys, after all that was replayed: whoever was struck signs for
-    /// nobody.
+    /// The current checkpoint keys of the members that have not been removed.
     var memberKeys: [Identifier: [UInt8]] {
         everyMemberKey.filter { id, _ in
             (try? state.value(.member(id), as: WireMemberState.self))?.isStruck == false
         }.compactMapValues(\.first)
     }
 
-    /// The keys of all that ever were members, and the ones that they replaced, the newest first.
+    /// Current and former checkpoint keys of all past and present members, newest first.
     var everyMemberKey: [Identifier: [[UInt8]]] {
         var keys = [Identifier: [[UInt8]]]()
         for id in state.writes.compactMap({ StateKey.memberID(inKey: $0.key) }) {
@@ -34,8 +33,7 @@ extension MembershipReplay {
         return keys
     }
 
-    /// The keys with which nodes stamped, retired ones' too, after all that was replayed; of each
-    /// the newest first.
+    /// Current and former signing keys of all nodes, including retired ones, newest first.
     var stampKeys: [Identifier: [PublicKey]] {
         var keys = [Identifier: [PublicKey]]()
         for write in state.writes where StateEntryText.kind(write.key) == .node {

@@ -13,7 +13,7 @@ struct MembershipReplay {
     private var timeMs: UInt64
     /// Activations that are yet to come, in the order of the log.
     private var activations: ArraySlice<ActivationSeal>
-    /// A height that the next transaction is known to have reached.
+    /// A lower bound on the height of the next transaction.
     private var height: UInt64 = 1
 
     init(
@@ -35,10 +35,10 @@ struct MembershipReplay {
         }
     }
 
-    /// Replays every membership transaction in the order of the log, and the subject, where there
-    /// is one, at its place among them.
+    /// Replays the membership transactions in log order, and the subject (the proven transaction),
+    /// if any, at its position among them.
     ///
-    /// - Parameter seal: of the subject's block; `nil` where the proof has no subject.
+    /// - Parameter seal: the header leaf of the subject's block; `nil` without a subject.
     mutating func run(
         _ proof: WireProof, _ seal: SubjectSeal?
     ) throws(ProofRefusal) -> ProvenSubject? {
@@ -62,7 +62,7 @@ struct MembershipReplay {
                 subject = try self.subject(proof, seal)
             }
             try membership(proven, number: index + 1, seal)
-            // Now it is known to lie in the log, so that there is a next number.
+            // The leaf was just verified to be in the log, so this cannot overflow.
             next = proven.leaf + 1
         }
         if let seal, subject == nil { subject = try self.subject(proof, seal) }
@@ -70,8 +70,7 @@ struct MembershipReplay {
         return subject
     }
 
-    /// A block begins, where every block is seen: the activation that waits for its height, if
-    /// there is one, takes effect.
+    /// Applies the activation pending for `height`, if any. For callers that see every block.
     mutating func begin(height: UInt64) throws(ProofRefusal) {
         do {
             guard height > 0, try ContractVersions.table(state).pending.height == height else {
@@ -86,8 +85,8 @@ struct MembershipReplay {
         self.height = height
     }
 
-    /// Lets the activations take effect whose block begins before `leaf`. Each must be one that
-    /// waits for that height.
+    /// Applies the activations whose block begins before `leaf`. Each must be pending for that
+    /// height.
     private mutating func activate(before leaf: UInt64) throws(ProofRefusal) {
         while let next = activations.first, next.leaf < leaf {
             activations.removeFirst()
@@ -108,17 +107,17 @@ struct MembershipReplay {
         }
     }
 
-    /// A node as the replayed transactions have it, retired ones too.
+    /// A node in the replayed state, even if retired.
     func node(_ id: Identifier) -> WireNodeDescription? {
         (try? state.value(.node(id), as: WireNodeState.self))?.description_p
     }
 
-    /// A key as the replayed transactions have it, revoked ones too.
+    /// A key in the replayed state, even if revoked.
     func key(_ id: Digest) -> PublicKey? {
         (try? state.value(.key(id), as: WireKeyState.self)).flatMap { try? PublicKey($0.key) }
     }
 
-    /// A member as the replayed transactions have it.
+    /// A member in the replayed state.
     func member(_ id: Identifier) -> WireMemberDescription? {
         (try? state.value(.member(id), as: WireMemberState.self))?.description_p
     }
@@ -137,7 +136,7 @@ struct MembershipReplay {
         guard kinds.contains(where: { $0.rawValue == contract }) else {
             throw ProofRefusal(.membershipInvalid, "\(what) does not affect membership")
         }
-        // The block's time is not in the proof: it lies in the window and after what came before.
+        // The proof lacks the block's time, so use the earliest possible one.
         timeMs = max(timeMs, transaction.intent.notBeforeMs)
         if let seal, proven.leaf < seal.leaf, timeMs > seal.header.timeMs {
             throw ProofRefusal(.membershipInvalid, "\(what) is newer than the block after it")
@@ -162,8 +161,8 @@ struct MembershipReplay {
             throw ProofRefusal(.sealInvalid, "the block is older than the preceding transactions")
         }
         timeMs = seal.header.timeMs
-        // Earlier versions are the log's matter, not this proof's: they are taken as given, so that
-        // the contract can judge author, stamps and window.
+        // Assume that the earlier versions exist, which this proof does not cover, so that the
+        // contract can check author, signatures and window.
         var assumed = state
         for (record, version) in subject.earlier {
             var entry = WireRecordState()
@@ -179,7 +178,7 @@ struct MembershipReplay {
             hops: hops(of: transaction))
     }
 
-    /// The member of the subject's author. Whose key stamped as author must be that person.
+    /// The member of the subject's author. Throws if another person's key signed as author.
     private func author(of transaction: UnverifiedTransaction) throws(ProofRefusal) -> Identifier {
         let author = transaction.intent.author
         let person = try? state.value(.person(author), as: WirePersonState.self)
@@ -199,10 +198,10 @@ struct MembershipReplay {
         return member
     }
 
-    /// Who handed over to whom, by the keys as they are at that place; the contract has accepted
-    /// the chain.
+    /// The hand-overs of a chain that the contract has accepted, with the keys' owners at that
+    /// point.
     private func hops(of transaction: UnverifiedTransaction) -> [ProofReport.Hop] {
-        // Before version 2 hand-overs were refused, and links of other stamps meant nothing.
+        // Version 1 refused hand-overs and ignored the links between signatures.
         guard transaction.intent.contractVersion > 1,
             let chain = try? HandOverChain(transaction.stamps)
         else { return [] }
@@ -225,14 +224,14 @@ struct MembershipReplay {
             roles: known?.roles ?? [], key: key.description)
     }
 
-    /// A transaction whose stamps hold, and the node that handed it in.
+    /// A transaction with verified signatures, and the node that submitted it.
     private struct Stamped {
         let verified: VerifiedTransaction
         let node: Identifier
     }
 
-    /// Checks the stamps of people first, then the node's: what was altered fails the earliest one
-    /// that covers it, whether or not the log holds it.
+    /// Verifies people's signatures, then the node's. A change thus fails the first signature that
+    /// covers it, whether or not the transaction is in the log.
     private func stamped(
         _ transaction: UnverifiedTransaction, _ proven: WireProvenTransaction, what: String,
         refusal: ProofRefusal.Reason
@@ -255,7 +254,7 @@ struct MembershipReplay {
             verified: verified, node: try checkSubmission(transaction, proven, what: what))
     }
 
-    /// Refuses unless a transaction lies in the log where the proof says.
+    /// Throws unless the transaction is in the log at the stated leaf.
     private func place(
         _ transaction: UnverifiedTransaction, _ proven: WireProvenTransaction, what: String
     ) throws(ProofRefusal) {
@@ -288,8 +287,7 @@ struct MembershipReplay {
         }
     }
 
-    /// Which hop of the subject does not hold; `nil` where the contract's refusal is about
-    /// something else.
+    /// Describes the invalid hand-over; `nil` if the contract refused for another reason.
     private func handOverFault(
         _ no: Refusal, _ transaction: UnverifiedTransaction
     ) -> ProofRefusal? {
@@ -309,7 +307,7 @@ struct MembershipReplay {
             "signature \(place + 1), the \(words) by \(holder(stamp.key).words), \(kind.words)")
     }
 
-    /// The node's one signature over the root of what it handed in.
+    /// Verifies the node's signature over the Merkle root of its submission.
     private func checkSubmission(
         _ transaction: UnverifiedTransaction, _ proven: WireProvenTransaction, what: String
     ) throws(ProofRefusal) -> Identifier {

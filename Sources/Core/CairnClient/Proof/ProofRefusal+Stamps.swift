@@ -1,7 +1,7 @@
 import LedgerCore
 
 extension ProofRefusal {
-    /// The subject's first stamp that does not hold, by its own reason.
+    /// The refusal for the proven transaction's first invalid signature.
     init(_ problem: StampProblem) {
         switch problem {
         case .unknownKey(_, let place):
@@ -34,7 +34,7 @@ extension ProofRefusal {
 }
 
 extension HandOverChain.Fault.Kind {
-    /// What is wrong with it, for a person.
+    /// The fault as a phrase for error messages.
     var words: String {
         switch self {
         case .broken: "does not chain to the previous signature"

@@ -1,8 +1,8 @@
 package import LedgerCore
 
-/// What a proof that holds says.
+/// The facts that a valid proof establishes.
 package struct ProofReport: Hashable, Sendable {
-    /// Checks in order, for a person.
+    /// The checks performed, in order, for display.
     package var steps: [Step] = []
     package var network: String = ""
     package var channel: String = ""
@@ -15,22 +15,21 @@ package struct ProofReport: Hashable, Sendable {
     /// The block's height and time (ms since 1970).
     package var height: UInt64 = 0
     package var timeMs: UInt64 = 0
-    /// The content that the proof opens, where it does.
+    /// The record's content, if the proof includes it.
     package var content: [UInt8]?
-    /// Who stamped the transaction, in the order of the stamps.
+    /// The transaction's signers, in signature order.
     package var signers: [Signer] = []
     /// Who handed the record over to whom, in order.
     package var hops: [Hop] = []
-    /// What the proof says of an entry of the state, where it does.
+    /// The proven state entry, if any.
     package var state: ProvenEntry?
-    /// The keys that nodes had, as the proven membership has them, and those with which members
-    /// signed checkpoints; of each the newest first.
+    /// Current and former signing keys of nodes and checkpoint keys of members, newest first.
     package var stampKeys: [Identifier: [PublicKey]] = [:]
     package var checkpointKeys: [Identifier: [[UInt8]]] = [:]
     /// The member of each node, retired ones too.
     package var nodeMembers: [Identifier: Member] = [:]
-    /// The latest time at which, or later, a quorum cosigned the checkpoint, in seconds since 1970:
-    /// each signer writes its own, and any.
+    /// The latest time at or after which a quorum cosigned, in seconds since 1970. Each signer
+    /// states its own time, which is not verified.
     package var checkpointSeconds: UInt64 = 0
     /// Leaves of the checkpoint's log.
     package var checkpointSize: UInt64 = 0
@@ -48,12 +47,12 @@ package struct ProofReport: Hashable, Sendable {
         package let to: Holder
     }
 
-    /// One stamp, and who made it.
+    /// One signature and its signer.
     package struct Signer: Hashable, Sendable {
         package let purpose: StampPurpose
         package let holder: Holder
 
-        /// What the stamp says, in a word.
+        /// The signature's purpose, as one word.
         package var act: String {
             switch purpose {
             case .author: "author"
@@ -71,7 +70,7 @@ package struct ProofReport: Hashable, Sendable {
         }
     }
 
-    /// Whoever holds a key, as the proven membership has it.
+    /// A key's owner, according to the proven membership.
     package struct Holder: Hashable, Sendable {
         /// Empty where it is a node's key.
         package let person: String
@@ -81,7 +80,7 @@ package struct ProofReport: Hashable, Sendable {
         package let member: String
         package let memberName: String
         package let roles: [String]
-        /// Id of the key that stamped.
+        /// The signing key's id.
         package let key: String
 
         fileprivate var who: String {

@@ -44,7 +44,7 @@ enum GenesisSeal {
     }
 }
 
-/// The last block before contract versions took effect: what follows its seal runs them.
+/// The header leaf of the last block before new contract versions took effect.
 struct ActivationSeal {
     /// The first height at which they are in force.
     let height: UInt64
@@ -67,7 +67,7 @@ struct ActivationSeal {
         leaf = proven.leaf
     }
 
-    /// All of a proof, in the order of the log.
+    /// Verifies all activations in a proof, which must be in log order.
     static func all(
         _ proof: WireProof, network: Digest, channel: String, _ log: ProvenLog
     ) throws(ProofRefusal) -> [ActivationSeal] {
@@ -83,7 +83,7 @@ struct ActivationSeal {
     }
 }
 
-/// The seal of the subject's block: when it was committed, and between which leaves.
+/// The header leaf of the proven transaction's block, with its time and range of leaves.
 struct SubjectSeal {
     let header: Header
     let leaf: UInt64

@@ -1,11 +1,11 @@
 package import LedgerCore
 
-/// What whoever checks a proof trusts beforehand, from a file that came by another way.
+/// A verifier's trust anchor, from a file obtained independently of the proof.
 package enum ProofTrust: Sendable {
     /// The network's founding file.
     case genesis([UInt8])
-    /// Checkpoint keys of members, as C2SP writes them: one for each line. That quorum of them
-    /// must have signed, whatever a proof says of the network's: a prover can omit a vote.
+    /// Members' checkpoint keys in C2SP format, one per line. This quorum of them must have signed,
+    /// whatever quorum the proof shows, because a prover can omit a vote.
     case keys([NoteKey], quorum: WireFinalityQuorum = .majority)
 
     /// Most keys in a file; a network has some hundred members.
@@ -18,10 +18,9 @@ package enum ProofTrust: Sendable {
         case repeatedKey(String)
     }
 
-    /// Reads a genesis file, or a text of checkpoint keys: one on each line, `#` begins a comment.
-    /// A log's own key, which discovery lists beside the members', is passed over: what makes a
-    /// checkpoint final, and what a proof carries, are the members' cosignatures. A line
-    /// `quorum two-thirds` asks for more than a majority of the keys.
+    /// Parses a genesis file, or checkpoint keys, one per line, where `#` begins a comment. The
+    /// log's own key, which discovery also lists, is ignored: only members' cosignatures make a
+    /// checkpoint final. A line `quorum two-thirds` requires more than two thirds of the keys.
     package init(file bytes: [UInt8]) throws(Problem) {
         if (try? Genesis(bytes: bytes)) != nil {
             self = .genesis(bytes)

@@ -1,19 +1,17 @@
 package import LedgerCore
 
-/// Checks a proof offline: it needs the proof's bytes and what is trusted beforehand, nothing else.
+/// Verifies a proof offline, given only its bytes and a trust anchor.
 ///
-/// Nothing that the proof brings is believed: the genesis is the trusted one or lies in the log
-/// that trusted keys signed; who the members and people are is replayed by the contracts from
-/// transactions in that log; and the checkpoint must carry cosignatures of a quorum of the members
-/// so found.
+/// Nothing in the proof is trusted. The genesis must be the trusted one, or be in a log that the
+/// trusted keys signed. The contracts replay members and people from transactions in that log, and
+/// a quorum of those members must have cosigned the checkpoint.
 ///
-/// A proof may leave out membership transactions that do not concern it. This lets nobody forge a
-/// record (the cosigned log holds only what the members accepted), and is why the checkpoint's
-/// quorum, not the list of transactions, is what is believed. Founders who leave out who joined can
-/// so sign a log of their own: members' keys as trust, or witnesses, hold against that.
+/// A proof may omit unrelated membership transactions. That cannot forge a record, since the
+/// cosigned log holds only what the members accepted. But founders could omit later members and
+/// sign a log of their own; trusting members' keys, or requiring witnesses, prevents that.
 package struct ProofVerifier: Sendable {
     let trust: ProofTrust
-    /// A checkpoint that was kept: the proof's log must go on from there.
+    /// An earlier checkpoint that the proof's log must extend.
     let known: Checkpoint?
     /// Keys of witnesses outside of the network: each must have cosigned the checkpoint.
     let witnesses: [NoteKey]
@@ -27,8 +25,8 @@ package struct ProofVerifier: Sendable {
     /// Checks the bytes of a proof file.
     ///
     /// - Parameter notBeforeMs: where given, a proof whose checkpoint or state is older (ms since
-    ///   1970) is refused: a server may keep what was true once. A checkpoint is as old as a
-    ///   quorum of the signers says.
+    ///   1970) is refused: a server could replay a stale one. A checkpoint's time is that of a
+    ///   quorum of its signers.
     /// - Throws: ``ProofRefusal``, at the first check that fails.
     package func verify(
         _ bytes: [UInt8], notBeforeMs: UInt64? = nil
@@ -113,7 +111,7 @@ package struct ProofVerifier: Sendable {
         }
     }
 
-    /// The checkpoint; under trust in keys, signed by a quorum of them.
+    /// Parses the checkpoint. If the trust anchor is keys, a quorum of them must have signed it.
     private func checkpoint(_ proof: WireProof) throws(ProofRefusal) -> Checkpoint {
         guard let note = String(validating: proof.checkpoint, as: UTF8.self),
             let checkpoint = try? Checkpoint(note: note)
@@ -156,7 +154,7 @@ struct ProvenLog {
     let size: UInt64
     let root: Digest
 
-    /// Refuses a proof that names a place beyond the checkpoint: its log was longer.
+    /// Throws if the proof refers to a leaf beyond the checkpoint's size.
     func checkLeaves(of proof: WireProof) throws(ProofRefusal) {
         let named =
             [proof.subject.leaf, proof.seal.leaf, proof.state.seal.leaf]
@@ -167,7 +165,7 @@ struct ProvenLog {
         }
     }
 
-    /// Refuses unless `leaf` lies at `index`; for `reason` where the path leads to another root.
+    /// Throws unless `leaf` is at `index`, with `reason` if the path leads to another root.
     func check(
         _ leaf: Digest, at index: UInt64, path: [Digest], what: String,
         otherwise reason: ProofRefusal.Reason

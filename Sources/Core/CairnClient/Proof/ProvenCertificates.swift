@@ -5,16 +5,15 @@ import LedgerCore
 
 import struct LedgerCore.Digest
 
-/// What members' authorities say of the keys that a proof rests on: X.509, beside the ledger's own
-/// word.
+/// Verifies the X.509 certificates that members' CAs issued for the keys in a proof.
 enum ProvenCertificates {
-    /// Certificates of one proof: of everybody who stamped, and of the node that handed in.
+    /// Most certificates in a proof: one per signer, and one for the submitting node.
     static let countMax = WireLimit.stampsPerTransaction + 1
 
-    /// Refuses unless each is by a member's authority: of a node of the ledger, over its transport
-    /// key; or of a person's key that stamped the subject, at the block's time.
+    /// Throws unless each certificate was issued by a member's CA, either for a node's transport
+    /// key, or for a signer's key and valid at the block's time.
     ///
-    /// - Parameter report: names who stamped.
+    /// - Parameter report: supplies the signers.
     static func check(
         _ proof: WireProof, _ replay: MembershipReplay, report: inout ProofReport
     ) throws(ProofRefusal) {
@@ -40,8 +39,8 @@ enum ProvenCertificates {
         }
     }
 
-    /// A node's dates are told, not judged: whoever checks a proof years later has the ledger's
-    /// word for the time.
+    /// A node certificate's validity dates are not checked: proofs are verified years later, and
+    /// the ledger establishes the time.
     private static func node(
         _ proven: WireProvenCertificate, _ replay: MembershipReplay
     ) throws(ProofRefusal) -> (String, Identifier) {
@@ -75,7 +74,7 @@ enum ProvenCertificates {
             throw ProofRefusal(
                 .certificateInvalid, "a certificate is not for the key of a person who signed")
         }
-        // Certificates know no parts of a second.
+        // X.509 times have whole seconds.
         let moment = Date(timeIntervalSince1970: Double(report.timeMs / 1_000))
         guard let certificate = try? MemberCertificate(der: [UInt8](proven.certificate)),
             let authority = try? MemberCertificate(der: [UInt8](issuer.authority)),

@@ -8,14 +8,14 @@ package struct ProvenEntry: Hashable, Sendable {
     package let key: [UInt8]
     /// The value, where the entry was there.
     package let value: [UInt8]?
-    /// The block after which it was so.
+    /// The block after which the entry had this value.
     package let height: UInt64
-    /// When the header that says so was sealed, in ms since 1970: that block or a later one.
+    /// The time of the header with the state root (that block or a later one), in ms since 1970.
     package let sealedMs: UInt64
-    /// What the value says, or that there was none.
+    /// The value or its absence, as text.
     package let words: String
 
-    /// Checks the header, its place, and the way to its state root.
+    /// Verifies the header, its inclusion in the log, and the path to its state root.
     init(
         _ wire: WireProvenState, network: Digest, channel: String, _ log: ProvenLog
     ) throws(ProofRefusal) {
@@ -65,7 +65,7 @@ package struct ProvenEntry: Hashable, Sendable {
         return header
     }
 
-    /// Reads the wire's form; `nil` where it is none.
+    /// Decodes the state proof; `nil` if it is malformed.
     private static func proof(_ wire: WireProvenState) -> StateProof? {
         guard wire.path.count <= StateProof.siblingsMax else { return nil }
         var siblings = [Digest]()

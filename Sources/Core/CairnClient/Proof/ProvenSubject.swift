@@ -43,7 +43,7 @@ struct ProvenSubject {
         self.earlier = earlier
     }
 
-    /// - Parameter signers: whose key made each stamp, in order.
+    /// - Parameter signers: the owner of each signature's key, in order.
     func written(
         at member: Identifier, signers: [ProofReport.Holder], hops: [ProofReport.Hop]
     ) -> ProvenSubject {

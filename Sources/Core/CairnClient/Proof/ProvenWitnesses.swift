@@ -1,15 +1,14 @@
 import LedgerCore
 
-/// The cosignatures of witnesses outside of the network: what holds founders to one log who could
-/// sign another by themselves.
+/// Verifies the cosignatures of external witnesses, which stop founders from signing a second log
+/// on their own.
 struct ProvenWitnesses {
     private let keys: [NoteKey]
 
-    /// - Parameter keys: of whom the checker asks for. Without any, nobody looks at the lines.
+    /// - Parameter keys: the required witnesses. If empty, witness signatures are ignored.
     init(_ keys: [NoteKey]) { self.keys = keys }
 
-    /// Refuses unless each of the witnesses cosigned the checkpoint, where asked for at that time
-    /// or later.
+    /// Throws unless every witness cosigned the checkpoint, at or after `notBeforeMs` if given.
     func check(
         _ proof: WireProof, _ checkpoint: Checkpoint, notBeforeMs: UInt64?,
         report: inout ProofReport

@@ -2,8 +2,8 @@ import LedgerCore
 
 /// The members' agreement on the checkpoint.
 enum Quorum {
-    /// Refuses unless a quorum of the members cosigned, and every signature line is one of theirs
-    /// and holds: a line that nothing checks could be altered unseen.
+    /// Throws unless a quorum of members cosigned and every signature line is a valid member
+    /// signature. An unchecked line could be altered unnoticed.
     static func check(
         _ checkpoint: Checkpoint, members: [Identifier: [UInt8]], quorum: WireFinalityQuorum,
         report: inout ProofReport
@@ -37,8 +37,8 @@ enum Quorum {
         report.add("checkpoint", "\(checkpoint.size) leaves, \(count)\(rule)")
     }
 
-    /// The latest time at which, or later, a quorum of the keys signed, in seconds since 1970;
-    /// `nil` where fewer did.
+    /// The latest time at or after which a quorum of the keys signed, in seconds since 1970; `nil`
+    /// without a quorum.
     static func seconds(
         _ checkpoint: Checkpoint, _ keys: [NoteKey], _ quorum: WireFinalityQuorum
     ) -> UInt64? {

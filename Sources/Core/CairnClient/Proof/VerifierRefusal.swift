@@ -1,4 +1,4 @@
-/// Why what somebody was shown does not hold: a stable reason, and a line for a person.
+/// A verification failure: a stable reason and a one-line message.
 package struct VerifierRefusal<Fault: Hashable & Sendable>: Error, Hashable, Sendable {
     package typealias Reason = Fault
 

@@ -4,6 +4,12 @@ import Identity
 /// A connection to one Cairn node, in one person's name. Tasks can share it.
 ///
 /// Every method throws ``CairnError``, or `CancellationError` if its task is cancelled.
+///
+/// ```swift
+/// let patient = try await CairnConnection.connect(
+///     to: "http://localhost:8080", credentials: .wallet(path: "doctor.wallet")
+/// ) { try await $0.read("Patient", id: "123") }
+/// ```
 public struct CairnConnection: Sendable {
     private let client: CairnHTTPClient
 

@@ -2,6 +2,14 @@ import FHIR
 import Identity
 
 /// Why a request or a proof check failed.
+///
+/// ```swift
+/// do {
+///     _ = try await cairn.read("Patient", id: "123")
+/// } catch let error as CairnError where error.code == "not-found" {
+///     print(error.message)
+/// }
+/// ```
 public struct CairnError: Error, Sendable, CustomStringConvertible {
     /// A stable code to branch on, for example `not-found` or `unreachable`. Releases add codes.
     public let code: String

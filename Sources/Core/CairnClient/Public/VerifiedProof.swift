@@ -1,6 +1,11 @@
 /// What a valid proof says about one version of a record. Only verification creates this value.
 ///
 /// A valid proof can be about any record: compare ``record`` or ``content`` with what you expect.
+///
+/// ```swift
+/// let proof = try await cairn.proof(of: "Patient", id: "123", includingContent: true)
+/// let content = try VerifiedProof(verifying: proof, trusting: trustFileBytes).content
+/// ```
 public struct VerifiedProof: Hashable, Sendable {
     /// The record's id on the ledger: 32 hexadecimal digits.
     public let record: String

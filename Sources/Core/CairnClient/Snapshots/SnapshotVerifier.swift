@@ -2,25 +2,23 @@ import Contracts
 package import LedgerCore
 import StandardContracts
 
-/// Checks a snapshot offline, in one pass, against what is trusted beforehand.
+/// Verifies a snapshot offline, in one pass, against a trust anchor.
 ///
-/// Nothing in it is believed because it says so: the genesis is the trusted one, or lies in the log
-/// that trusted keys signed; every header follows the one before, up to the newest; every leaf of
-/// the log is under the checkpoint; who the members are is replayed by the contracts from the
-/// membership transactions, and compared with the state; a quorum of them cosigned; and the entries
-/// lead to the state root in a header.
+/// The genesis must be the trusted one, or be in a log that the trusted keys signed. Headers must
+/// form a chain, and the checkpoint must cover every leaf. The contracts replay the members, who
+/// must match the state, and a quorum of them must have cosigned. The entries must hash to a
+/// header's state root.
 package struct SnapshotVerifier: Sendable {
     private let trust: ProofTrust
     private let known: Checkpoint?
 
-    /// - Parameter known: a checkpoint that is known from elsewhere: the snapshot's log must hold
-    ///   it.
+    /// - Parameter known: an independently obtained checkpoint that the log must extend.
     package init(trust: ProofTrust, known: Checkpoint? = nil) {
         self.trust = trust
         self.known = known
     }
 
-    /// What was checked on the way.
+    /// State accumulated during the pass.
     private final class Work {
         var manifest: SnapshotManifest?
         var replay: MembershipReplay?
@@ -32,7 +30,7 @@ package struct SnapshotVerifier: Sendable {
         var knownRoot: Digest?
     }
 
-    /// What a snapshot that holds says.
+    /// The result of a successful verification.
     package struct Report: Sendable {
         package let summary: SnapshotWalk.Summary
         package let membership: Int
@@ -42,7 +40,7 @@ package struct SnapshotVerifier: Sendable {
     /// Reads the whole snapshot.
     ///
     /// - Parameter read: the next bytes; fewer than asked for only at the end.
-    /// - Throws: ``SnapshotRefusal`` at the first thing that does not hold; what `read` throws.
+    /// - Throws: ``SnapshotRefusal`` at the first failed check, or an error of `read`.
     package func verify(read: @escaping (_ count: Int) throws -> [UInt8]) throws -> Report {
         let work = Work()
         var walk = try SnapshotWalk(
@@ -57,7 +55,7 @@ package struct SnapshotVerifier: Sendable {
             throw SnapshotRefusal(.outOfOrder, "the snapshot has no blocks")
         }
         let keys = replay.memberKeys
-        // Also of those that were struck since.
+        // Includes members that were removed since.
         let admitted = replay.everyMemberKey
         guard work.members.allSatisfy({ admitted[$0] != nil }) else {
             throw SnapshotRefusal(
@@ -150,7 +148,7 @@ package struct SnapshotVerifier: Sendable {
         if let known { note(known, block, work) }
     }
 
-    /// The log's root at the known checkpoint's size, which is of a block's seal.
+    /// Records the log's root at the known checkpoint's size, which falls on a block boundary.
     private func note(_ known: Checkpoint, _ block: SnapshotBlock, _ work: Work) {
         if block.log.size == known.size { work.knownRoot = block.log.root }
     }

@@ -2,7 +2,7 @@ package import FHIR
 package import Identity
 package import LedgerCore
 
-/// Builds the value of the header `Cairn-Stamp`: the author's own stamp on a FHIR request.
+/// Builds the value of the header `Cairn-Stamp`: the author's signature on a FHIR request.
 ///
 /// Node and author derive the same intents from the stamp's seed and the request's content, as
 /// ``StampedRequest`` says; the header carries the seed and one signature.
@@ -15,12 +15,12 @@ package struct StampBuilder: Sendable {
     let byElements: Bool
     let nowMs: @Sendable () -> UInt64
 
-    /// How far a stamp reaches into the past: clocks of author and node differ by seconds.
+    /// How long before now a signature is valid, to allow for clock skew.
     package static let beforeMs: UInt64 = 60_000
-    /// How far it reaches into the future: a request with all its retries is done by then. Both
-    /// together stay below a network's longest window, by default 10 minutes.
+    /// How long after now a signature is valid: enough for a request and its retries. With
+    /// `beforeMs`, it is below the maximum window, by default 10 minutes.
     package static let afterMs: UInt64 = 240_000
-    /// How long one must hold at least, to be on the ledger by then.
+    /// The shortest validity that leaves time to reach the ledger.
     package static let leastMs: UInt64 = 5_000
 
     /// - Parameter byElements: the ledger must run version 2 of records.
@@ -36,15 +36,15 @@ package struct StampBuilder: Sendable {
         self.nowMs = nowMs
     }
 
-    /// What a stamped request sends, and what it speaks of.
+    /// A request's signature header, and the intents that it covers.
     package struct Stamp: Hashable, Sendable {
         /// The value of `Cairn-Stamp`.
         package let header: String
-        /// Ids of the stamped intents, in order: the transactions' ids.
+        /// Ids of the signed intents, in order, which are the transaction ids.
         package let intents: [Digest]
     }
 
-    /// Stamps one resource as it will be sent.
+    /// Signs one resource as it will be sent.
     ///
     /// - Parameters:
     ///   - isConditional: the request carries `If-None-Exist`.
@@ -61,21 +61,21 @@ package struct StampBuilder: Sendable {
         return try pending.finish(commitment, isConditional: isConditional)
     }
 
-    /// Stamps the deletion of a record's newest version.
+    /// Signs the deletion of a record's newest version.
     package func deletion(of follows: StampedRequest.Follows) throws -> Stamp {
         try write([], follows: follows)
     }
 
-    /// Begins a stamp on content that passes by in pieces, such as a file.
+    /// Begins a signature over streamed content, such as a file.
     package func begin(follows: StampedRequest.Follows? = nil) -> Pending {
         Pending(builder: self, request: request(follows: follows))
     }
 
-    /// Stamps a transaction (one intent) or a batch (one intent for each entry that writes).
+    /// Signs a transaction (one intent) or a batch (one intent per writing entry).
     ///
-    /// - Returns: `nil` where the author cannot stamp it and the node must on behalf: nothing in it
-    ///   writes, more than one intent can hold, or it deletes, patches or updates by a condition,
-    ///   which names a record that only a request of its own can follow.
+    /// - Returns: `nil` if the node must sign instead: nothing writes, the writes exceed one
+    ///   intent, or an entry is a delete, patch or conditional update, whose previous version only
+    ///   a separate request can name.
     package func bundle(_ bundle: BundleReader) throws -> Stamp? {
         let writing = bundle.entries.filter(BundleWrites.writes)
         let isTransaction = bundle.kind == .transaction
@@ -95,8 +95,7 @@ package struct StampBuilder: Sendable {
             request, writes.indices.map { id(request, [writes[$0]], first: $0) })
     }
 
-    /// Begins a stamp again whose seed is known: what is derived from that stays, the window starts
-    /// now.
+    /// Restarts a signature with the same seed and derived values, and a window that starts now.
     package func begin(again stamp: StampedRequest) -> Pending {
         Pending(builder: self, request: request(seed: stamp.seed, follows: stamp.follows))
     }
@@ -139,7 +138,7 @@ package struct StampBuilder: Sendable {
 }
 
 extension StampBuilder {
-    /// A stamp that waits for the commitment to content still being read.
+    /// A signature that awaits the commitment to content still being read.
     package struct Pending: Sendable {
         let builder: StampBuilder
         let request: StampedRequest
@@ -150,7 +149,7 @@ extension StampBuilder {
         /// What the commitment is keyed with.
         package var secret: Digest { request.secret(0) }
 
-        /// Stamps the commitment that `Commitment.Hasher(secret:)` gave.
+        /// Signs the commitment from `Commitment.Hasher(secret:)`.
         package func finish(_ commitment: Commitment, isConditional: Bool = false) throws -> Stamp {
             let write = StampedRequest.Write(commitment: commitment, conditional: isConditional)
             return try builder.sign(request, [builder.id(request, [write], first: 0)])
@@ -158,7 +157,7 @@ extension StampBuilder {
     }
 }
 
-/// Which entries of a bundle write: both sides count them alike, from 0 in bundle order.
+/// Selects a bundle's writing entries, which client and node both number from 0 in bundle order.
 package enum BundleWrites {
     /// Whether the entry creates, updates or deletes. One that cannot be understood does not.
     package static func writes(_ entry: BundleEntry) -> Bool {

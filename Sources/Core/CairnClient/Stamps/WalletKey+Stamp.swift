@@ -1,8 +1,8 @@
 package import Identity
 package import LedgerCore
 
-/// Stamps by a person's key. The wallet keeps the private half to itself, so that what is signed is
-/// built here and only the signature comes from it.
+/// Builds e-stamps with a wallet key. The message is built here, and the wallet only signs it, so
+/// the private key stays in the wallet.
 extension WalletKey {
     /// The scheme under which the ledger knows this key.
     package var stampScheme: StampScheme {
@@ -12,7 +12,7 @@ extension WalletKey {
         }
     }
 
-    /// A stamp over one intent.
+    /// Signs one intent.
     package func stamp(intent: Digest, purpose: StampPurpose) throws -> EStamp {
         var stamp = EStamp(scheme: stampScheme, purpose: purpose, key: id, signature: [])
         stamp.signature = try sign(stamp.message(intent: intent))
