@@ -32,9 +32,9 @@ package struct BundleEntry: Sendable {
     package let fullUrl: String?
     /// Its `range` is the resource's exact place in the bundle's bytes.
     package let resource: JSONView?
-    /// Nil where the entry has none, and where it cannot be understood: see `problem`.
+    /// Nil if the entry has no request or an invalid one; see `problem`.
     package let request: BundleRequest?
-    /// Why the entry of a batch cannot be carried out. In a transaction it is thrown instead.
+    /// Why a batch entry is invalid. In a transaction it is thrown instead.
     package let problem: Issue?
 
     /// The same entry with another resource: the result of its patch.

@@ -1,4 +1,4 @@
-/// The entries of a Bundle, with the requests of a batch or transaction understood and checked.
+/// The entries of a Bundle, with the requests of a batch or transaction parsed and checked.
 package struct BundleReader: Sendable {
     /// Most entries of one bundle: some 20 times what the largest synthetic patients need.
     package static let entriesMax = 20_000
@@ -15,7 +15,7 @@ package struct BundleReader: Sendable {
     /// All entries, in document order.
     package let entries: [BundleEntry]
 
-    /// `base` is taken off absolute request URLs.
+    /// Parses a Bundle; `base` is stripped from absolute request URLs.
     package init(_ bundle: JSONView, base: ServerBase? = nil) throws(Issue) {
         guard bundle["resourceType"]?.isString("Bundle") ?? false else {
             throw Issue(.structure, "Expected a Bundle")
@@ -42,7 +42,7 @@ package struct BundleReader: Sendable {
         if kind == .transaction { try checkTransaction() }
     }
 
-    /// The entries of a transaction in the order in which FHIR has them processed.
+    /// The entries of a transaction in FHIR's processing order.
     package var transactionOrder: [BundleEntry] {
         func rank(_ entry: BundleEntry) -> Int { entry.request?.interaction.transactionRank ?? 4 }
         return entries.sorted { left, right in
@@ -50,9 +50,8 @@ package struct BundleReader: Sendable {
         }
     }
 
-    /// A transaction succeeds or fails as a whole: any entry that cannot be understood, that
-    /// repeats a fullUrl, that changes a record which another one changes, or whose condition names
-    /// another one refuses it.
+    /// Refuses a transaction with an invalid entry, a repeated fullUrl, two changes to one record,
+    /// or a condition that refers to another entry.
     private func checkTransaction() throws(Issue) {
         var fullUrls: Set<String> = []
         var records: Set<String> = []
@@ -78,8 +77,8 @@ package struct BundleReader: Sendable {
         }
     }
 
-    /// Whether the condition of a create or update refers to an entry by its URN. No stored
-    /// resource does, so that each repetition would create one more.
+    /// Whether the condition of a create or update refers to an entry's URN. No stored resource
+    /// could match it, so every retry would create a duplicate.
     private static func names(_ fullUrls: Set<String>, in request: BundleRequest?) -> Bool {
         guard let request else { return false }
         var condition = request.ifNoneExist

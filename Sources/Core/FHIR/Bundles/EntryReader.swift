@@ -1,4 +1,4 @@
-/// Reads one entry; what is wrong with it becomes its `problem`.
+/// Parses one entry, and stores any error in its `problem`.
 struct EntryReader {
     let view: JSONView
     let index: Int

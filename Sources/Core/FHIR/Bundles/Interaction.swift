@@ -1,4 +1,4 @@
-/// What a method and a URL below the FHIR base ask for.
+/// A FHIR interaction, parsed from a method and a URL relative to the base.
 package enum Interaction: Sendable, Equatable {
     case create(type: String)
     case read(type: String, id: String)
@@ -106,7 +106,7 @@ package enum Interaction: Sendable, Equatable {
         }
     }
 
-    /// What it changes as the url names it: `Type/id`, or `Type?criteria`.
+    /// The changed resource as the URL names it: `Type/id` or `Type?criteria`.
     package var changedTarget: String? {
         switch self {
         case .conditionalUpdate(let type, let query), .conditionalDelete(let type, let query),

@@ -1,12 +1,12 @@
-/// FHIR dates for people: where they lie in time, and how they are said.
+/// Time ranges and display text for FHIR dates.
 package enum FHIRTime {
     /// First and last millisecond since 1970 that a date, dateTime or instant may mean.
     package static func range(_ text: String) -> (lowMs: Int64, highMs: Int64)? {
         DateTimeParser.parse(Array(text.utf8)[...])?.range
     }
 
-    /// The same with the offset from UTC in minutes (0 where none is written), and whether the text
-    /// has a time of day.
+    /// Like `range`, plus the offset from UTC in minutes (0 if absent) and whether the text has a
+    /// time of day.
     package static func span(
         _ text: ArraySlice<UInt8>
     ) -> (lowMs: Int64, highMs: Int64, offsetMinutes: Int16, hasTime: Bool)? {
@@ -15,8 +15,8 @@ package enum FHIRTime {
         return (low, high, Int16(value.offsetMinutes ?? 0), value.precision >= .minute)
     }
 
-    /// "3 March 2021, 14:02", "March 2021" or "2021": as precise as it was written, in the zone in
-    /// which it was written. What is no date is said as it stands.
+    /// Formats a date in its written precision and zone: "3 March 2021, 14:02", "March 2021" or
+    /// "2021". Invalid text is returned unchanged.
     package static func words(_ text: String) -> String {
         guard let value = DateTimeParser.parse(Array(text.utf8)[...]) else { return text }
         var words = "\(value.year)"
@@ -41,7 +41,7 @@ package enum FHIRTime {
         return "\(day(ms)), \(two(Int(inDay / 60))):\(two(Int(inDay % 60))) UTC"
     }
 
-    /// Completed years between two days, given by what FHIR dates say.
+    /// Completed years between two FHIR dates.
     package static func years(from birth: String, to date: String) -> Int? {
         guard let birth = DateTimeParser.parse(Array(birth.utf8)[...]),
             let date = DateTimeParser.parse(Array(date.utf8)[...])

@@ -27,7 +27,7 @@ package enum Instant {
     }
 }
 
-/// A point in time taken apart in UTC.
+/// The calendar components of a time, in UTC.
 struct ClockTime {
     let year: Int
     let month: Int

@@ -14,7 +14,7 @@ struct PartialDateTime: Sendable, Equatable {
     var minute = 0
     var second = 0
     var millisecond = 0
-    /// How many milliseconds the written fraction leaves open: `.5` stands for 100 of them.
+    /// The fraction's resolution in milliseconds: 100 for `.5`.
     var millisecondsOpen = 1
     /// Nil where no zone is written.
     var offsetMinutes: Int?

@@ -1,7 +1,7 @@
-/// Byte strings numbered in order of first sight, found again by hash.
+/// Interns byte strings in a hash table, numbering them in insertion order.
 ///
-/// Element names and codes are looked up straight from the source bytes of a document; a Dictionary
-/// would want a String made first.
+/// Element names and codes are looked up directly from a document's bytes; a Dictionary would need
+/// a String first.
 struct ByteTable: Sendable {
     private var pool: [UInt8] = []
     private var ranges: [Range<Int>] = []

@@ -6,7 +6,7 @@
 struct ElementFlags: Sendable {
     static let shared = ElementFlags()
 
-    /// By the number of the type.
+    /// Indexed by type number.
     private(set) var summary: [GroupSet]
     private(set) var modifiers: [GroupSet]
 

@@ -39,8 +39,8 @@ package struct FHIRDefinitions: Sendable {
         resourceTypeNumber(name) != nil
     }
 
-    /// Says that `name` is not a resource type. It is quoted only if it is a misspelt one: other
-    /// text may be a patient's data.
+    /// The message for an unknown resource type. `name` is quoted only if it is a misspelt type:
+    /// other text may be a patient's data.
     package func unknownTypeMessage(_ name: String) -> String {
         let spellings = name.utf8.count > 64 ? [] : [name.lowercased()]
         let meant = resourceTypes.first {
@@ -68,7 +68,7 @@ package struct FHIRDefinitions: Sendable {
     }
 }
 
-/// The types and elements that carry rules of their own.
+/// Numbers of the types and elements that need special handling.
 struct WellKnownNumbers: Sendable {
     let resource: UInt16
     let element: UInt16

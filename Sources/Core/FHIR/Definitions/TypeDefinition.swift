@@ -1,14 +1,14 @@
 /// A resource, datatype, primitive or backbone element (`Patient.contact`) of R4.
 struct TypeDefinition: Sendable {
     let name: String
-    /// Whether this is one of the 148 resource types (not the abstract ones).
+    /// Whether this is a concrete resource type.
     let isResource: Bool
     let primitive: PrimitiveKind?
     /// Its elements in `FHIRDefinitions.elements`, sorted by symbol.
     var elements: Range<Int> = 0..<0
     /// The groups that must be present, see `ElementDefinition.group`.
     var required = GroupSet()
-    /// Per group the symbol of its name (`value` for `value[x]`).
+    /// The name symbol of each group (`value` for `value[x]`).
     var groupNames: [UInt16] = []
 }
 
@@ -20,7 +20,7 @@ struct ElementDefinition: Sendable {
     let name: UInt16
     /// Number of the type of its values.
     let type: UInt16
-    /// Which element of the type this is: the expansions of one choice share it.
+    /// The element's position in its type, shared by all variants of a choice.
     let group: UInt8
     let isChoice: Bool
     let isList: Bool
@@ -30,7 +30,7 @@ struct ElementDefinition: Sendable {
     let targets: UInt16?
 }
 
-/// A set of up to 128 groups; the widest type of R4 (ElementDefinition) has 40.
+/// A set of up to 128 element positions (groups); the widest type of R4 (ElementDefinition) has 40.
 struct GroupSet: Sendable {
     static let capacity = 128
     private var low: UInt64 = 0

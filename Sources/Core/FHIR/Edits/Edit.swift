@@ -1,13 +1,13 @@
-/// One change of bytes: at `offset`, take away `deleted` bytes and put `inserted` there.
+/// A byte splice: replaces `deleted` bytes at `offset` with `inserted`.
 ///
 /// A resource is stored exactly as sent; what the server adds to it (id, version, time, resolved
 /// references) stands beside it as edits, applied on read.
 package struct Edit: Sendable, Equatable {
     /// Offset in the original bytes.
     package let offset: Int
-    /// How many of the original bytes fall away.
+    /// The number of original bytes to remove.
     package let deleted: Int
-    /// What comes in their place.
+    /// The replacement bytes.
     package let inserted: [UInt8]
 
     /// All offsets and counts in bytes.

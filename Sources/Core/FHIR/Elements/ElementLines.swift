@@ -4,14 +4,13 @@
 /// Every string, number, `true`, `false` and `null` has a line, and every empty object or array:
 /// its path, `=`, and the value exactly as sent.
 package enum ElementLines {
-    /// Beyond what FHIR resources have, so that hostile ones cost no more than large honest ones.
+    /// Most lines per resource: more than real ones have, and a bound on the cost of hostile ones.
     package static let linesMax = 65_536
 
-    /// Hands over the lines of a resource, in its order.
+    /// Passes each line of a resource to `take`, in document order.
     ///
-    /// - Returns: whether it has any. A Binary has none, nor has what is no resource, what names
-    ///   elements as FHIR never does, or what has more than `linesMax`. What was handed over before
-    ///   that was seen counts for nothing.
+    /// - Returns: false for a Binary, a non-resource, element names that FHIR never uses, or more
+    ///   than `linesMax` lines. The caller must then discard the lines already received.
     package static func visit(_ resource: JSONView, _ take: ([UInt8]) -> Void) -> Bool {
         guard let type = resource["resourceType"], type.kind == .string, !type.isString("Binary")
         else { return false }
@@ -19,7 +18,7 @@ package enum ElementLines {
         return walk.visit(resource.index, take)
     }
 
-    /// The same of a text that may be a resource.
+    /// Parses `content` and visits its lines; false if it is not valid JSON.
     package static func visit(_ content: [UInt8], _ take: ([UInt8]) -> Void) -> Bool {
         guard let document = try? JSONDocument(parsing: content) else { return false }
         return visit(document.root, take)
@@ -28,7 +27,7 @@ package enum ElementLines {
     /// One pass over the tape; recursion is bounded by the parser's depth.
     private struct Walk {
         let document: JSONDocument
-        /// The path of the place that is visited.
+        /// The path of the current node.
         private var line: [UInt8] = []
         private var count = 0
 
@@ -66,7 +65,7 @@ package enum ElementLines {
             let path = line.count
             line.append(UInt8(ascii: "="))
             switch node.kind {
-            // Between the brackets there may be blanks.
+            // Normalised, since the source may have white space between the brackets.
             case .object: line += "{}".utf8
             case .array: line += "[]".utf8
             default: line += document.bytes[Int(node.start)..<Int(node.end)]

@@ -1,5 +1,5 @@
-/// Where an element stands in a resource: `name[0].given[1]`, by the names that JSON has, elements
-/// of arrays counted from 0. One place has one text.
+/// The canonical path of an element, such as `name[0].given[1]`, with JSON names and array indices
+/// from 0.
 package struct ElementPath: Hashable, Sendable {
     /// One name or number of a path.
     package enum Step: Hashable, Sendable {
@@ -11,10 +11,10 @@ package struct ElementPath: Hashable, Sendable {
 
     /// Longest text; FHIR's own paths stay below some hundred bytes.
     package static let bytesMax = 1_024
-    /// Digits of the greatest number.
+    /// Most digits of an index.
     private static let digitsMax = 9
 
-    /// Reads a text; `nil` where it is not the one text of a path, or leads deeper than JSON may.
+    /// Parses a path; `nil` if it is not canonical or exceeds the JSON depth limit.
     package init?(_ text: some Collection<UInt8>) {
         guard text.count <= ElementPath.bytesMax else { return nil }
         var steps = [Step]()
@@ -71,7 +71,7 @@ package struct ResourceElement: Hashable, Sendable {
     /// A JSON text: a string, a number, `true`, `false`, `null`, `{}` or `[]`.
     package let value: [UInt8]
 
-    /// Reads a line; `nil` where it is none that a resource could have.
+    /// Parses a line; `nil` if no resource could produce it.
     package init?(line: some Collection<UInt8>) {
         guard let end = line.firstIndex(of: UInt8(ascii: "=")), let path = ElementPath(line[..<end])
         else { return nil }
@@ -79,7 +79,7 @@ package struct ResourceElement: Hashable, Sendable {
         self.path = path
         guard let root = try? JSONDocument(parsing: value).root, root.range == 0..<value.count
         else { return nil }
-        // A container with blanks or members in it is longer; it lies one level deeper itself.
+        // A container must be exactly `{}` or `[]`, and adds one level of depth.
         guard
             root.kind != .object && root.kind != .array
                 || value.count == 2 && path.steps.count < JSONLimits.depthMax

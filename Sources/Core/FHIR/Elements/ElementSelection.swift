@@ -1,17 +1,16 @@
 /// Which elements of a resource are to be shown.
 package enum ElementSelection {
-    /// A path that selects nothing, and what a person can do about it.
+    /// An invalid or unmatched path, with a hint.
     package struct Problem: Error, Hashable, Sendable {
         package let message: String
         package let hint: String
     }
 
-    /// The elements that the paths name, by their numbers, in order.
+    /// The sorted indices of the elements that the paths select.
     ///
     /// A path is written as in FHIRPath, `dosageInstruction.text` or `MedicationRequest.status`. It
-    /// takes all that lies below it, every element of an array where it gives no number, and the
-    /// extensions of a primitive with its value. What says how to read the rest goes along: each
-    /// `resourceType`, and the `url` of each extension.
+    /// selects all descendants, every item of an array without an index, and a primitive's
+    /// extensions. The enclosing `resourceType`s and extension `url`s are always included.
     package static func choose(
         _ paths: [String], from elements: [ResourceElement]
     ) throws(Problem) -> [Int] {
@@ -34,7 +33,7 @@ package enum ElementSelection {
         return shown.sorted()
     }
 
-    /// Whether an element says what the object around it is.
+    /// Whether an element is a `resourceType` or an extension's `url`.
     private static func isLabel(_ path: ElementPath) -> Bool {
         if path.steps.last == .name("resourceType") { return true }
         guard path.steps.last == .name("url") else { return false }
@@ -57,7 +56,7 @@ package enum ElementSelection {
         return Array(steps.dropFirst())
     }
 
-    /// Whether an element lies at the asked place or below it.
+    /// Whether `found` is the requested path or a descendant of it.
     private static func covers(_ asked: [ElementPath.Step], _ found: [ElementPath.Step]) -> Bool {
         var rest = found[...]
         for step in asked {
@@ -65,7 +64,7 @@ package enum ElementSelection {
             case .index: guard rest.first == step else { return false }
             case .name(let name):
                 while case .index = rest.first { rest.removeFirst() }
-                // The extensions of a primitive stand in a member beside it.
+                // A primitive's extensions are in the sibling `_name`.
                 guard rest.first == step || rest.first == .name("_\(name)") else { return false }
             }
             rest.removeFirst()
@@ -73,7 +72,7 @@ package enum ElementSelection {
         return true
     }
 
-    /// Says what there is where the path leads to nothing.
+    /// The error for an unmatched path, listing the names that do exist.
     private static func nothing(
         at path: String, _ asked: [ElementPath.Step], _ elements: [ResourceElement]
     ) -> Problem {
@@ -89,7 +88,7 @@ package enum ElementSelection {
             hint: "\(place): \(names.sorted().joined(separator: ", "))")
     }
 
-    /// The name that follows an asked place in a path that leads below it.
+    /// The name in `found` that follows the prefix `asked`.
     private static func name(
         after asked: [ElementPath.Step], _ found: [ElementPath.Step]
     ) -> String? {

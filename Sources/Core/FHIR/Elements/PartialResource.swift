@@ -1,11 +1,11 @@
 /// A resource put together from some of its elements: exactly these, and valid JSON.
 ///
-/// Arrays close up over what is left out. Where a primitive has extensions, `given` and `_given`
-/// keep their pairs: one has `null` in each place that only the other shows.
+/// Omitted array items leave no gaps. A primitive array and its extensions (`given`, `_given`) stay
+/// aligned: each has `null` where only the other has a value.
 package struct PartialResource {
     private let root = Part()
 
-    /// A place; a tree that is built in one go, and never shared.
+    /// A node of the tree, which is built once and never shared.
     private final class Part {
         var value: [UInt8]?
         var members: [String: Part] = [:]
@@ -22,8 +22,8 @@ package struct PartialResource {
         }
     }
 
-    /// The part at a path, made where it is not there; `nil` below a value, or where an object and
-    /// an array would be one.
+    /// Finds or creates the node at a path; `nil` below a scalar, or if a node would be both an
+    /// object and an array.
     private func place(_ path: ElementPath) -> Part? {
         var part = root
         for step in path.steps {

@@ -10,7 +10,7 @@ package enum ResourceSubset: Sendable, Equatable {
     case data
     /// `_elements`: the named, mandatory and modifier top-level elements.
     ///
-    /// The names are symbols of the definitions, by resource type; those under "" are for any type.
+    /// Holds name symbols by resource type; the key "" applies to any type.
     case elements([String: Set<UInt16>])
 
     /// The names of the two parameters.

@@ -1,7 +1,7 @@
-/// Search for a key that stands twice in one object.
+/// Detects duplicate keys in an object.
 enum JSONKeys {
-    /// Up to so many members pairs are compared (about as fast as any table); above, keys are
-    /// sorted, so that an object of a million members costs n log n and not n².
+    /// Up to this many members, keys are compared pairwise, which is as fast as a table. Larger
+    /// objects are sorted, so that a million members cost n log n and not n².
     private static let pairwiseMax = 24
 
     /// Offset of the second of two equal keys of `object`, nil where all differ.
@@ -30,7 +30,7 @@ enum JSONKeys {
         }
     }
 
-    /// Equal for equal keys; for unequal ones of FHIR nearly never.
+    /// A cheap hash of a key that rarely collides for FHIR names.
     private static func fingerprint(_ key: JSONNode, _ base: UnsafePointer<UInt8>) -> UInt64 {
         let start = Int(key.start) + 1
         let length = Int(key.end) - 1 - start

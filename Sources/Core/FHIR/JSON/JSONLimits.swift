@@ -5,8 +5,8 @@ package struct JSONLimits: Sendable, Equatable {
     package static let sizeBytesMax = 64 << 20
     /// Deepest accepted nesting. FHIR's own nesting stays below 40 levels; recursion needs a bound.
     package static let depthMax = 100
-    /// Most values, keys counted too. Honest FHIR has one in some 12 bytes, so this is more than a
-    /// body of 32 MiB holds; `[1,1,1,…]` has one in 2 bytes, and each costs 16 on the tape.
+    /// Most values and keys. Real FHIR has one per 12 bytes or so, so a 32 MiB body fits;
+    /// `[1,1,1,…]` has one per 2 bytes, and each costs 16 bytes on the tape.
     package static let nodesMax = 4 << 20
 
     /// Longest document, in bytes.
@@ -26,6 +26,6 @@ package struct JSONLimits: Sendable, Equatable {
         self.nodes = max(nodes, 1)
     }
 
-    /// The largest values.
+    /// The maximum limits.
     package static let `default` = JSONLimits()
 }

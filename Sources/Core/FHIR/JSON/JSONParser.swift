@@ -7,7 +7,7 @@ struct JSONParser {
     private var position = 0
     private var nodes: [JSONNode] = []
 
-    /// About one node per so many source bytes, in compact FHIR: the first size of the tape.
+    /// Typical source bytes per node in compact FHIR, for the tape's initial capacity.
     private static let bytesPerNode = 12
 
     static func parse(_ bytes: [UInt8], limits: JSONLimits) throws(JSONError) -> [JSONNode] {
@@ -108,7 +108,7 @@ struct JSONParser {
         nodes[node].next = UInt32(truncatingIfNeeded: nodes.count)
     }
 
-    /// Past a comma: false, at the next value. At the closing byte: true, and still on it.
+    /// Returns true at the closing byte, without consuming it; otherwise skips the comma.
     private mutating func endsContainer(_ close: UInt8) throws(JSONError) -> Bool {
         skipWhitespace()
         let byte = try peek()

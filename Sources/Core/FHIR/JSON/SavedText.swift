@@ -5,7 +5,7 @@ package enum SavedText {
     private static let windows = Array(
         "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8D}Ž\u{8F}\u{90}‘’“”•–—˜™š›œ\u{9D}žŸ".unicodeScalars)
 
-    /// The text in UTF-8, without a byte order mark. What is not Unicode counts as Windows-1252.
+    /// The text in UTF-8, without a byte order mark. Non-Unicode text is read as Windows-1252.
     ///
     /// - Parameter isWhole: `false` for the beginning of a file, which may end within a character.
     package static func utf8(_ bytes: [UInt8], isWhole: Bool = true) -> [UInt8] {

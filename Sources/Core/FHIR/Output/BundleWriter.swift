@@ -1,6 +1,6 @@
 /// Writes Bundles around resources that are JSON already.
 package struct BundleWriter {
-    /// `Bundle.type` of what a server answers.
+    /// `Bundle.type` of a response.
     package enum Kind: String, Sendable {
         case searchset, history, collection
         case transactionResponse = "transaction-response"
@@ -52,7 +52,7 @@ package struct BundleWriter {
         }
     }
 
-    /// One entry; what is nil is left out.
+    /// One entry; nil fields are omitted.
     package struct Entry: Sendable {
         /// The absolute URL of the record.
         package var fullUrl: String?

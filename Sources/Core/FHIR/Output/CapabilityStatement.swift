@@ -3,10 +3,10 @@ package enum CapabilityStatement {
     /// The CapabilityStatement of a server at `baseURL`, for `GET [base]/metadata`.
     ///
     /// - Parameters:
-    ///   - routes: from which its interactions and operations follow.
-    ///   - formats: in which it reads and writes resources, such as `json`.
-    ///   - signIn: below which applications ask for tokens; `nil` where they cannot.
-    ///   - topics: of which subscriptions tell.
+    ///   - routes: determine the interactions and operations.
+    ///   - formats: the supported formats, such as `json`.
+    ///   - signIn: the base URL of the OAuth endpoints, if any.
+    ///   - topics: the subscription topics.
     package static func json(
         baseURL: String, softwareVersion: String, dateMs: Int64, routes: RESTRoutes,
         search: SearchCapabilities = SearchCapabilities(), formats: [String] = ["json"],
@@ -16,7 +16,7 @@ package enum CapabilityStatement {
         { writeRest(routes, search, signIn: signIn, topics, to: &$0) }
     }
 
-    /// The same for a directory at `baseURL`, in which these types are read and searched.
+    /// The CapabilityStatement of a directory at `baseURL` that only reads and searches `types`.
     package static func json(
         directory types: [String], search: SearchCapabilities, baseURL: String,
         softwareVersion: String, dateMs: Int64
@@ -110,7 +110,7 @@ package enum CapabilityStatement {
         writer.endObject()
     }
 
-    /// As clients of SMART App Launch find it.
+    /// Writes the `oauth-uris` extension of SMART App Launch.
     private static func write(signIn: String, to writer: inout JSONWriter) {
         let structure = "http://fhir-registry.smarthealthit.org/StructureDefinition/oauth-uris"
         writer.key("extension")
@@ -160,7 +160,7 @@ package enum CapabilityStatement {
         + "a signature by an enrolled key (RFC 9421), except GET [base]/metadata. Roles on the "
         + "ledger decide what a person may do."
 
-    /// As clients of HL7's backport find what they can be told of.
+    /// Writes the Subscription resource with its topics, as the R5 Backport guide specifies.
     private static func writeSubscription(
         _ routes: RESTRoutes, _ topics: [String], to writer: inout JSONWriter
     ) {

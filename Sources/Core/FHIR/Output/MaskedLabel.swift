@@ -1,5 +1,5 @@
-/// The security label of what is encrypted so that its reader needs a key: `MASKED` of HL7's
-/// v3-ObservationValue, as `meta.security` and `DocumentReference.securityLabel` have it.
+/// The security label for encrypted content: `MASKED` of HL7's v3-ObservationValue, used in
+/// `meta.security` and `DocumentReference.securityLabel`.
 package enum MaskedLabel {
     /// Writes the Coding.
     package static func write(to writer: inout JSONWriter) {

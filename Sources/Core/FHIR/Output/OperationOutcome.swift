@@ -1,4 +1,4 @@
-/// FHIR's answer about what went wrong, or right.
+/// Writes OperationOutcome resources.
 package enum OperationOutcome {
     /// The JSON of an OperationOutcome. Without issues it says that all went well.
     package static func json(_ issues: [Issue]) -> [UInt8] {

@@ -1,8 +1,8 @@
-/// A JSON value that a patch changes in place. A container is taken apart only when the patch looks
+/// A JSON value that a patch changes in place. A container is expanded only when the patch reaches
 /// into it; everything else is written back byte for byte.
 final class EditableJSON {
     private(set) var kind: JSONKind
-    /// `nil` once a container is taken apart.
+    /// `nil` once a container is expanded.
     private var source: JSONView?
     private var elements: [EditableJSON] = []
     private var members: [[UInt8]: EditableJSON] = [:]

@@ -1,6 +1,10 @@
 /// A FHIR R4 resource as JSON, kept byte for byte as it was given.
 ///
 /// Decode ``json`` into your own model types to read other elements.
+///
+/// ```swift
+/// let patient = try FHIRResource(json: #"{"resourceType": "Patient", "id": "123"}"#)
+/// ```
 public struct FHIRResource: Hashable, Sendable {
     /// The UTF-8 JSON text.
     public let json: [UInt8]

@@ -1,5 +1,4 @@
-/// Which patient a resource belongs to, by R4's CompartmentDefinition for Patient and what that
-/// leaves out.
+/// Finds a resource's patient, by R4's Patient CompartmentDefinition plus elements that it omits.
 package enum PatientCompartment {
     /// Whether the resource is a patient itself.
     package static func isPatient(_ resource: JSONView) -> Bool {
@@ -8,9 +7,9 @@ package enum PatientCompartment {
 
     /// The literal text of the reference to the patient; nil for a Patient and where there is none.
     ///
-    /// Elements that say whom a resource is about go before those that say who took part. Taken is
-    /// the first reference that names a Patient (`Patient/…`, `…/Patient/…`, `Patient?…`); failing
-    /// that the first `urn:` reference, whose type only the bundle around it tells.
+    /// Subject elements take precedence over participants. Returns the first reference to a Patient
+    /// (`Patient/…`, `…/Patient/…`, `Patient?…`), or else the first `urn:` reference, whose type is
+    /// known only from the enclosing bundle.
     package static func subject(of resource: JSONView) -> String? {
         let all = references(of: resource)
         return all.first { ReferenceTarget($0).typeName == "Patient" } ?? all.first
@@ -33,15 +32,15 @@ package enum PatientCompartment {
         return texts
     }
 
-    /// Elements that say whom a resource is about. Whoever took part may have the same identifier
-    /// as a Patient elsewhere: staff fall ill, too.
+    /// The subject elements. A participant's identifier does not count, since a clinician may also
+    /// be a Patient with the same identifier.
     private static let subjects = Set(
         ["beneficiary", "candidate", "for", "individual", "patient", "subject"].map {
             Array($0.utf8)
         })
 
-    /// The identifiers by which a resource names its patient without a literal reference: in the
-    /// place of one, and of the Patients that stand inside of it.
+    /// The identifiers that name a resource's patient: those of logical references, and those of
+    /// Patients that it contains or has as entries.
     package static func identifiers(
         of resource: JSONView
     ) -> [(system: String?, value: String)] {
@@ -67,9 +66,9 @@ package enum PatientCompartment {
         }
     }
 
-    /// The records that a resource names and that may say whose it is, in its order, each once.
+    /// The distinct referenced records that may determine a resource's patient, in document order.
     package static func related(to resource: JSONView) -> [(type: String, id: String)] {
-        // Names inside of a document are its own.
+        // References inside a Bundle are local to it.
         guard let type = resource["resourceType"]?.string, type != "Bundle" else { return [] }
         var known: Set<String> = []
         return ReferenceFinder.references(in: resource).compactMap { occurrence in

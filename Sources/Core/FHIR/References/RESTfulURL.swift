@@ -1,5 +1,5 @@
-/// A URL that ends in `Type/id` or `Type/id/_history/version`, taken apart: how references inside a
-/// bundle find its entries (http://hl7.org/fhir/R4/bundle.html#references).
+/// A parsed URL that ends in `Type/id` or `Type/id/_history/version`, for resolving references in a
+/// bundle (http://hl7.org/fhir/R4/bundle.html#references).
 package struct RESTfulURL: Sendable, Equatable {
     /// What stands before `/Type/id`, such as `http://example.org/fhir`.
     package let root: String

@@ -1,20 +1,20 @@
 /// A place in a resource that points to another.
 package struct ReferenceOccurrence: Sendable, Equatable {
-    /// What sort of place it is.
+    /// The kind of element that holds the reference.
     package enum Kind: Sendable {
         /// `Reference.reference`.
         case reference
         /// An element of type url: it points to an entry of a bundle only where its text is that
         /// entry's fullUrl.
         case url
-        /// An element of type uri, canonical, oid or uuid; likewise, and only by a URN. A whole URL
-        /// is what something is called for good there, such as a code system.
+        /// An element of type uri, canonical, oid or uuid. Only a URN can point to an entry; a URL
+        /// here is a canonical identifier, such as a code system's.
         case uri
-        /// `src` or `href` inside narrative; likewise.
+        /// `src` or `href` inside narrative; treated like `url`.
         case narrative
     }
 
-    /// What sort of place it is.
+    /// The kind of element that holds the reference.
     package let kind: Kind
     /// Bytes of the document to replace: the string token with its quotation marks; for narrative
     /// the inside of the attribute, without any.
@@ -110,7 +110,7 @@ private struct ReferenceWalk {
     }
 }
 
-/// The links of narrative, where they stand in the JSON source.
+/// Finds narrative links and their byte ranges in the JSON source.
 enum NarrativeLinks {
     /// Values of `src` and `href`. One with escapes inside cannot equal a fullUrl and is left out.
     static func links(in view: JSONView) -> [ReferenceOccurrence] {

@@ -1,4 +1,4 @@
-/// The address under which a server is asked: what tells its own resources from those elsewhere.
+/// A server's base URL, used to tell local references from external ones.
 package struct ServerBase: Sendable, Equatable {
     /// Without a slash at the end, such as `http://localhost:8080/fhir`.
     package let url: String
@@ -25,7 +25,7 @@ package struct ServerBase: Sendable, Equatable {
 
     /// What follows the base in a URL below it, such as `Patient/1`; nil for a URL elsewhere.
     ///
-    /// http and https are the same place, for a proxy that ends TLS may stand before the server.
+    /// The scheme is ignored, because a proxy may terminate TLS.
     package func relative(_ url: String) -> String? {
         below(url) ?? others.compactMap { $0.below(url) }.first
     }
@@ -41,8 +41,8 @@ package struct ServerBase: Sendable, Equatable {
         return String(decoding: path.dropFirst(pathBytes.count + 1), as: UTF8.self)
     }
 
-    /// `Type/id`, with its version if one is named, of a reference to a resource of this server by
-    /// its whole URL; nil for any other.
+    /// The relative form (`Type/id`, with any version) of an absolute reference to this server; nil
+    /// for any other URL.
     package func resource(_ url: String) -> String? {
         guard let text = relative(url), case .relative = ReferenceTarget(text) else { return nil }
         return text

@@ -1,7 +1,7 @@
 /// The criteria of a conditional create (`If-None-Exist`, `ifNoneExist`) in the forms that clients
 /// write.
 package enum ConditionalQuery {
-    /// The query alone; nil where the text names another type or another place.
+    /// The query alone; nil where the text names another type or server.
     ///
     /// `name=value`, `?name=value`, `Type?name=value`, and the same behind a slash or the server's
     /// base. Safe to apply to its own result.
@@ -15,10 +15,10 @@ package enum ConditionalQuery {
         return known.contains(place) ? String(text[text.index(after: mark)...]) : nil
     }
 
-    /// What the value of a parameter may mean, its decoding as a form first. Clients often put a
-    /// value into a condition unescaped: then `+`, `%`, `,` and `\` stand for themselves.
+    /// The possible interpretations of a parameter value, form-decoded first. Clients often leave
+    /// values in a condition unescaped, so that `+`, `%`, `,` and `\` are literal.
     ///
-    /// - Returns: values in the syntax of search, each once.
+    /// - Returns: distinct values in search syntax.
     package static func readings(of written: Substring) -> [String] {
         let plusKept = written.split(separator: "+", omittingEmptySubsequences: false)
             .joined(separator: "%2B")
@@ -35,7 +35,7 @@ package enum ConditionalQuery {
         return (decoded + literal).filter { seen.insert($0).inserted }
     }
 
-    /// What is said about a text that has none of these forms.
+    /// The error message for unsupported criteria.
     package static func refusal(type: String) -> String {
         "The criteria must be a query for the type that is created, such as "
             + "\(type)?identifier=system|value"

@@ -1,6 +1,6 @@
 /// The query of a URL (application/x-www-form-urlencoded), also the body of a POST search.
 package enum QueryString {
-    /// Most parameters of one request: bounds the work that a URL can order.
+    /// Most parameters of one request, to bound its cost.
     package static let pairsMax = 200
 
     /// Why a query string is refused.

@@ -8,7 +8,7 @@ package struct SearchParameterDefinition: Sendable {
     /// Where its values are.
     package enum Source: Sendable {
         case paths([SearchPath])
-        /// FHIRPath, and a member without which a resource has no result.
+        /// A FHIRPath expression, and a JSON member that must be present for it to yield anything.
         case expression(String, member: String?)
         /// The values of these other parameters.
         case union([String])
@@ -19,7 +19,7 @@ package struct SearchParameterDefinition: Sendable {
         package let kind: SearchKind
         /// The simple parameter that has the same values.
         package let code: String
-        /// From each value of the composite.
+        /// Paths relative to each value of the composite.
         package let paths: [SearchPath]
     }
 
@@ -40,7 +40,7 @@ package struct SearchParameterDefinition: Sendable {
     fileprivate let id: String
 }
 
-/// A way from a resource to values: property names, then what stands there.
+/// A path of property names from a resource to values of one datatype.
 package struct SearchPath: Sendable {
     let steps: [[UInt8]]
     /// The datatype at the end, such as `CodeableConcept`.
@@ -76,8 +76,8 @@ package struct SearchTables: Sendable {
 
     private var parameters: [String: [SearchParameterDefinition]] = [:]
     private var compartment: [String: [SearchPath]] = [:]
-    /// For each kind of compartment, such as `Patient`: the types in it, and the parameters by
-    /// which they are. `{def}` stands for the resource that the compartment belongs to.
+    /// For each compartment type, such as `Patient`: its member types and their linking parameters.
+    /// `{def}` stands for the compartment's own resource.
     package private(set) var compartments: [String: [String: [String]]] = [:]
 
     private init() {

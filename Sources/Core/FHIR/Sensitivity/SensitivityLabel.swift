@@ -1,18 +1,18 @@
 /// How sensitive a resource is, by its codes and by what its author says in `meta.security`.
 package struct SensitivityLabel: Sendable {
-    /// Names of the classes of sensitive data that it belongs to.
+    /// The resource's sensitivity classes.
     package let codes: Set<String>
-    /// Those that the rules alone give it, whatever somebody declassified.
+    /// The classes from the rules alone, ignoring any declassification.
     package let judged: Set<String>
-    /// Whether the rules could judge it: a finding in nothing but words says nothing to them.
+    /// Whether the rules could classify it; false for a clinical finding in free text only.
     package let isKnown: Bool
-    /// Whether its author said so, and neither the rules nor what it is derived from count.
+    /// Whether an explicit label overrides the rules and the sources.
     package let isFixed: Bool
-    /// What it is derived from, or speaks of, and is as sensitive as: references to records,
-    /// without people, places and the visit in which it came about. Each once.
+    /// The distinct referenced records whose sensitivity it inherits. People, places and encounters
+    /// are excluded.
     package let sources: [(type: String, id: String)]
 
-    /// A resource whose author declassified it has the classes that stand beside this mark alone.
+    /// Classifies a resource. With `DECLASSIFYLABEL`, only its `meta.security` labels count.
     package init(of resource: JSONView, by rules: SensitivityTable = .shared) {
         let type = resource["resourceType"]?.string ?? ""
         var walk = SensitivityWalk(rules)
@@ -41,11 +41,11 @@ package struct SensitivityLabel: Sendable {
         }
     }
 
-    /// Whether resources of a type say how somebody is.
+    /// Whether resources of a type describe a person's health.
     package static func isClinical(_ type: String) -> Bool { clinical.contains(type) }
 
-    /// Whether the rules know the code systems of what a resource is about: a code that says how
-    /// bad it is, or where, tells nothing of that.
+    /// Whether the rules cover the code systems of a resource's main concepts. Codes for severity
+    /// or body site do not count.
     private static func isJudged(_ resource: JSONView, by rules: SensitivityTable) -> Bool {
         var hasSubject = false
         var isKnown = true
@@ -61,7 +61,7 @@ package struct SensitivityLabel: Sendable {
         return hasSubject && isKnown
     }
 
-    /// Where resources of the clinical types say what they are about.
+    /// The elements that hold a clinical resource's main concept.
     private static let topics = [
         ["code"], ["type"], ["medicationCodeableConcept"], ["event"], ["description"],
         ["procedureCode"], ["topic"], ["condition", "code"], ["activity", "detail", "code"],
@@ -82,8 +82,8 @@ package struct SensitivityLabel: Sendable {
             else { return nil }
             return (type, id)
         }
-        // An original holds all that was made from it: a Provenance's targets, and what is related
-        // to a document.
+        // A source document inherits from everything derived from it: a Provenance's targets, and a
+        // document's `context.related`.
         if resource["resourceType"]?.isString("Provenance") == true,
             all.contains(where: { $0.type == "Binary" })
         {
@@ -97,16 +97,16 @@ package struct SensitivityLabel: Sendable {
         }
     }
 
-    /// Of HL7's ActCode: the label that stood here does not hold any more.
+    /// Whether a coding is HL7 ActCode's `DECLASSIFYLABEL`, which cancels earlier labels.
     static func isDeclassified(_ coding: JSONView) -> Bool {
         coding["code"]?.isString("DECLASSIFYLABEL") ?? false
     }
 
-    /// Types of which codes alone count, not their names: everybody has to know who somebody is,
-    /// and what they do not bear.
+    /// Types classified by code only, never by display text: all staff need to see a patient's
+    /// identity and allergies.
     private static let named: Set<String> = ["AllergyIntolerance", "Patient"]
 
-    /// Types that say how somebody is.
+    /// Types that describe a person's health.
     private static let clinical: Set<String> = [
         "AdverseEvent", "AllergyIntolerance", "CarePlan", "ClinicalImpression", "Communication",
         "Composition", "Condition", "DetectedIssue", "DiagnosticReport", "DocumentReference",
@@ -123,15 +123,15 @@ package struct SensitivityLabel: Sendable {
     ]
 }
 
-/// Goes through a value and looks at everything that has a system and a code, at the names of codes
-/// and files, at the types of resources, and at what they refer to.
+/// Walks a JSON value and classifies its codings, display texts, attachment titles, resource types
+/// and references.
 private struct SensitivityWalk {
     var codes: Set<String> = []
-    /// Whether names of codes count where it is.
+    /// Whether display texts are classified at the current position.
     var readsNames = false
-    /// Whether it is in something that a `display` without a code, or a `title`, names.
+    /// Whether a `display` without a code, or a `title`, counts at the current position.
     private var isNamed = false
-    /// Whether it is in an `item`, of which the `text` is a question of a form.
+    /// Whether the walk is in a questionnaire `item`, whose `text` is a question.
     private var isAsked = false
     private let rules: SensitivityTable
     private let types: SensitivityTable.System?
@@ -161,7 +161,7 @@ private struct SensitivityWalk {
                 if !isAsked || SensitivityWalk.isAffirmed(view) { read(value) }
             case .string where key.isString("resourceType"): add(value, types)
             case .string where key.isString("reference"): add(value, references)
-            // A document's author says it so: a code without its system.
+            // `Composition.confidentiality` is a code without a system.
             case .string where key.isString("confidentiality"): add(value, confidentiality)
             default: break
             }
@@ -183,9 +183,9 @@ private struct SensitivityWalk {
         (readsNames, isNamed, isAsked) = before
     }
 
-    /// Whether a `text` or `display` below an element is no name of a code, or of a label, which
-    /// counts by its code. Remarks, warnings on a box, and what is normal for whom, name what
-    /// somebody does not have, too.
+    /// Whether to ignore `text` and `display` below an element. Labels count by their code, names
+    /// and addresses are not concepts, and notes, dosage warnings and reference ranges also mention
+    /// conditions that the patient does not have.
     private static func isOther(_ key: JSONView) -> Bool {
         key.isString("meta") || key.isString("securityLabel") || key.isString("name")
             || key.isString("address") || key.isString("note") || key.isString("progress")
@@ -193,7 +193,7 @@ private struct SensitivityWalk {
             || key.isString("referenceRange")
     }
 
-    /// Whether somebody gave a question another answer than "no": a form asks everybody the same.
+    /// Whether a question has an answer other than "no". The question alone reveals nothing.
     private static func isAffirmed(_ item: JSONView) -> Bool {
         guard let answers = item["answer"]?.elementsOrSelf else { return false }
         return answers.contains { answer in

@@ -1,7 +1,7 @@
-/// A label that somebody puts on a resource by hand, as its author would: in `meta.security`.
+/// Sets a manual sensitivity label in a resource's `meta.security`.
 package enum SensitivityMark {
-    /// The resource with a label that neither the rules nor what it is derived from change: these
-    /// classes and no others. Labels that say something else stay.
+    /// The resource labelled with exactly these classes, overriding the rules and its sources.
+    /// Unrelated security labels are kept.
     ///
     /// - Parameter codes: names of classes.
     package static func bytes(
@@ -22,7 +22,7 @@ package enum SensitivityMark {
             let isEmpty = meta.members.first { _ in true } == nil
             edit = (meta.range.lowerBound + 1, 0, member + Array((isEmpty ? "" : ",").utf8))
         } else {
-            // A resource has its type at least.
+            // `resourceType` always follows, so the trailing comma is safe.
             let meta = Array(#""meta":{"#.utf8) + member + Array("},".utf8)
             edit = (resource.range.lowerBound + 1, 0, meta)
         }
@@ -39,12 +39,12 @@ package enum SensitivityMark {
         return Array(#"{"system":"\#(url)","code":"\#(self.code(of: code))"}"#.utf8)
     }
 
-    /// What HL7 calls a class.
+    /// The HL7 code of a class.
     package static func code(of name: String) -> String {
         name == "sud" ? "ETH" : name.uppercased()
     }
 
-    /// Whether a label says nothing of how sensitive the resource is.
+    /// Whether a security label is unrelated to sensitivity.
     private static func isOther(_ label: JSONView) -> Bool {
         guard !SensitivityLabel.isDeclassified(label) else { return false }
         guard let system = label["system"]?.string, let code = label["code"]?.string else {

@@ -1,23 +1,23 @@
-/// Which codes say that data are sensitive. Each line has a class, a code system and codes; one
-/// that ends in `*` stands for all that begin so, with any one sign for `?`.
-/// docs/guides/sensitivity.md says in words what each class is.
+/// The built-in codes that mark data as sensitive. Each line has a class, a code system and codes.
+/// A trailing `*` matches a prefix, in which `?` matches any character. The classes are described
+/// in docs/guides/sensitivity.md.
 ///
-/// A group that has ordinary medicines, too, is listed code by code: J05AE is for HIV, and J05AE30
-/// for COVID-19.
+/// A code group that includes ordinary medicines is listed code by code: J05AE is for HIV, but
+/// J05AE30 for COVID-19.
 enum SensitivityRules {
     static let classes: Set = [
         "hiv", "psy", "sud", "ethud", "opioidud", "sex", "gdis", "sdv", "r",
     ]
 
-    /// In place of a code system: types of resources, what these refer to, and names of codes.
+    /// Pseudo code systems for matching resource types, references and display texts.
     static let type = "type"
     static let reference = "reference"
     static let word = "word"
 
     static let confidentiality = "http://terminology.hl7.org/CodeSystem/v3-Confidentiality"
 
-    /// The code systems that the rules name, by all that hospitals call them: URLs, the OIDs of
-    /// documents and messages that were converted, and HL7's old abbreviations.
+    /// Each code system's short name, paired with its aliases: URLs, OIDs from converted documents
+    /// and messages, and HL7's old abbreviations.
     static let systems = names.split(separator: "\n").flatMap { line -> [(String, String)] in
         let words = line.split(separator: " ").map(String.init)
         return words.dropFirst().map { (words[0], $0) }
@@ -156,14 +156,14 @@ enum SensitivityRules {
 
 /// The rules, by code system and code.
 package struct SensitivityTable: Sendable {
-    /// A line that is no rule.
+    /// An invalid rule line.
     package struct Malformed: Error {
         /// Counted from 1.
         package let line: Int
         package let reason: String
     }
 
-    /// Those that come with the program.
+    /// The built-in rules.
     package static let shared = SensitivityTable()
 
     /// Classes by code.
@@ -178,7 +178,7 @@ package struct SensitivityTable: Sendable {
             return (exact[code] ?? []) + beginnings.filter { begins(code, $0.text) }.map(\.name)
         }
 
-        /// A code, or the beginning of some, as they are compared.
+        /// Normalises a code or prefix for comparison.
         func plain(_ code: String) -> String {
             hasPoints ? code.uppercased().filter { $0 != "." } : code
         }
@@ -189,7 +189,7 @@ package struct SensitivityTable: Sendable {
         }
     }
     private var systems: [String: System] = [:]
-    /// What names of codes say, in whatever system.
+    /// Rules for display texts, in any code system.
     private(set) var words = SensitivityWords()
 
     private init() {
@@ -199,8 +199,8 @@ package struct SensitivityTable: Sendable {
         }
     }
 
-    /// The same with a member's own rules, in the same form. A code system that has no short name
-    /// is named by its URL; lines that begin with `#` say nothing.
+    /// The built-in rules plus a member's own, in the same format. A code system without a short
+    /// name is given by its URL; lines that begin with `#` are comments.
     package init(adding text: String) throws(Malformed) {
         self = .shared
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
@@ -220,7 +220,7 @@ package struct SensitivityTable: Sendable {
         }
     }
 
-    /// What a code system is called in resources.
+    /// The `system` values that a rule's code system stands for.
     private static func urls(_ name: String) -> [String] {
         let isPlace = [SensitivityRules.type, SensitivityRules.reference, SensitivityRules.word]
             .contains(name)
@@ -245,11 +245,11 @@ package struct SensitivityTable: Sendable {
         systems[url] = system
     }
 
-    /// `nil` where no rule speaks of the system.
+    /// `nil` if the system has no rules.
     subscript(url: String) -> System? { systems[url] ?? systems[SensitivityTable.plain(url)] }
 
-    /// A system as the rules name it: many write `https` or a slash at its end, and editions of
-    /// SNOMED CT stand behind its name.
+    /// Normalises a system URL: `https` becomes `http`, and trailing slashes and SNOMED CT editions
+    /// are dropped.
     private static func plain(_ url: String) -> String {
         var url = url.hasPrefix("https:") ? "http:" + url.dropFirst("https:".count) : url
         while url.hasSuffix("/") { url.removeLast() }
@@ -259,8 +259,8 @@ package struct SensitivityTable: Sendable {
     private static let snomed = "http://snomed.info/sct"
     private static let editions = snomed + "/"
 
-    /// The system of a code that came without one, where its form tells: "F32.1" is of ICD-10,
-    /// "7917-8" of LOINC, and a long number of SNOMED CT.
+    /// Infers a missing system from the code's form: "F32.1" is ICD-10, "7917-8" LOINC, and a long
+    /// number SNOMED CT.
     func system(of code: String) -> System? {
         let signs = Array(code.utf8)
         guard signs.count > 2 else { return nil }
@@ -277,7 +277,7 @@ package struct SensitivityTable: Sendable {
         return isICD ? systems["http://hl7.org/fhir/sid/icd-10-cm"] : nil
     }
 
-    /// Whether a rule speaks of the system of a code, and that says how somebody is.
+    /// Whether a coding is from a clinical code system that has rules.
     func judges(_ coding: JSONView) -> Bool {
         guard coding["code"]?.string != nil, let system = coding["system"]?.string else {
             return false
@@ -285,7 +285,7 @@ package struct SensitivityTable: Sendable {
         return self[system] != nil && !SensitivityTable.labels.contains { system.hasPrefix($0) }
     }
 
-    /// HL7's own systems have labels, and kinds of visits.
+    /// HL7's own systems, which hold labels and encounter types, not clinical concepts.
     private static let labels = [
         "http://terminology.hl7.org/", "http://hl7.org/fhir/v3/", "urn:oid:2.16.840.1.113883.5.",
     ]

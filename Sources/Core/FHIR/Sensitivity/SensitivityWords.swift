@@ -1,8 +1,8 @@
-/// Words in names of codes that say that data are sensitive. Where a hospital has codes of its own,
-/// or none, and for most of the codes of large systems, the name alone tells.
+/// Keywords in display texts that mark data as sensitive. They cover local codes, uncoded concepts,
+/// and the many standard codes without a rule.
 ///
-/// A rule is a word, or several with `_` between them; `*` at its end stands for whatever follows,
-/// and `^` before it for the beginning of the name: "ST depression" is no illness of the mind.
+/// A rule is one word, or several joined by `_`. A trailing `*` matches a prefix, and a leading `^`
+/// anchors to the start of the text, so that "ST depression" is not a mental illness.
 struct SensitivityWords: Sendable {
     private struct Rule: Sendable {
         let text: [UInt8]
@@ -15,17 +15,17 @@ struct SensitivityWords: Sendable {
     /// By the first byte of their text.
     private var rules: [UInt8: [Rule]] = [:]
 
-    /// - Parameter name: of a class.
+    /// - Parameter name: the sensitivity class.
     mutating func add(_ rule: String, _ name: String) {
         let isFirst = rule.hasPrefix("^")
         var text = SensitivityWords.plain(rule)
-        // A whole word ends with a blank, as all words of a name do.
+        // Normalised words end with a space; drop it to match a prefix.
         if rule.hasSuffix("*"), !text.isEmpty { text.removeLast() }
         guard let first = text.first else { return }
         rules[first, default: []].append(Rule(text: text, isFirst: isFirst, name: name))
     }
 
-    /// The classes that the name of a code speaks of.
+    /// The classes that a display text matches.
     func classes(of name: String) -> [String] {
         let text = SensitivityWords.plain(name)
         var found: [String] = []
@@ -41,8 +41,8 @@ struct SensitivityWords: Sendable {
         return found
     }
 
-    /// Words in small letters, each with a blank behind it. A hyphen belongs to its word:
-    /// "non-alcoholic" does not speak of alcohol.
+    /// Lower-cased words, each followed by a space. Hyphens stay inside words, so that
+    /// "non-alcoholic" does not match "alcoholic".
     private static func plain(_ text: String) -> [UInt8] {
         var plain: [UInt8] = []
         plain.reserveCapacity(text.utf8.count + 1)

@@ -12,7 +12,7 @@ package struct Issue: Error, Sendable, Equatable {
     package enum Code: String, Sendable {
         /// Not a resource at all: no JSON, no resourceType, an unknown or another type. HTTP 400.
         case structure
-        /// Content that the definition of its type does not know or allow there. HTTP 422.
+        /// Content that the type's definition does not allow. HTTP 422.
         case invalid
         case required, value, invariant
         case codeInvalid = "code-invalid"
@@ -26,7 +26,7 @@ package struct Issue: Error, Sendable, Equatable {
         case processing, security, timeout, transient, unknown, expired, suppressed
     }
 
-    /// Whether it refuses the content.
+    /// The issue's severity.
     package var severity: Severity
     /// What sort of problem it is.
     package var code: Code
@@ -46,7 +46,7 @@ package struct Issue: Error, Sendable, Equatable {
         self.diagnostics = diagnostics
     }
 
-    /// Whether the finding refuses the content.
+    /// Whether the issue causes the content to be refused.
     package var isError: Bool { severity == .error || severity == .fatal }
 
     /// Whether the content is no resource (HTTP 400) rather than one that breaks a rule (422).

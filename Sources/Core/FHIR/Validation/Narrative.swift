@@ -1,7 +1,7 @@
 /// Basic checks of narrative XHTML (txt-1, txt-2): well-formed XML of one `div` with only the
 /// formatting elements and attributes that FHIR allows, and some content.
 ///
-/// What is refused here could run script in whoever shows the narrative.
+/// The checks keep scripts out of clients that render the narrative.
 enum Narrative {
     /// Deepest nesting of elements: narrative of real documents stays below 20.
     static let depthMax = 200
@@ -19,7 +19,7 @@ enum Narrative {
     /// The entities of XML. FHIR forbids the named ones of HTML.
     private static let entities: Set<String> = ["amp", "lt", "gt", "quot", "apos"]
 
-    /// What is wrong, nil where nothing is.
+    /// The first problem; nil if the narrative is valid.
     static func problem(_ text: ArraySlice<UInt8>) -> String? {
         var check = XMLScanner(text)
         var open: [String] = []
@@ -58,7 +58,7 @@ enum Narrative {
         }
         if isFirst && tag.name != "div" { return "Narrative must be one div element" }
         for (name, value) in tag.attributes {
-            // Browsers read narrative as HTML, to which ONCLICK is onclick.
+            // Browsers parse narrative as HTML, where attribute names ignore case.
             let name = name.lowercased()
             if name.utf8.starts(with: "on".utf8) {
                 return "Narrative has an attribute that is not allowed (txt-1)"

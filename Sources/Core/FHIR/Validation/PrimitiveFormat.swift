@@ -5,7 +5,7 @@ enum PrimitiveFormat {
     /// "Ids can be up to 64 characters long."
     static let idBytesMax = 64
 
-    /// What is wrong with a value of a primitive type, nil where nothing is.
+    /// The problem with a primitive value; nil if it is valid.
     static func problem(
         _ text: ArraySlice<UInt8>, _ kind: PrimitiveKind
     ) -> (code: Issue.Code, text: String)? {

@@ -5,8 +5,7 @@
 /// required or whose codes cannot be enumerated (MIME types, UCUM units), the targets of absolute
 /// references, whether a reference resolves (beyond contained ones).
 package struct ResourceValidator: Sendable {
-    /// Most findings per resource: enough to correct by, and a bound on the answer to a resource
-    /// made of nothing but mistakes.
+    /// Most issues reported per resource, to bound the size of the response.
     package static let issuesMax = 50
 
     private let definitions: FHIRDefinitions
@@ -41,7 +40,7 @@ package struct ResourceValidator: Sendable {
         return pass.issues
     }
 
-    /// Where in its document `view` has the finding that `message` reports; `nil` if it has none.
+    /// The position of the issue that `message` reports; `nil` if `view` has no such issue.
     package func position(of message: String, in view: JSONView) -> TextPosition? {
         guard let type = view["resourceType"]?.string.flatMap(definitions.resourceTypeNumber)
         else { return nil }

@@ -30,7 +30,7 @@ extension ValidationPass {
         }
     }
 
-    /// A literal reference has one of the known forms, a known type, and one that may stand there.
+    /// Checks that a literal reference is well formed and that its target type is allowed.
     mutating func checkReference(_ index: Int, targets: UInt16?) {
         guard let literal = view(index)["reference"], let text = literal.string else { return }
         switch ReferenceTarget(text) {

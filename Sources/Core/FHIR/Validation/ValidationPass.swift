@@ -13,7 +13,7 @@ struct ValidationPass {
 
     struct ResourceContext {
         let node: Int
-        /// Found at the first reference into `contained`.
+        /// Computed at the first reference into `contained`.
         var containedIDs: Set<String>?
     }
 
@@ -68,7 +68,7 @@ struct ValidationPass {
             return report(.value, "\(definition.name) must be a JSON object")
         }
         var seen = GroupSet()
-        // A companion may hold an id alone: the value stands beside it.
+        // A primitive's companion (`_birthDate`) may hold only an id; the value is its sibling.
         var hasContent = definition.isResource || type == definitions.wellKnown.element
         if Int(object.next) == index + 1, !definition.isResource { hasContent = false }
         var at = index + 1
@@ -99,8 +99,8 @@ struct ValidationPass {
         definitions.elements[element].symbol == definitions.wellKnown.idName
     }
 
-    /// The definition of a member's key; nil for `resourceType`, and with a finding where unknown.
-    /// A name written with escapes counts as unknown: no FHIR name needs any.
+    /// The definition of a member's key; nil for `resourceType` or an unknown key, which is
+    /// reported. A name written with escapes counts as unknown: no FHIR name needs any.
     private mutating func lookUp(_ key: Int, number: Int, type: UInt16, isResource: Bool) -> Int? {
         if isResource, view(key).isString("resourceType") { return nil }
         let range = nameRange(key)
@@ -243,7 +243,7 @@ struct ValidationPass {
 
     // MARK: Pairs
 
-    /// Whether an earlier member is another type of the same choice.
+    /// Reports an earlier member that is another type of the same choice.
     private mutating func checkOnlyChoice(
         _ definition: ElementDefinition, before key: Int, of object: Int
     ) {

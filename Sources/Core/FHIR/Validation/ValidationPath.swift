@@ -1,4 +1,4 @@
-/// Where a validation stands; rendered only where there is something to say.
+/// The current position of a validation, rendered as text only when an issue is reported.
 struct ValidationPath {
     private enum Step {
         case root(UInt16)

@@ -40,7 +40,7 @@ struct XMLScanner {
         }
     }
 
-    /// The one malformed token, then the end.
+    /// Returns `.malformed` once, and nil afterwards.
     private mutating func fail() -> Token? {
         guard position <= bytes.endIndex else { return nil }
         position = bytes.endIndex + 1
