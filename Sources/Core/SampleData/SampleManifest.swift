@@ -1,5 +1,5 @@
-/// The page that tells who is in a sample: `sample.json`. It is written last, so that a folder with
-/// it is whole.
+/// The manifest of a sample, `sample.json`. It is written last, so a folder that has it is
+/// complete.
 package struct SampleManifest: Sendable {
     /// The file's name.
     package static let name = "sample.json"
@@ -17,7 +17,7 @@ package struct SampleManifest: Sendable {
         var types: [String: Int] = [:]
     }
 
-    /// Without anybody yet.
+    /// An empty manifest.
     package init(_ population: SamplePopulation) {
         self.population = population
         counts = SampleMember.allCases.map { Count(member: $0) }
@@ -51,7 +51,7 @@ package struct SampleManifest: Sendable {
         for record in patient.records { record.uploads.forEach { add($0) } }
     }
 
-    /// The page as JSON.
+    /// The manifest as JSON.
     package var bytes: [UInt8] {
         let members = counts.map { count -> JSON in
             let (member, types) = (count.member, count.types)

@@ -3,20 +3,20 @@
 ///
 /// docs/guides/sample-data.md says who they are and how they are distributed.
 package struct SamplePopulation: Sendable {
-    /// Names of files give a patient four digits; the last number belongs to later versions.
+    /// File names give a patient four digits, and 9999 is reserved for later versions.
     package static let patientsMax = 9_998
     /// The last day of all records, if none is asked for.
     package static let untilDefault = SampleDay(2026, 10, 31)
 
-    /// What everything is drawn from.
+    /// The random seed.
     package let seed: UInt64
-    /// How many there are.
+    /// The number of patients.
     package let patients: Int
     /// The last day of all records.
     package let until: SampleDay
     /// Whether signals, images and reports are made and attached.
     package let hasFiles: Bool
-    /// The fewest records that patient 0 has at the clinic, where more are wanted than a life has.
+    /// If set, patient 0's clinic chart is padded to at least this many records.
     package let richRecords: Int?
 
     /// Cheap: nothing is made yet.
@@ -51,8 +51,8 @@ package struct SamplePopulation: Sendable {
             let uploads = SampleUpload.cut(chart.ordered, chart.member) {
                 "\(number)-\(Digits.padded($0, 2)).json"
             }
-            // Second versions come last of all: whoever loads several files at a time has stored
-            // the first ones by then.
+            // Second versions sort last, so that a concurrent loader has stored the first ones by
+            // then.
             let later = SampleUpload.cut(chart.later, chart.member) { _ in
                 "9999-\(number)-later-versions.json"
             }
@@ -72,7 +72,7 @@ package struct SamplePatient: Sendable {
     package let person: SamplePerson
     /// Their lasting diseases.
     package let diseases: [Disease]
-    /// Visits where they go first, referrals and emergencies aside.
+    /// Visits at the home member, excluding referrals and emergencies.
     package let homeVisits: Int
     /// For each member that knows them, the hospital first.
     package let records: [SampleRecords]

@@ -1,4 +1,4 @@
-/// A second, in UTC.
+/// A point in time, to the second, in UTC.
 struct Snapshot: Sendable, Hashable, Comparable {
     /// Since 1970.
     let seconds: Int

@@ -1,11 +1,11 @@
-/// Dice that fall the same on every machine: xoshiro256** (Blackman, Vigna 2018).
+/// A random number generator with the same output on every machine: xoshiro256** (Blackman, Vigna
+/// 2018).
 ///
-/// The standard library's `random(in:using:)` may draw differently in a later version, so that
-/// nothing here goes through it.
+/// It avoids the standard library's `random(in:using:)`, whose results may change between versions.
 struct Dice: Sendable {
     private var state: (UInt64, UInt64, UInt64, UInt64)
 
-    /// A stream of its own for each seed and path of names and numbers.
+    /// An independent stream for each seed and path.
     init(seed: UInt64, _ path: String...) {
         var mix = SplitMix64(state: seed)
         for part in path {
@@ -38,7 +38,7 @@ struct Dice: Sendable {
     /// From 0 up to, but not including, 1.
     mutating func unit() -> Double { Double(next() >> 11) * 0x1p-53 }
 
-    /// From 0 to `count` - 1. The bias of the multiplication is below 2⁻⁴⁰ for all that is asked.
+    /// From 0 to `count` - 1. The bias of the multiplication is below 2⁻⁴⁰ for the counts used.
     mutating func below(_ count: Int) -> Int {
         Int(next().multipliedFullWidth(by: UInt64(max(count, 1))).high)
     }
@@ -53,7 +53,7 @@ struct Dice: Sendable {
 
     mutating func chance(_ probability: Double) -> Bool { unit() < probability }
 
-    /// Nearly normal, and never further than six deviations off: the sum of twelve (Irwin, Hall).
+    /// Approximately normal, within six standard deviations: a sum of 12 uniforms (Irwin–Hall).
     mutating func normal(_ mean: Double, _ deviation: Double) -> Double {
         mean + ((0..<12).reduce(0.0) { sum, _ in sum + unit() } - 6) * deviation
     }
@@ -65,7 +65,7 @@ struct Dice: Sendable {
 
     mutating func pick<Value>(_ values: [Value]) -> Value { values[below(values.count)] }
 
-    /// The index of one of `weights`, each as likely as it is heavy.
+    /// A random index, with probability proportional to its weight.
     mutating func pick(weights: [Double]) -> Int {
         var rest = unit() * weights.reduce(0, +)
         for (index, weight) in weights.enumerated() {
@@ -75,11 +75,11 @@ struct Dice: Sendable {
         return weights.count - 1
     }
 
-    /// A UUID (RFC 9562, version 8: the bits are ours).
+    /// A UUID of version 8, the custom format (RFC 9562).
     mutating func uuid() -> SampleUUID { SampleUUID(high: next(), low: next()) }
 }
 
-/// Spreads one seed over many (Steele, Lea, Flood 2014).
+/// Expands a seed into a generator's state (Steele, Lea, Flood 2014).
 private struct SplitMix64 {
     var state: UInt64
 

@@ -1,5 +1,5 @@
-/// Elementary functions out of the four operations alone. The C library's differ in their last bit
-/// between machines, and the sample must not.
+/// Elementary functions built from basic arithmetic. The C library's differ in the last bit between
+/// machines, and the sample must be reproducible.
 enum Elementary {
     private static let naturalLogarithmOf2 = 0.693_147_180_559_945_3
 
@@ -15,7 +15,7 @@ enum Elementary {
         return sum * Double(sign: .plus, exponent: Int(power), significand: 1)
     }
 
-    /// Of a positive number.
+    /// The natural logarithm; `value` must be positive.
     static func logarithm(_ value: Double) -> Double {
         let ratio = (value.significand - 1) / (value.significand + 1)
         var (power, sum) = (ratio, 0.0)
@@ -26,12 +26,12 @@ enum Elementary {
         return 2 * sum + Double(value.exponent) * naturalLogarithmOf2
     }
 
-    /// Of a positive base.
+    /// `base` must be positive.
     static func power(_ base: Double, _ exponent: Double) -> Double {
         exponential(exponent * logarithm(base))
     }
 
-    /// The sine of so many whole turns.
+    /// The sine of an angle in turns (1 is 2π).
     static func sine(turns: Double) -> Double {
         let angle = (turns - turns.rounded()) * 2 * Double.pi
         var (term, sum) = (angle, angle)
@@ -42,13 +42,13 @@ enum Elementary {
         return sum
     }
 
-    /// A bell of height 1 around 0.
+    /// A Gaussian of height 1, centred on 0.
     static func bell(_ distance: Double, width: Double) -> Double {
         let ratio = distance / width
         return ratio * ratio > 60 ? 0 : exponential(-ratio * ratio / 2)
     }
 
-    /// 0 up to `range`, 1 behind it, smooth between.
+    /// Smoothstep: 0 below `range`, 1 above it.
     static func step(_ value: Double, _ range: ClosedRange<Double>) -> Double {
         let width = range.upperBound - range.lowerBound
         let place = min(max((value - range.lowerBound) / width, 0), 1)

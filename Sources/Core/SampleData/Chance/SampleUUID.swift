@@ -1,4 +1,4 @@
-/// 128 bits that name one thing, as FHIR and DICOM write them.
+/// A UUID, in its FHIR and DICOM notations.
 struct SampleUUID: Sendable, Hashable {
     private let high: UInt64
     private let low: UInt64
@@ -22,7 +22,7 @@ struct SampleUUID: Sendable, Hashable {
     /// 32 hexadecimal digits, as a ledger writes an id.
     var digits: String { SampleUUID.hexadecimal(high) + SampleUUID.hexadecimal(low) }
 
-    /// Under the arc of UUIDs: 2.25 and the bits as one decimal number (ITU-T X.667).
+    /// The OID: `2.25.` and the UUID as a decimal number (ITU-T X.667).
     var objectIdentifier: String {
         var (high, low) = (self.high, self.low)
         var digits: [Character] = []

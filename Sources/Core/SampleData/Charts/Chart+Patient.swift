@@ -17,7 +17,7 @@ extension Chart {
                 "NI", "National unique individual identifier", NationalSystem.person,
                 person.nationalNumber),
         ]
-        // Nobody else of them logs in.
+        // Only the main patient has a login.
         if person.role == .main { identifiers.append(SampleUser.identifier(person.ledgerID)) }
         return [
             "identifier": .array(identifiers), "active": true, "name": [name], "telecom": [phone],
@@ -74,7 +74,7 @@ extension Chart {
 
     // MARK: Consent
 
-    /// Whether the other member may see this record: asked of everybody whom both know.
+    /// Records consent to share with the other member, for patients of both members.
     private func addConsent(at moment: Snapshot) {
         let refuses = person.role == .refusedConsent
         let other: SampleMember = member == .clinic ? .hospital : .clinic
@@ -106,8 +106,8 @@ extension Chart {
 
     // MARK: Duplicate
 
-    /// Registers the person a second time, as it happens: the given name cut short and without the
-    /// national number. New entries are about the duplicate from now on.
+    /// Registers a duplicate Patient, with an initial for the given name and no national number.
+    /// New entries refer to the duplicate until the merge.
     func registerDuplicate(at moment: Snapshot) {
         let name: JSON = [
             "use": "official", "family": .string(person.family),
@@ -122,7 +122,7 @@ extension Chart {
         subject = add("Patient", at: moment, members)
     }
 
-    /// Finds the duplicate out: each Patient says what became of the other.
+    /// Merges the duplicate by linking the two Patients.
     func mergeDuplicate(at moment: Snapshot) {
         let duplicate = subject
         subject = "Patient/\(patientID)"

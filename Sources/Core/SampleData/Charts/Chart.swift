@@ -1,11 +1,11 @@
-/// What one member writes down about one person, while it grows.
+/// One member's records about one person, under construction.
 ///
-/// A class, for the scenes of a life write into the same chart; it never leaves the function that
-/// makes it.
+/// A class, because all scenes append to the same chart. It never leaves the function that creates
+/// it.
 final class Chart {
     let member: SampleMember
     let person: SamplePerson
-    /// The last day of all records: what runs longer is active.
+    /// The sample's last day; anything that lasts longer is active.
     let until: SampleDay
     /// Whether files are made and attached.
     let hasFiles: Bool
@@ -45,10 +45,10 @@ final class Chart {
         subject = "Patient/\(patientID)"
     }
 
-    /// Another id of this chart.
+    /// The next id from this chart's random stream.
     func newID() -> SampleUUID { dice.uuid() }
 
-    /// Writes a resource down: type and id, then its other members in their order.
+    /// Adds a resource: type and id, then its other members in their order.
     ///
     /// - Returns: `Type/id`.
     @discardableResult
@@ -61,7 +61,7 @@ final class Chart {
         return entry.reference
     }
 
-    /// Writes the second version of what is there: its members, changed by these.
+    /// Adds version 2 of an existing resource, with `changes` applied.
     func amend(_ reference: String, at moment: Snapshot, _ changes: JSON) {
         guard let first = entries.last(where: { $0.reference == reference }) else { return }
         later.append(
@@ -70,7 +70,7 @@ final class Chart {
                 resource: first.resource.setting(changes)))
     }
 
-    /// All first versions by their time, those of the same time in the order in which they came.
+    /// All first versions by time, ties in insertion order.
     var ordered: [SampleEntry] {
         entries.enumerated().sorted {
             ($0.element.moment, $0.offset) < ($1.element.moment, $1.offset)
@@ -103,12 +103,12 @@ final class Chart {
 }
 
 extension JSON {
-    /// A literal reference, with what people read.
+    /// A literal reference with an optional display text.
     static func reference(_ reference: String, _ display: String? = nil) -> JSON {
         ["reference": .string(reference), "display": display.map { .string($0) }]
     }
 
-    /// A reference by an identifier: what is meant is kept elsewhere.
+    /// A logical reference, to a resource that is stored elsewhere.
     static func logical(
         _ type: String, _ system: String, _ value: String, _ display: String
     ) -> JSON {

@@ -1,4 +1,4 @@
-/// A member itself: the organisation, its people and its places.
+/// A member's Organization, Practitioner, PractitionerRole and Location resources.
 enum Foundation {
     static func entries(of member: SampleMember, at moment: Snapshot) -> [SampleEntry] {
         var entries: [SampleEntry] = []

@@ -4,9 +4,9 @@ package struct SampleEntry: Sendable {
     package let type: String
     /// The resource's id, the same in every run.
     package let id: String
-    /// From 1. A later version is only taken by who holds the one before.
+    /// From 1. Later versions are sent with `ifMatch`.
     package let version: Int
-    /// When it was written down at the member.
+    /// When it was recorded.
     let moment: Snapshot
     let resource: JSON
 
@@ -53,16 +53,16 @@ package struct SampleEntry: Sendable {
 
 /// Entries that are sent together: one file.
 package struct SampleUpload: Sendable {
-    /// Which member's node takes it.
+    /// The member whose node receives it.
     package let member: SampleMember
-    /// The file's name. In the order of names every reference leads to what is there already.
+    /// The file's name. Loading in name order stores every reference's target first.
     package let name: String
     /// In the order in which they were written down.
     package let entries: [SampleEntry]
 
     /// Entries of one transaction at most.
     static let entriesMax = 150
-    /// A transaction is closed before it grows beyond this: one file attached to a record fits.
+    /// Size limit of a transaction, with room for one attached file.
     static let bytesMax = 1_000_000
 
     /// The transaction Bundle as JSON.
@@ -88,7 +88,7 @@ package struct SampleUpload: Sendable {
             (open, size) = ([], 0)
         }
         for entry in entries {
-            // Only what carries a file is large; all else is counted as a small page.
+            // Only a Binary is large; estimate other resources at 2 kB.
             let bytes = entry.type == "Binary" ? entry.resource.textBytes : 2_000
             if open.count == entriesMax || size + bytes > bytesMax { close() }
             open.append(entry)

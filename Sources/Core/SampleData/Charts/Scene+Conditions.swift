@@ -1,9 +1,9 @@
 extension Scene {
-    /// Writes a diagnosis down, once for each chart.
+    /// Records a Condition; a chronic one only once per chart.
     ///
     /// - Parameters:
-    ///   - abated: When an illness that passes is over, if that lies before the end of all records.
-    ///   - evidence: References to what it rests on.
+    ///   - abated: When an acute illness ends. It stays active if that is after `chart.until`.
+    ///   - evidence: References to the supporting findings.
     /// - Returns: The Condition's reference.
     @discardableResult
     func diagnose(
@@ -36,7 +36,7 @@ extension Scene {
         return reference
     }
 
-    /// Writes an allergy down.
+    /// Records an AllergyIntolerance.
     func recordAllergy(_ allergy: Allergy, since: SampleDay) {
         let manifestation: JSON = [allergy.reaction.json]
         let reaction: JSON = [
@@ -55,7 +55,7 @@ extension Scene {
             ])
     }
 
-    /// Writes down what was done.
+    /// Records a Procedure.
     ///
     /// - Parameter more: Members that only some procedures have.
     func recordProcedure(_ concept: Concept, reason: String?, more: JSON = [:]) {
@@ -68,7 +68,7 @@ extension Scene {
         chart.add("Procedure", at: now, head.setting(more))
     }
 
-    /// Writes a vaccination down: given now, or long ago and told by the vaccination card.
+    /// Records a vaccination given now, or a past one from the vaccination card.
     func immunise(_ vaccine: Vaccine, on given: SampleDay? = nil) {
         let nurse = Staff.of(chart.member, .nursing)
         let performer: JSON = ["actor": nurse.json]
@@ -84,7 +84,7 @@ extension Scene {
     }
 }
 
-/// What somebody does not stand.
+/// An allergy and its reaction.
 struct Allergy: Sendable {
     let concept: Concept
     let reaction: Concept
@@ -119,7 +119,7 @@ struct Vaccine: Sendable, Hashable {
     static let influenza = Vaccine(
         code: "140", name: "Influenza, seasonal, injectable, preservative free")
 
-    /// Months of age at which children get them.
+    /// The childhood schedule, by age in months.
     static let schedule: [(months: Int, vaccine: Vaccine)] = [
         (2, Vaccine(code: "20", name: "DTaP")), (2, Vaccine(code: "10", name: "IPV")),
         (2, Vaccine(code: "133", name: "Pneumococcal conjugate PCV 13")),

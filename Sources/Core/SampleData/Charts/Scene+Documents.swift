@@ -6,7 +6,7 @@ struct AttachedFile {
     /// What kind of document it is.
     let kind: Concept
 
-    /// How FHIR's Attachment speaks of it.
+    /// The file's FHIR Attachment.
     func attachment(binary: String) -> JSON {
         [
             "contentType": .string(contentType), "url": .string(binary),

@@ -1,4 +1,4 @@
-/// Answers out of a list that are recorded as codes.
+/// Coded result values.
 enum Finding {
     static let negative = Coding.snomed("260385009", "Negative")
     static let positive = Coding.snomed("10828004", "Positive")
@@ -35,7 +35,7 @@ extension Scene {
             Scene.socialHistory, concept, ("valueCodeableConcept", Finding.smoking(habit).json))
     }
 
-    /// How much it hurts, from 0 to 10: an order without distances.
+    /// The pain score, from 0 to 10.
     func recordPain(_ score: Int) {
         let concept = Concept(
             "Pain score",
@@ -76,13 +76,13 @@ extension Scene {
         }
     }
 
-    /// A laboratory finding that is there or not.
+    /// A positive or negative laboratory result.
     func findLaboratory(_ concept: Concept, _ isPositive: Bool) -> String {
         let coding = isPositive ? Finding.positive : Finding.negative
         return findLaboratory(concept, Concept(coding))
     }
 
-    /// A laboratory finding out of a list.
+    /// A coded laboratory result.
     func findLaboratory(_ concept: Concept, _ answer: Concept) -> String {
         observation(
             Scene.category("laboratory", "Laboratory"), concept,

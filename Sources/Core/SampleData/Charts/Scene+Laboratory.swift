@@ -1,4 +1,4 @@
-/// What the laboratory found, and where it stands.
+/// A panel's results, with references to their resources.
 struct LaboratoryResult {
     let panel: Panel
     /// The DiagnosticReport.
@@ -20,10 +20,9 @@ struct LaboratoryResult {
 extension Scene {
     private static let laboratory = category("laboratory", "Laboratory")
 
-    /// Orders panels, waits for them and files what comes back: first all orders, then the results
-    /// of each and its report.
+    /// Records the orders for all panels, then each panel's results and report.
     ///
-    /// - Parameter spoilt: Values that come out instead of the body's own.
+    /// - Parameter spoilt: Wrong values to report instead of the true ones.
     mutating func order(
         _ panels: [Panel], _ body: Body, _ dice: inout Dice, reason: Concept? = nil,
         with spoilt: [Measure: Double] = [:]

@@ -1,5 +1,5 @@
 extension Scene {
-    /// How long a prescription for something taken every day lasts.
+    /// Duration of a prescription for a long-term medicine.
     static let lastingDays = 365
 
     /// Prescribes.
@@ -73,7 +73,7 @@ extension Scene {
         ]
     }
 
-    /// Prescribes again what runs out before somebody comes back.
+    /// Renews long-term prescriptions that end within 45 days, or ended in the last 120.
     func renewPrescriptions() {
         for old in chart.prescriptions(endingBefore: day + 45)
         where old.lastDay >= day - 120 && old.isLasting {
@@ -83,7 +83,7 @@ extension Scene {
 }
 
 extension Chart.Prescription {
-    /// Whether it is for good: what is taken for a week is not renewed.
+    /// Whether it is long-term; short courses are not renewed.
     fileprivate var isLasting: Bool {
         ![Medicine.amoxicillin, .doxycycline, .nitrofurantoin, .ibuprofen].contains(medicine)
     }

@@ -15,7 +15,7 @@ extension Scene {
         let rate = body.heartRate(on: day, &dice)
         let rhythm = HeartRhythm(
             rate: rate, isFibrillating: isFibrillating, age: age, trait: body.trait.stature)
-        // Drawn with files or without, so that all else stays the same.
+        // Drawn even without files, so that later random values stay the same.
         let seed = dice.next()
         var document: String?
         if chart.hasFiles {

@@ -1,14 +1,14 @@
-/// A request to another member, and how that one names it.
+/// A referral to another member, with its identifier.
 struct Referral: Sendable {
     let from: SampleMember
     let number: String
     let concept: Concept
-    /// What they are asked about.
+    /// The reason for the referral.
     let reason: Concept
 
     static let system = "referral"
 
-    /// How the other member's encounter refers to it: the order itself is kept elsewhere.
+    /// A logical reference to the order, for the receiving member's encounter.
     var json: JSON {
         .logical(
             "ServiceRequest", from.system(Referral.system), number,

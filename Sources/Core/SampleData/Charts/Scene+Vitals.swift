@@ -49,7 +49,7 @@ extension Scene {
         measure(.weight, weight, nurse)
         guard withHeight else { return }
         measure(.height, height, nurse)
-        // From the values as they are written down, so that whoever calculates finds the same.
+        // Use the rounded values, so that the BMI can be recomputed from the record.
         let metres = Measure.height.rounded(height).value / 100
         let index = Measure.weight.rounded(weight).value / (metres * metres)
         if age >= 2 { measure(.bodyMassIndex, index, nurse) }
@@ -66,7 +66,7 @@ extension Scene {
         return chart.add("Observation", at: now, head.setting(self.value(of: measure, value)))
     }
 
-    /// The members that hold a value and what is usual. That a vital sign is usual is not said.
+    /// The value and its reference range, with an interpretation only if it is abnormal.
     private func value(of measure: Measure, _ value: Double) -> JSON {
         let rounded = measure.rounded(value)
         let range = measure.range(sex: person.sex, age: age)

@@ -1,4 +1,4 @@
-/// One encounter, while it is written down: who is there, and what time it is by now.
+/// An encounter under construction, with its doctor and current time.
 struct Scene {
     let chart: Chart
     let doctor: Staff
@@ -85,7 +85,7 @@ struct Scene {
 }
 
 extension Staff.Duty {
-    /// Where this is done.
+    /// The id of this department's Location.
     func locationID(of member: SampleMember) -> String { member.id("Location", rawValue) }
 
     func location(of member: SampleMember) -> JSON {

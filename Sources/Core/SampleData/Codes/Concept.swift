@@ -50,7 +50,7 @@ struct Concept: Sendable, Hashable {
         self.codings = codings
     }
 
-    /// Whose text is the code's own.
+    /// Uses the coding's display as the text.
     init(_ coding: Coding) {
         text = coding.display
         codings = [coding]

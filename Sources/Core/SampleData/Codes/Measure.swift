@@ -10,8 +10,7 @@ enum Measure: String, Sendable, CaseIterable {
     case glycatedHaemoglobin, reactiveProtein, thyrotropin, thyroxine, ferritin, natriuretic
     case capillaryGlucose, fundalHeight, fetalHeartRate
 
-    /// How it is written: LOINC code and name, short name, unit as printed and in UCUM, digits
-    /// behind the point.
+    /// A measure's LOINC coding, short name, printed and UCUM units, and decimal places.
     struct Notation: Sendable {
         let coding: Coding
         let name: String
@@ -33,7 +32,7 @@ enum Measure: String, Sendable, CaseIterable {
 
     var concept: Concept { Concept(notation.name, notation.coding) }
 
-    /// The value as it is written down.
+    /// The value, rounded to the measure's decimal places.
     func rounded(_ value: Double) -> Decimal { Decimal(value, digits: notation.digits) }
 
     func quantity(_ value: Decimal) -> JSON {
@@ -44,7 +43,7 @@ enum Measure: String, Sendable, CaseIterable {
     }
 }
 
-/// What is usual: the values between which healthy people lie.
+/// The normal range of a measure.
 struct ReferenceRange: Sendable {
     let low: Double?
     let high: Double?

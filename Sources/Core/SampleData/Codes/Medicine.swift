@@ -7,7 +7,7 @@ struct Medicine: Sendable, Hashable {
     let rxnorm: Coding?
     /// As on the label.
     let sig: String
-    /// Each time: how many of what.
+    /// The amount per dose, in `unit`.
     let dose: Double
     let unit: String
     /// Times a day.

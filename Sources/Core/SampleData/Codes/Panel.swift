@@ -16,7 +16,7 @@ enum Panel: String, Sendable, CaseIterable {
         }
     }
 
-    /// As people say it.
+    /// The display name.
     var name: String {
         switch self {
         case .bloodCount: "Complete blood count"

@@ -1,5 +1,5 @@
 extension LifeCourse {
-    /// A visit because of something that passes.
+    /// A visit for an acute illness.
     mutating func holdAcute(_ illness: AcuteIllness, _ chart: Chart, _ start: Snapshot) {
         let began = max(start.day - dice.between(1...3), person.birth)
         body.acute = (illness, began)
@@ -49,14 +49,14 @@ extension LifeCourse {
         treat(illness, began: began, &scene, because: evidence)
     }
 
-    /// Under a duplicate's name: the desk does not find the person, and finds out days later.
+    /// A visit under a duplicate registration, which is merged three days later.
     mutating func holdUnrecognised(_ chart: Chart, _ start: Snapshot) {
         chart.registerDuplicate(at: start + -12)
         holdAcute(.ankleSprain, chart, start)
         chart.mergeDuplicate(at: start + 3 * 24 * 60)
     }
 
-    /// A specialist's answer to the clinic.
+    /// A specialist consultation after a referral.
     mutating func holdConsultation(
         _ referral: Referral, _ chart: Chart, _ start: Snapshot
     ) {
@@ -90,7 +90,7 @@ extension LifeCourse {
         }
     }
 
-    /// The stay at whose end the person dies, four days later: nothing follows.
+    /// The final hospital stay; the patient dies four days after admission.
     mutating func holdLastStay(_ chart: Chart, _ start: Snapshot) {
         let admitted = Snapshot(start.day - 5, 16, 20)
         let death = Snapshot(start.day - 1, 4, 35)

@@ -48,7 +48,7 @@ extension LifeCourse {
         }
     }
 
-    /// The results that ask for more, or `nil` where all is well.
+    /// The results that justify a second medicine; `nil` if none is needed.
     private mutating func reasons(
         to disease: Disease, _ scene: Scene, _ results: [LaboratoryResult]
     ) -> [String]? {
@@ -64,14 +64,13 @@ extension LifeCourse {
         }
     }
 
-    /// The cast's correction: a sample that had broken down on the way, so that the potassium of
-    /// its cells was measured.
+    /// The false high potassium of a haemolysed sample, for the `correction` patient.
     func spoilt(_ panels: [Panel]) -> [Measure: Double] {
         person.role == .correction && !memory.hasCorrection && panels.contains(.metabolic)
             ? [.potassium: 6.7] : [:]
     }
 
-    /// The next day it is measured again.
+    /// Corrects the false potassium a day later.
     mutating func correctOnce(_ results: [LaboratoryResult], _ scene: Scene) {
         guard person.role == .correction, !memory.hasCorrection,
             let result = results.first(where: { $0.panel == .metabolic })

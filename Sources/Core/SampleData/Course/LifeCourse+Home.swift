@@ -1,11 +1,11 @@
 extension LifeCourse {
-    /// What somebody measures at home, for a record that is long: blood pressure, heart rate,
-    /// glucose and weight in turn, evenly over the years, until the chart has `count` entries.
+    /// Adds home measurements of blood pressure, glucose and weight, spread evenly over the years,
+    /// until the chart has `count` entries.
     mutating func measureAtHome(until count: Int, _ chart: Chart) {
         guard let first = chart.ordered.first?.moment else { return }
         let missing = count - chart.entries.count
         guard missing > 0 else { return }
-        // Two minutes after the registration, so that nothing is about somebody unknown.
+        // Start an hour after the registration, so that the Patient already exists.
         let begin = first + 60
         let end = Snapshot(person.recordsEnd, 7, 0)
         for number in 0..<missing {

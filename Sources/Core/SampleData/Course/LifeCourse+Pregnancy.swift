@@ -8,7 +8,7 @@ extension LifeCourse {
         (.snomed("278150003", "Blood group B Rh(D) positive"), 9),
     ]
 
-    /// Every four weeks: the first visit finds out, the later ones watch.
+    /// A prenatal visit: the first confirms the pregnancy, later ones monitor it.
     mutating func holdPrenatal(_ chart: Chart, _ start: Snapshot) {
         guard let began = body.pregnancyBegan, let weeks = body.pregnancyWeeks(on: start.day) else {
             return

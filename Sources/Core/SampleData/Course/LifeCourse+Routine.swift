@@ -1,5 +1,5 @@
 extension LifeCourse {
-    /// Who sees the person when nobody special is asked.
+    /// The patient's usual doctor at a member.
     func familyDoctor(_ chart: Chart, age: Int) -> Staff {
         if age < 16 { return .of(chart.member, .paediatrics) }
         return .of(chart.member, chart.member == .clinic ? .generalPractice : .internalMedicine)
@@ -21,11 +21,11 @@ extension LifeCourse {
         diagnose(&scene)
         followUp(&scene)
         scene.renewPrescriptions()
-        // Whom both know has them at the hospital.
+        // Patients of both members get their ECG and radiograph at the hospital.
         if person.members.count == 1 { fileRecordings(&scene, reason: nil) }
     }
 
-    /// What the person brings along on the first day: old diagnoses, allergies, medicines.
+    /// Records the history at the first visit: earlier diagnoses, allergies and medicines.
     private mutating func recordHistory(_ scene: inout Scene) {
         memory.hasHistory = true
         scene.wait(2)
@@ -116,7 +116,7 @@ extension LifeCourse {
         return results
     }
 
-    /// Asks the hospital, where the person is known there and comes from the clinic.
+    /// Refers a clinic patient to the hospital, if they are also its patient.
     mutating func refer(
         _ scene: Scene, _ reason: Concept, _ duty: Staff.Duty, _ condition: String?
     ) {
@@ -128,7 +128,7 @@ extension LifeCourse {
 }
 
 extension Disease {
-    /// Who is asked about it at the hospital.
+    /// The hospital department that it is referred to.
     var duty: Staff.Duty {
         switch self {
         case .fibrillation, .heartFailure: .cardiology

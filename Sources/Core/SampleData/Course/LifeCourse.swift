@@ -3,7 +3,7 @@
 struct LifeCourse {
     let person: SamplePerson
     let charts: [Chart]
-    /// Visits where the person goes first, referrals and emergencies aside.
+    /// Visits at the home member, excluding referrals and emergencies.
     private(set) var homeVisitCount = 0
     var body: Body
     var dice: Dice
@@ -46,7 +46,7 @@ struct LifeCourse {
         recallTreatments()
     }
 
-    /// What is taken since long before the records begin.
+    /// Starts the treatments that predate the records.
     private mutating func recallTreatments() {
         for illness in body.illnesses where illness.onset < person.recordsBegin {
             for medicine in illness.disease.medicines.prefix(illness.disease.firstMedicines) {
@@ -57,7 +57,7 @@ struct LifeCourse {
 
     func chart(_ member: SampleMember) -> Chart? { charts.first { $0.member == member } }
 
-    /// Lives through all of it.
+    /// Plans and simulates all visits.
     mutating func run() {
         for visit in VisitPlan.home(body, &dice) { schedule(visit) }
         for visit in VisitPlan.prenatal(body) { schedule(visit) }
@@ -93,7 +93,7 @@ struct LifeCourse {
         }
     }
 
-    /// Puts a visit into the plan, on the first day from its own on that is free.
+    /// Schedules a visit on its day, or on the next free one.
     mutating func schedule(_ visit: PlannedVisit) {
         var day = visit.day
         while plan.contains(where: { $0.day == day }) { day = day + 1 }
@@ -103,7 +103,7 @@ struct LifeCourse {
             PlannedVisit(day: day, member: visit.member, kind: visit.kind), at: place)
     }
 
-    /// Whoever comes to the hospital to die has been nowhere else in the week before.
+    /// The last day for a visit. No other falls in the week before the final hospital stay.
     private func lastDay(_ kind: PlannedVisit.Kind) -> SampleDay {
         if case .lastStay = kind { return person.recordsEnd }
         return person.role == .deceased ? person.recordsEnd - 8 : person.recordsEnd

@@ -5,19 +5,19 @@ struct PlannedVisit: Sendable {
     let kind: Kind
 
     enum Kind: Sendable {
-        /// At home: what is due is done.
+        /// A routine visit at the home member.
         case routine
         case acute(AcuteIllness)
         case prenatal
         /// At the hospital, asked by the clinic or as a patient's own choice.
         case specialist(Referral)
         case emergency(AcuteIllness)
-        /// The one under a duplicate's name.
+        /// A visit under a duplicate registration.
         case unrecognised
         /// The stay at whose end the person dies.
         case lastStay
 
-        /// Whether it counts as one of the visits a year of the table below.
+        /// Whether it counts towards the visit rates of `VisitPlan`.
         var isPlannedAtHome: Bool {
             switch self {
             case .routine, .acute, .prenatal: true
@@ -29,13 +29,13 @@ struct PlannedVisit: Sendable {
 
 /// When somebody goes to their doctor.
 enum VisitPlan {
-    /// Visits a year at home of adults with no, one, two, and more lasting diseases.
-    /// docs/guides/sample-data.md shows the same table, and a test counts.
+    /// Yearly visits at the home member for adults with 0, 1, 2 and more chronic diseases.
+    /// docs/guides/sample-data.md has the same table, and a test checks it.
     static let adultRates = [1.2, 2.1, 2.8, 3.6]
     /// Visits a year of children before and after their second birthday.
     static let childRates = [4.5, 1.6]
 
-    /// Of a hundred unplanned visits of people with, and without lasting diseases.
+    /// The fraction of visits that are acute, with and without a chronic disease.
     private static let acuteShares = (chronic: 0.14, healthy: 0.38)
 
     /// Visits a year of this person at this moment.
@@ -46,7 +46,7 @@ enum VisitPlan {
         return adultRates[min(body.illnesses.count, 3)]
     }
 
-    /// The visits at home, over all their records: evenly, but not too evenly.
+    /// All visits at the home member, at regular intervals with jitter.
     static func home(_ body: Body, _ dice: inout Dice) -> [PlannedVisit] {
         let person = body.person
         var visits: [PlannedVisit] = []
@@ -59,12 +59,12 @@ enum VisitPlan {
                 let kind = visits.isEmpty ? .routine : kind(body, on: day, &dice)
                 visits.append(PlannedVisit(day: day, member: person.home, kind: kind))
             }
-            // The main patient comes more often, once there is a reason.
+            // The main patient comes more often once a disease has begun.
             let isWatched = person.role == .main && body.illnesses.contains { $0.onset <= day }
             let interval = 365.25 / (rate(body, on: day) * (isWatched ? 2.4 : 1))
             place += max(dice.normal(interval, interval * 0.22), 3)
         }
-        // Somebody of whom nobody has seen anything is no patient.
+        // Every patient has at least one visit.
         if visits.isEmpty {
             visits = [PlannedVisit(day: person.recordsEnd, member: person.home, kind: .routine)]
         }

@@ -1,4 +1,4 @@
-/// A chest that was never there, seen from behind, as rays would show it: what is dense is bright.
+/// A synthetic PA chest radiograph, in which dense tissue is bright.
 struct ChestPhantom: Sendable {
     static let size = 384
     /// 12 bits.

@@ -25,7 +25,7 @@ struct ECGSignal: Sendable {
         [75, 0, 430, -1_420, 420], [85, 0, 830, -1_020, 540], [95, -45, 1_450, -560, 480],
         [95, -75, 1_380, -240, 390], [85, -75, 1_060, -100, 290],
     ]
-    /// How much of the fibrillating atria each of them sees.
+    /// Amplitude of the fibrillation waves in each measured lead, in µV.
     private static let unrest: [Double] = [12, 30, 52, 34, 18, 12, 9, 8]
 
     init(_ rhythm: HeartRhythm, seed: UInt64) {
@@ -46,7 +46,7 @@ struct ECGSignal: Sendable {
         var beats: [Beat] = []
         var time = -mean * dice.unit() - mean
         while time < Double(seconds) + 1 {
-            // A healthy heart follows the breath; a fibrillating one nothing.
+            // Sinus rhythm varies with breathing; fibrillation is irregular.
             let breath = 1 + 0.03 * Elementary.sine(turns: time * 0.24)
             let cycle =
                 rhythm.isFibrillating

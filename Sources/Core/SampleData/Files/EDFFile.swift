@@ -36,7 +36,7 @@ enum EDFFile {
         ].flatMap { $0 }
     }
 
-    /// Each field of all signals, before the next field of all.
+    /// The signal headers, field by field: all labels, then all transducers, and so on.
     private static func signalHeaders() -> [UInt8] {
         let names = ECGSignal.names
         let same = [
@@ -67,7 +67,7 @@ enum LatinText {
         "í": "i", "ã": "a", "á": "a", "’": "'", "–": "-", "µ": "u", "²": "2", "°": "",
     ]
 
-    /// Letters without their marks; `?` for what has no such letter.
+    /// Strips diacritics; other non-ASCII characters become `?`.
     static func ascii(_ text: String) -> String {
         text.map { $0.isASCII ? String($0) : plain[$0] ?? "?" }.joined()
     }

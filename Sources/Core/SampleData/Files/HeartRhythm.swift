@@ -3,7 +3,7 @@ struct HeartRhythm: Sendable {
     /// Beats a minute.
     let rate: Int
     let isFibrillating: Bool
-    /// In ms; no P wave, no PR interval.
+    /// In ms; `nil` in fibrillation, which has no P wave.
     let prInterval: Int?
     let qrsDuration: Int
     let qtInterval: Int
@@ -13,7 +13,7 @@ struct HeartRhythm: Sendable {
         self.isFibrillating = isFibrillating
         prInterval = isFibrillating ? nil : 130 + min(age, 80) / 2 + Int(trait * 8)
         qrsDuration = 88 + Int(trait * 4)
-        // Bazett's formula, the other way round.
+        // Bazett's formula, solved for QT.
         qtInterval = Int((412 * (60 / Double(self.rate)).squareRoot()).rounded())
     }
 
@@ -22,7 +22,7 @@ struct HeartRhythm: Sendable {
         Int((Double(qtInterval) / (60 / Double(rate)).squareRoot()).rounded())
     }
 
-    /// What a cardiologist writes below.
+    /// The cardiologist's interpretation.
     var sentence: String {
         let tempo = rate > 100 ? "tachycardia" : rate < 55 ? "bradycardia" : "rhythm"
         let rhythm = isFibrillating ? "Atrial fibrillation" : "Sinus \(tempo)"

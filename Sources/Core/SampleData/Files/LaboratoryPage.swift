@@ -1,10 +1,10 @@
-/// A laboratory report as it is printed: whose, from when, and a table of each panel.
+/// A printed laboratory report: patient, date, and a table for each panel.
 struct LaboratoryPage {
     private static let left = 56.0
     private static let right = 539.0
     private static let lowest = 96.0
     private static let rowHeight = 15.5
-    /// Where columns begin: unit, range, and the picture of both. Results end before their units.
+    /// Column positions. Results are right-aligned; the others are left-aligned.
     private static let columns = (result: 268.0, unit: 276.0, range: 362.0, bar: 452.0)
 
     private let chart: Chart

@@ -68,7 +68,7 @@ enum PDFFont: String, CaseIterable {
     case bold = "Helvetica-Bold"
     case serif = "Times-Roman"
 
-    /// As pages call it.
+    /// The font's resource name in content streams.
     var name: String {
         switch self {
         case .regular: "F1"

@@ -3,7 +3,7 @@ struct RadiographFile {
     /// Computed Radiography Image Storage.
     static let storageClass = "1.2.840.10008.5.1.4.1.1.1"
     private static let explicitLittleEndian = "1.2.840.10008.1.2.1"
-    /// Of the program that wrote it.
+    /// The Implementation Class UID.
     private static let implementation = "2.25.302514880178451276402819371552706243041"
 
     let chart: Chart
@@ -97,7 +97,7 @@ struct RadiographFile {
 struct DICOMElements {
     private(set) var bytes: [UInt8] = []
 
-    /// Value representations that are used, and with what a value of odd length is filled up.
+    /// The value representations (VRs) in use, and their padding bytes.
     enum Representation: String {
         case age = "AS"
         case codeString = "CS"

@@ -1,4 +1,4 @@
-/// An illness that passes.
+/// A short-term illness.
 enum AcuteIllness: String, Sendable, CaseIterable {
     case cold, earInfection, urinaryInfection, bronchitis, pneumonia, gastroenteritis, ankleSprain
 

@@ -100,7 +100,7 @@ extension Body {
         let fat = max(
             dice.normal(105 + 18 * trait.girth + 45 * severity(.diabetes, on: day), 16), 42)
         ldl = max(dice.normal(ldl, 5), 38)
-        // Friedewald's formula, the other way round; from the values as they are printed.
+        // Friedewald's formula, solved for total cholesterol from the rounded values.
         let total = hdl.rounded() + ldl.rounded() + (fat.rounded() / 5).rounded()
         return [(.cholesterol, total), (.hdl, hdl), (.ldl, ldl), (.triglycerides, fat)]
     }

@@ -6,7 +6,7 @@ extension Body {
         return Growth.height(person.sex, age: age) * (1 + 0.038 * trait.stature) - shrinking
     }
 
-    /// In kg, before clothes and meals make it uncertain.
+    /// In kg, without measurement noise.
     func weight(on day: SampleDay) -> Double {
         let age = day.years(since: person.birth)
         let young = Growth.weight(person.sex, age: age) * (1 + 0.1 * trait.girth)

@@ -1,4 +1,4 @@
-/// What a person's body is like, and what it does over time: where each measured value comes from.
+/// The physiological model of a person over time, from which all measured values come.
 struct Body: Sendable {
     let person: SamplePerson
     let illnesses: [Illness]
@@ -8,7 +8,7 @@ struct Body: Sendable {
     let pregnancyBegan: SampleDay?
     /// What is taken, since when.
     private(set) var treatments: [Treatment] = []
-    /// An illness that passes, and when it began.
+    /// The current acute illness, and when it began.
     var acute: (illness: AcuteIllness, began: SampleDay)?
     let trait: Trait
 
@@ -22,7 +22,7 @@ struct Body: Sendable {
         case never, former, daily
     }
 
-    /// Everybody's own place within what is usual, in deviations from the mean.
+    /// A person's offsets from the mean, in standard deviations.
     struct Trait: Sendable {
         var stature = 0.0
         var girth = 0.0
@@ -32,7 +32,7 @@ struct Body: Sendable {
         var lipids = 0.0
         var kidney = 0.0
         var sugar = 0.0
-        /// How far treatment brings them, around 1.
+        /// Response to treatment, a factor around 1.
         var response = 1.0
     }
 
@@ -58,7 +58,7 @@ struct Body: Sendable {
         illnesses = Body.illnesses(person, &dice)
     }
 
-    /// What is taken from `day` on.
+    /// Starts a treatment on `day`.
     mutating func begin(_ medicine: Medicine, on day: SampleDay) {
         treatments.append(Treatment(medicine: medicine, began: day))
     }
@@ -67,7 +67,7 @@ struct Body: Sendable {
         illnesses.first { $0.disease == disease }?.onset
     }
 
-    /// From 0 before the treatment to 1 where it has reached all it can, in so many days.
+    /// A treatment's effect: 0 at its start, approaching 1 after `days`.
     func effect(_ atc: String, on day: SampleDay, within days: Double) -> Double {
         let began = treatments.filter { $0.medicine.atc.code == atc }.map(\.began).min()
         guard let began, day >= began else { return 0 }
@@ -80,7 +80,7 @@ struct Body: Sendable {
         return min(max(1 + day.years(since: onset) / years, 0), 1)
     }
 
-    /// How much there is of an illness that passes: 1 at its worst, 0 when it is over.
+    /// Severity of the acute illness: 1 at onset, 0 when it is over.
     func acuteSeverity(on day: SampleDay) -> Double {
         guard let acute else { return 0 }
         let share = Double(day.number - acute.began.number) / Double(acute.illness.durationDays)
@@ -93,7 +93,7 @@ struct Body: Sendable {
         return Double(day.number - pregnancyBegan.number) / 7
     }
 
-    /// The diseases of the cast are fixed, those of all others drawn by age.
+    /// Patients with a special role have fixed diseases; others' are drawn by age.
     private static func illnesses(_ person: SamplePerson, _ dice: inout Dice) -> [Illness] {
         let given = cast(person.role)
         let band = SamplePerson.band(ofAge: person.age)

@@ -1,11 +1,11 @@
-/// An illness that stays, once it is there.
+/// A chronic disease.
 package enum Disease: String, Sendable, CaseIterable {
     case hypertension, diabetes, hyperlipidaemia, asthma, copd, depression, osteoarthritis
     case fibrillation, kidney, hypothyroidism, reflux, migraine, anaemia, rhinitis, backPain
     case heartFailure, eczema
 
     /// How many of a hundred people have it, at ages 0–17, 18–39, 40–64 and from 65 on.
-    /// docs/guides/sample-data.md shows the same table, and a test counts.
+    /// docs/guides/sample-data.md shows the same table, and a test checks it.
     var percentByAge: [Double] {
         switch self {
         case .hypertension: [0, 7, 32, 62]
@@ -117,7 +117,7 @@ package enum Disease: String, Sendable, CaseIterable {
     /// Whether a pain score belongs to each visit.
     var isPainful: Bool { [.osteoarthritis, .migraine, .backPain].contains(self) }
 
-    /// Whether the hospital is asked.
+    /// Whether it leads to a hospital referral.
     var isReferred: Bool {
         [.fibrillation, .heartFailure, .copd, .osteoarthritis, .kidney, .anaemia].contains(self)
     }

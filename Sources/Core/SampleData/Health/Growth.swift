@@ -1,5 +1,5 @@
-/// Height and weight of growing people: medians by age, between which lines are drawn. Rounded from
-/// the growth charts of the WHO and the CDC.
+/// Median height and weight of children by age, interpolated linearly. Rounded from the growth
+/// charts of the WHO and the CDC.
 enum Growth {
     private static let ages: [Double] = [0, 0.5, 1, 2, 3, 4, 5, 6, 8, 10, 12, 14, 16, 18]
     private static let girlHeights: [Double] = [

@@ -1,9 +1,9 @@
-/// A number with so many digits behind the point, kept as a whole number: 7.10 stays 7.10.
+/// A fixed-point number that keeps trailing zeros: 7.10 stays 7.10.
 struct Decimal: Sendable, Hashable {
     let units: Int
     let digits: Int
 
-    /// Rounded to `digits` behind the point.
+    /// Rounds to `digits` decimal places.
     init(_ value: Double, digits: Int) {
         self.digits = digits
         units = Int((value * Decimal.scale(digits)).rounded())

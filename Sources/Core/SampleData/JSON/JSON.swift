@@ -21,7 +21,7 @@ indirect enum JSON: Sendable {
         return members.first { $0.name == name }?.value
     }
 
-    /// The same object, with these members behind its own or in their places.
+    /// The object with these members replaced or appended.
     func setting(_ changes: JSON) -> JSON {
         guard case .object(var members) = self, case .object(let changed) = changes else {
             return self
@@ -44,7 +44,7 @@ indirect enum JSON: Sendable {
         }
     }
 
-    /// What is there of these.
+    /// An array, or `nil` if it would be empty.
     static func list(_ values: [JSON]) -> JSON? { values.isEmpty ? nil : .array(values) }
 
     static func integer(_ value: Int) -> JSON { .number(Decimal(Double(value), digits: 0)) }

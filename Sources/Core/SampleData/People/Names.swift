@@ -1,5 +1,4 @@
-/// Names and streets to draw from, from many places. Whoever bears one of the combinations is not
-/// meant.
+/// Names and streets to draw from. Any match with a real person is coincidental.
 enum Names {
     static let female = [
         "Adaeze", "Agnieszka", "Aiko", "Alma", "Amina", "Anneli", "Beatriz", "Birgit", "Carmen",

@@ -3,15 +3,15 @@ package enum Sex: String, Sendable {
     case female, male
 }
 
-/// What is special about a patient of the cast.
+/// The scenario that a patient illustrates.
 package enum SampleRole: String, Sendable, CaseIterable {
-    /// Nothing.
+    /// No special scenario.
     case ordinary
     /// A rich record at both members, with an ECG, a radiograph and a PDF report.
     case main
     /// A laboratory result that was corrected.
     case correction
-    /// Registered twice at the hospital, and found out.
+    /// Registered twice at the hospital, then merged.
     case duplicate
     /// A child whose mother decides.
     case minor
@@ -24,7 +24,7 @@ package enum SampleRole: String, Sendable, CaseIterable {
     /// Has atrial fibrillation, and an ECG that shows it.
     case fibrillation
 
-    /// Whom a patient's number makes, the same for every seed.
+    /// The role of a patient index, the same for every seed.
     static func of(_ index: Int) -> SampleRole {
         switch index {
         case 0: .main
@@ -40,7 +40,7 @@ package enum SampleRole: String, Sendable, CaseIterable {
     }
 }
 
-/// Somebody who does not exist.
+/// A synthetic person.
 package struct SamplePerson: Sendable {
     /// From 0.
     package let index: Int
@@ -73,7 +73,7 @@ package struct SamplePerson: Sendable {
     /// Age on the last day of the records.
     package var age: Int { recordsEnd.age(bornOn: birth) }
 
-    /// Where they go first.
+    /// The member that provides their routine care.
     var home: SampleMember { members.contains(.clinic) ? .clinic : .hospital }
 
     func age(on day: SampleDay) -> Int { day.age(bornOn: birth) }

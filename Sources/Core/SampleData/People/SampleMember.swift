@@ -2,7 +2,7 @@
 package enum SampleMember: String, Sendable, CaseIterable {
     case hospital, clinic
 
-    /// As people say it.
+    /// The display name.
     package var name: String {
         switch self {
         case .hospital: "City Hospital"
@@ -10,7 +10,7 @@ package enum SampleMember: String, Sendable, CaseIterable {
         }
     }
 
-    /// Of its identifiers.
+    /// The system URL for one kind of the member's identifiers.
     func system(_ kind: String) -> String {
         switch self {
         case .hospital: "https://city-hospital.example/\(kind)"
@@ -18,13 +18,13 @@ package enum SampleMember: String, Sendable, CaseIterable {
         }
     }
 
-    /// Before the numbers of its patients.
+    /// The prefix of its medical record numbers.
     var numberPrefix: String { self == .hospital ? "CH" : "HC" }
 
     /// The FHIR id of the organisation, the same for every seed.
     package var organizationID: String { id("Organization", "self") }
 
-    /// A name for something of the member itself.
+    /// A deterministic id for one of the member's own resources.
     func id(_ type: String, _ name: String) -> String {
         var dice = Dice(seed: 0, rawValue, type, name)
         return dice.uuid().text

@@ -1,6 +1,6 @@
 extension SamplePerson {
     /// The shares of the ages 0–17, 18–39, 40–64 and 65–94. docs/guides/sample-data.md shows the
-    /// same table, and a test counts.
+    /// same table, and a test checks it.
     static let ageShares = [18.0, 27, 33, 22]
     private static let ageBands = [0...17, 18...39, 40...64, 65...94]
 
@@ -28,7 +28,7 @@ extension SamplePerson {
             - dice.between(7...364)
         let members = [[SampleMember.clinic], [.hospital], [.hospital, .clinic]]
         let place = dice.pick(weights: SamplePerson.memberShares)
-        // Somebody seldom sees a doctor on the last day of all.
+        // Vary the end of the records, so that they do not all end on the same day.
         let last = until - dice.between(2...40)
         let years = role == .main ? 9.0 : dice.between(3.0...6.0)
         var ledger = Dice(seed: seed, "ledger", "\(index)")
@@ -50,7 +50,7 @@ extension SamplePerson {
         recordsBegin = max(until - Int(years * 365.25), birth + 2).workday
     }
 
-    /// Within a band all ages are alike, but for the oldest, who grow fewer.
+    /// Ages are uniform within a band, except the oldest, which tapers off.
     private static func age(in band: ClosedRange<Int>, _ dice: inout Dice) -> Int {
         guard band.lowerBound >= 65 else { return dice.between(band) }
         let share = min(dice.unit(), dice.unit())
@@ -58,7 +58,7 @@ extension SamplePerson {
     }
 }
 
-/// What is the same about a member of the cast for every seed.
+/// The fixed demographics of a patient with a special role.
 private struct Persona {
     let given: String
     let family: String

@@ -1,7 +1,7 @@
-/// Somebody of the sample who logs in: one of each kind that the console serves.
+/// A sample user with a login: one for each kind of user that the console serves.
 ///
-/// The ids are those of people on a ledger. Resources carry them as an identifier, so that a node
-/// knows whose record a Patient is and who a Practitioner is.
+/// The ids are ledger person ids. Resources carry them as an identifier, which links a Patient or
+/// Practitioner to its user.
 package struct SampleUser: Sendable {
     /// Where they log in.
     package let member: SampleMember
@@ -9,9 +9,9 @@ package struct SampleUser: Sendable {
     package let person: String
     /// What to call their wallet's file; no two share it.
     package let label: String
-    /// As people say it.
+    /// The display name.
     package let name: String
-    /// What they are, in words.
+    /// The job title, or "patient".
     package let title: String
     /// The role they hold at the member, as a ledger writes it.
     package let role: String
@@ -19,16 +19,16 @@ package struct SampleUser: Sendable {
     /// The system of the identifier that holds a person's id.
     private static let system = "urn:cairn:person"
 
-    /// As it stands in a resource.
+    /// A person's id as a FHIR Identifier.
     static func identifier(_ person: String) -> JSON {
         ["system": .string(system), "value": .string(person)]
     }
 
-    /// The page that lists them, one a line, for scripts: member, person, role, label, title and
-    /// name, with a tab between them.
+    /// The file that lists the users for scripts, one per line, with tab-separated member, person,
+    /// role, label, title and name.
     package static let page = "people.tsv"
 
-    /// Everybody who logs in. The patient is the main one of the cast.
+    /// All sample users. The patient is the one with the role `main`.
     package static func all(_ population: SamplePopulation) -> [SampleUser] {
         let main = SamplePerson(index: 0, seed: population.seed, until: population.until)
         return [
@@ -80,7 +80,7 @@ package struct SampleUser: Sendable {
 }
 
 extension Staff {
-    /// On a ledger.
+    /// Their person id on the ledger.
     var ledgerID: String { member.ledgerID(duty.rawValue) }
 }
 

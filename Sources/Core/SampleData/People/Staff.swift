@@ -20,8 +20,7 @@ struct Staff: Sendable, Hashable {
 
     var json: JSON { ["reference": .string(reference), "display": .string(name)] }
 
-    /// Who does this at the member; what a member has nobody for, the general practice or internal
-    /// medicine does.
+    /// The member's staff for a duty, falling back to general practice or internal medicine.
     static func of(_ member: SampleMember, _ duty: Duty) -> Staff {
         let everyone = all(member)
         return everyone.first { $0.duty == duty } ?? everyone[0]
@@ -64,7 +63,7 @@ struct Staff: Sendable, Hashable {
 }
 
 extension Staff.Duty {
-    /// As printed on a door.
+    /// The department's name.
     var title: String {
         switch self {
         case .generalPractice: "General practice"

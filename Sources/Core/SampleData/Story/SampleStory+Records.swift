@@ -1,5 +1,5 @@
 extension SampleStory {
-    /// Names for the people who log in and are not among the sample's Practitioners.
+    /// Practitioners for the staff users who have none in the sample.
     var staff: [SampleEntry] {
         let known = SampleMember.allCases.flatMap(Staff.all).map(\.ledgerID)
         let users = SampleUser.all(Self.population)

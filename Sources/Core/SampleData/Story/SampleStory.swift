@@ -13,7 +13,7 @@ package struct SampleStory: Sendable {
     /// The sample that `cairn sample` writes by default.
     package static let population = SamplePopulation(seed: 1, patients: 60)
 
-    /// Breaks the glass. An overdue review suspends him, so he is nobody who logs in.
+    /// Uses break-glass access. An overdue review suspends him, so he is not a demo login.
     package static let emergencyDoctor = SampleUser.staff(
         .hospital, .emergency, "emergency-doctor", "doctor", "practitioner")
 
@@ -34,7 +34,7 @@ package struct SampleStory: Sendable {
         self.hospitalID = hospitalID
     }
 
-    /// The FHIR id of a patient of the cast at a member.
+    /// The FHIR id, at a member, of the patient with a role.
     package static func patientID(_ role: SampleRole, at member: SampleMember) -> String {
         chart(role, at: member).patientID
     }
