@@ -23,7 +23,7 @@ struct UnitScale: Sendable {
     private let factor: Double
     private let offset: Double
 
-    /// Records use few units, and exact arithmetic is slow.
+    /// A cache, since records use few units and exact arithmetic is slow.
     private static let known = Mutex<[String: UnitScale?]>([:])
     private static let knownMax = 4_096
 
@@ -52,8 +52,8 @@ struct UnitScale: Sendable {
         return scale
     }
 
-    /// Rounded to 13 digits, so that 1 g and 1000 mg are the same number. An open bound stays just
-    /// beside its value.
+    /// Converts to base units, rounded to 13 digits so that 1 g equals 1000 mg. An exclusive bound
+    /// stays one ulp from its value.
     func canonical(_ value: Double) -> Double {
         let rounded = Self.rounded(value)
         let result = Self.rounded(rounded * factor + offset)

@@ -1,8 +1,7 @@
 package import FHIR
 
 extension SearchParameters {
-    /// What a CapabilityStatement says of searches of some types: the parameters that can be
-    /// searched by now.
+    /// The search capabilities of some types, listing only fully indexed parameters.
     package func capabilities(of types: [String]) -> SearchCapabilities {
         let searchable = types.map { type in
             let listed = parameters(of: type).filter(isIndexed).map {

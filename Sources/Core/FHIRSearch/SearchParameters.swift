@@ -6,7 +6,7 @@ package struct SearchParameter: Sendable {
     enum Source: Sendable {
         case paths([SearchPath])
         case expression(FHIRPathExpression, member: String?)
-        /// Other parameters, or the index's own columns, have its values.
+        /// Its values come from other parameters or from the index's own columns.
         case elsewhere
     }
 
@@ -70,7 +70,7 @@ package struct SearchParameters: Sendable {
     /// Those of R4, all indexed.
     package static let standard = SearchParameters()
 
-    /// `false` while the index holds only what releases up to 0.4.0 read out of records.
+    /// `false` while the index has only the entries that releases up to 0.4.0 wrote.
     package var isComplete = true
     private var custom: [String: [SearchParameter]] = [:]
     /// By type and code, why a stored definition has no effect.
@@ -93,12 +93,12 @@ package struct SearchParameters: Sendable {
         custom[type, default: []].append(parameter)
     }
 
-    /// Gives the reason that a search by a code is told, unless a parameter has that code.
+    /// Sets the error for searches by `code`, unless a parameter has that code.
     package mutating func refuse(_ code: String, of type: String, because reason: String) {
         refusals[type, default: [:]][code] = reason
     }
 
-    /// Those that were added to a type.
+    /// The custom parameters of a type.
     package func customParameters(of type: String) -> [SearchParameter] { custom[type] ?? [] }
 
     /// All of a type, without `_text`, `_content`, `_list` and `_has`, which have no values.
@@ -112,7 +112,7 @@ package struct SearchParameters: Sendable {
         parameters(of: type).first { $0.code == code }
     }
 
-    /// Whether all records have their entries of a parameter.
+    /// Whether all records are indexed for a parameter.
     func isIndexed(_ parameter: SearchParameter) -> Bool {
         parameter.isIndexed
             && (isComplete || parameter.isInOldIndexes
@@ -125,7 +125,7 @@ enum EntrySuffix {
     static let text = ":text"
     static let identifier = ":identifier"
     static let ofType = ":of-type"
-    /// The later words of a name.
+    /// The words of a name after the first.
     static let word = ":word"
     /// A quantity in base units.
     static let canonical = ":ucum"

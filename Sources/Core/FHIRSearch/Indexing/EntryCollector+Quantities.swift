@@ -3,7 +3,8 @@ import FHIRPath
 import SearchIndex
 
 extension EntryCollector {
-    /// The value as written and in base units, to seek by, and both with the unit in one group.
+    /// Indexes the value as written and in base units, for seeks, plus a group that ties both to
+    /// the unit.
     mutating func addQuantity(_ view: JSONView, _ form: ValueForm, _ name: String, hasUnit: Bool) {
         guard let amount = Amount(view, datatype: form.datatype) else { return }
         add(name, .range(amount.low, amount.high))
@@ -30,7 +31,7 @@ extension EntryCollector {
     }
 }
 
-/// The names within the group of a quantity. They are stored with each, and so are short.
+/// Entry names within a quantity's group. They are short because each group stores them.
 enum QuantityPart {
     static let value = "v"
     static let code = "c"

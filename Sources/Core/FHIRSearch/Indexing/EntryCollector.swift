@@ -2,7 +2,7 @@ import FHIR
 import FHIRPath
 import SearchIndex
 
-/// What is known of a value beside its JSON.
+/// The type information that accompanies a JSON value.
 struct ValueForm {
     let datatype: String
     /// As in `SearchPath`.
@@ -89,7 +89,7 @@ struct EntryCollector {
         in resource: JSONView
     ) {
         var group = EntryCollector()
-        // The last is the one that is most often absent.
+        // In reverse, to stop early: the last component is most often absent.
         for (position, component) in components.enumerated().reversed() {
             let before = group.entries.count
             for path in component.paths {
@@ -99,7 +99,7 @@ struct EntryCollector {
             }
             guard group.entries.count > before else { return }
         }
-        // Components take no modifiers, and are not sought.
+        // Drop modifier and seek entries, which components do not use.
         group.entries.removeAll {
             $0.parameter.utf8.count > 1 && !$0.parameter.hasSuffix(EntrySuffix.unit)
         }
@@ -163,7 +163,7 @@ struct EntryCollector {
         "text", "line", "city", "district", "state", "postalCode", "country",
     ]
 
-    /// Every part of a name or an address counts by itself.
+    /// Each part of a name or address, to be indexed separately.
     private static func texts(of view: JSONView, _ form: ValueForm) -> [String] {
         guard view.kind == .object else { return view.string.map { [$0] } ?? [] }
         let parts = form.datatype == "HumanName" ? nameParts : addressParts
@@ -202,7 +202,7 @@ struct EntryCollector {
         ReferenceTarget(reference).typeName
     }
 
-    /// A document or message is found by the resource that it begins with.
+    /// Indexes a document or message Bundle by its first resource.
     private mutating func addFirst(_ resource: JSONView, _ type: String, _ name: String) {
         guard Self.firstResources[name] == type else { return }
         let id = resource["id"]?.string
@@ -213,7 +213,7 @@ struct EntryCollector {
         add(name + EntrySuffix.first, .group(entries))
     }
 
-    /// The parameters of Bundle that lead to its first entry, with the type of that.
+    /// The Bundle parameters that refer to its first entry, and that entry's type.
     static let firstResources = ["composition": "Composition", "message": "MessageHeader"]
 }
 

@@ -2,10 +2,9 @@ package import FHIR
 import FHIRPath
 package import SearchIndex
 
-/// Reads out of a resource what searches find it by.
+/// Extracts a resource's search index entries.
 package enum SearchIndexer {
-    /// Most entries of one parameter: a resource with more (a huge CodeSystem) is found by the
-    /// first.
+    /// Most entries of one parameter; any more (as in a huge CodeSystem) are not indexed.
     package static let entriesMax = 100_000
 
     /// The entries of a resource in the order of parameters and document, perhaps with duplicates.
@@ -39,7 +38,8 @@ package enum SearchIndexer {
         return collector.entries + FullText.entries(of: resource)
     }
 
-    /// The same with id and time, for `IndexClause.holds`: the index has those in columns.
+    /// The entries plus `_id` and `_lastUpdated`, for `IndexClause.holds`. The index itself has
+    /// those two in columns.
     package static func entries(
         of resource: JSONView, id: String, timeMs: Int64, parameters: SearchParameters = .standard
     ) -> [SearchEntry] {
@@ -51,8 +51,8 @@ package enum SearchIndexer {
 
     private static let extensionValue = try? FHIRPathExpression("value")
 
-    /// The results, with its value in the place of each extension. An expression that fails on a
-    /// resource finds nothing in it: no record may stop the index.
+    /// Evaluates an expression, replacing each extension by its value. A failure yields no results,
+    /// so that no record can stop indexing.
     private static func evaluate(
         _ expression: FHIRPathExpression, on node: FHIRPathNode
     ) -> [FHIRPathValue] {

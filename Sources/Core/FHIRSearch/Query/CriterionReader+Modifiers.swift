@@ -10,7 +10,7 @@ extension CriterionReader {
         let terms = try Terms(parameter.kind == .reference ? own(value) : value, name: name)
         let names = parameter.entryNames
         if modifier == "missing" { return try missing(parameter, terms) }
-        // Older indexes have the values, but not what these look at.
+        // Older indexes lack the entries for these modifiers.
         if !known.isComplete, ["text", "of-type", "identifier"].contains(modifier) {
             throw .notIndexed(name)
         }
@@ -62,11 +62,11 @@ extension CriterionReader {
             throw terms.malformed("expected true or false")
         }
         let isMissing = terms.texts.contains("true")
-        // Each record has these, and they are no entries of the index.
+        // Every record has these, and they are not index entries.
         if ["_id", "_lastUpdated"].contains(parameter.code) {
             return isMissing ? .any([]) : .all([])
         }
-        // A concept with only a text has a value, and so has a reference with only an identifier.
+        // A text-only concept or an identifier-only reference is not missing.
         let suffixes = ["", EntrySuffix.text, EntrySuffix.identifier]
         let clauses = parameter.entryNames.flatMap { name in
             suffixes.map { IndexClause.missing(parameter: name + $0, isMissing) }
@@ -94,7 +94,7 @@ extension CriterionReader {
                         modifier == "above"
                         ? .above(system: system, code: code) : .below(system: system, code: code)
                     found += codes(of: [set], terms.name)
-                // A media type is above its forms with parameters, and `text` above `text/xml`.
+                // `:below` a media type also matches it with parameters, and `text/xml` for `text`.
                 case .anySystem(let code) where modifier == "below" && Self.isMediaType(names[0]):
                     found += [token, .prefix(code + ";"), .prefix(code + "/")]
                 default: throw terms.malformed("expected system|code")
@@ -187,7 +187,7 @@ extension SearchParameter {
 }
 
 extension ReferenceMatch {
-    /// Matches the targets that go on from this one with a separator.
+    /// Matches targets that start with this one followed by `separator`.
     fileprivate func extended(by separator: String) -> ReferenceMatch {
         var match = ReferenceMatch(type: nil, id: id + separator)
         match.isPrefix = true

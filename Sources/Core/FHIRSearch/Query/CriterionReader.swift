@@ -1,7 +1,7 @@
 import FHIR
 import SearchIndex
 
-/// Reads the names of criteria: parameters, modifiers and chains.
+/// Parses criterion names: parameters, modifiers and chains.
 struct CriterionReader: Sendable {
     /// Most clauses of one search. A chain through references to any type multiplies them.
     static let clausesMax = 2_000
@@ -12,7 +12,7 @@ struct CriterionReader: Sendable {
     let base: ServerBase?
     var codeSets: [CodeSet: [TokenMatch]] = [:]
     var unresolved: Set<CodeSet> = []
-    /// The first criterion that looks beyond the resource itself.
+    /// The first criterion that needs data outside the resource: a chain or terminology.
     var firstLink: String?
     var clauses = 0
 
@@ -30,7 +30,7 @@ struct CriterionReader: Sendable {
             clause: try clause(type, name[...], value, name: name, depth: 0), pair: (name, value))
     }
 
-    /// A parameter that can be searched by now.
+    /// Looks up a parameter; throws if it is unknown or not yet indexed.
     func parameter(
         _ code: String, of type: String, name: String
     ) throws(SearchError) -> SearchParameter {
@@ -97,7 +97,7 @@ struct CriterionReader: Sendable {
         return try chain(parameter, to: modifier, rest, value, name: name, depth: depth)
     }
 
-    /// Holds where any target does, of each type that has the next parameter.
+    /// Matches if any target does, over all target types that have the next parameter.
     private mutating func chain(
         _ parameter: SearchParameter, to type: String?, _ rest: Substring, _ value: String,
         name: String, depth: Int

@@ -4,7 +4,7 @@ package import SearchIndex
 package struct SearchCriterion: Sendable {
     /// Most comma-separated alternatives of one criterion.
     package static let termsMax = 256
-    /// Longest text of `:contains`: it is compared at each place of every value that there is.
+    /// Longest text of `:contains`, which is compared at every offset of every value.
     package static let partBytesMax = 256
     /// Most references that a chain or `_has` follows.
     package static let chainDepthMax = 4
@@ -14,10 +14,10 @@ package struct SearchCriterion: Sendable {
     /// What follows it in the name: a modifier other than a type, or the rest of a chain.
     package let modifier: String?
     package let clause: IndexClause
-    /// As it was asked.
+    /// The name and value as requested.
     var pair: (name: String, value: String)?
 
-    /// The ids or whole codes of which a match has one; `nil` where it asks for anything else.
+    /// The ids or exact codes that the criterion lists; `nil` for any other kind of criterion.
     package var codes: [String]? {
         if case .fhirId(let ids) = clause { return ids }
         guard modifier == nil, case .token(_, let tokens, _) = clause else { return nil }
@@ -48,7 +48,7 @@ package struct SearchCriterion: Sendable {
     }
 }
 
-/// Codes that only stored terminology can list.
+/// A set of codes that must be expanded from stored terminology.
 package enum CodeSet: Sendable, Hashable {
     /// `:in` and `:not-in`: a canonical URL, or `ValueSet/id`.
     case valueSet(String)

@@ -22,7 +22,7 @@ package struct SearchInclude: Sendable, Hashable {
         package func leads(to type: String) -> Bool { targets.isEmpty || targets.contains(type) }
     }
 
-    /// Whether the resources that refer to those at hand are wanted.
+    /// Whether this is a `_revinclude`.
     package let isReverse: Bool
     /// Whether it also applies to what was included.
     package let isIterative: Bool

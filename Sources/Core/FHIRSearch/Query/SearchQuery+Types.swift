@@ -8,7 +8,7 @@ extension SearchQuery {
     package struct Compartment: Sendable {
         let type: String
         let id: String
-        /// For each type in it, the parameters that say so.
+        /// Each member type's linking parameters.
         let members: [String: [String]]
 
         /// Nil where R4 defines no compartment for the type.
@@ -41,17 +41,17 @@ extension SearchQuery {
         var budget = CriterionReader.clausesMax
         for type in types.isEmpty ? all : Set(types).sorted() {
             var query = try SearchQuery(type, rest, reader, isLenient)
-            // The first query says what a page includes.
+            // Only the first query carries the includes.
             rest.removeAll { SearchInclude.isNamed($0.name) }
             if let compartment { query.add(try compartment.criterion(for: type, reader)) }
-            // Each type reads the values anew.
+            // Each type parses the values again, so charge for each.
             budget -= rest.reduce(0) { $0 + $1.value.utf8.count } / 64
             guard budget > 0 else {
                 throw SearchError(.tooMany, "_type", "too many types for so many values")
             }
             queries.append(query)
         }
-        // What one type ignores, all do: the self link names one search.
+        // A parameter ignored for one type is ignored for all, to match the one self link.
         let ignored = Set(queries.flatMap(\.ignored))
         guard queries.contains(where: { $0.ignored != ignored }) else { return queries }
         return try across(

@@ -1,7 +1,7 @@
 package import FHIR
 package import SearchIndex
 
-/// A parsed search of one resource type: criteria that must all hold, and how to answer.
+/// A parsed search of one resource type: criteria that must all hold, and result parameters.
 package struct SearchQuery: Sendable {
     /// Decoded names and values, in order.
     package typealias Pairs = [(name: String, value: String)]
@@ -86,7 +86,7 @@ package struct SearchQuery: Sendable {
     /// Whether no entries are wanted.
     package var isCountOnly: Bool { summary == "count" || count == 0 }
 
-    /// The criteria in one form whatever their order, for comparing conditional requests.
+    /// The criteria in canonical order, for comparing conditional requests.
     package var canonicalCriteria: String {
         criteria.map(\.source).sorted().joined(separator: "&")
     }
@@ -100,7 +100,7 @@ package struct SearchQuery: Sendable {
         return query
     }
 
-    /// Whether a resource with these entries matches. It has no references to follow.
+    /// Whether a resource with these entries matches. References are not followed.
     package func matches(_ entries: [SearchEntry]) -> Bool {
         criteria.allSatisfy { $0.clause.holds(for: entries) }
     }
@@ -108,7 +108,7 @@ package struct SearchQuery: Sendable {
     /// The sets of codes that criteria name. Until `resolve` these are taken to be empty.
     package var codeSets: Set<CodeSet> { reader.unresolved }
 
-    /// Gives the criteria the codes of their sets.
+    /// Rebuilds the criteria with the expanded code sets.
     package mutating func resolve(_ sets: [CodeSet: [TokenMatch]]) throws(SearchError) {
         reader = CriterionReader(known: reader.known, base: reader.base, codeSets: sets)
         for place in criteria.indices {
@@ -133,7 +133,7 @@ package struct SearchQuery: Sendable {
         return query
     }
 
-    /// Takes a parameter that steers the answer; false for a criterion.
+    /// Handles a result parameter such as `_count`; false for a criterion.
     private mutating func control(_ name: String, _ value: String) throws(SearchError) -> Bool {
         func one(of values: String...) throws(SearchError) -> String {
             guard values.contains(value) else {
@@ -153,7 +153,7 @@ package struct SearchQuery: Sendable {
             elements = (elements ?? []) + value.split(separator: ",").map(String.init)
             return true
         case "_total": total = try one(of: "none", "estimate", "accurate")
-        // The Python client fhirpy asks so.
+        // Sent by the Python client fhirpy.
         case "_totalMethod":
             _ = try one(of: "count")
             total = "accurate"

@@ -127,7 +127,7 @@ extension Terms {
         return .any(bands)
     }
 
-    /// What a number in a search covers: equality goes by its precision, order by its exact value.
+    /// Parses a number: equality uses the range of its precision, ordering its exact value.
     private func number(_ text: String) throws(SearchError) -> NumberRange {
         let (comparison, rest) = try prefixed(text)
         let parts = rest.lowercased().split(separator: "e", omittingEmptySubsequences: false)
@@ -157,13 +157,13 @@ private struct NumberRange {
     let comparison: DateMatch.Comparison
     let low: Double
     let high: Double
-    /// Whether `high` itself lies outside.
+    /// Whether `high` is exclusive.
     var isOpen = false
 
     func match(_ convert: (Double) -> Double) -> DateMatch {
         let (low, high) = (convert(low).ordinal, convert(high).ordinal)
         return switch comparison {
-        // An interval that only touches the number does reach it.
+        // Shift by one, so that an interval that only touches the number matches.
         case .greaterOrEqual: DateMatch(.greater, lowMs: low - 1, highMs: high - 1)
         case .lessOrEqual: DateMatch(.less, lowMs: low + 1, highMs: high + 1)
         default: DateMatch(comparison, lowMs: low, highMs: isOpen && high > low ? high - 1 : high)

@@ -3,7 +3,7 @@ import SearchIndex
 
 /// The comma-separated alternatives of one criterion, read as the values of each type of parameter.
 struct Terms {
-    /// Of the criterion, for errors.
+    /// The criterion's name, for errors.
     let name: String
     /// Still escaped.
     let escaped: [[UInt8]]
@@ -105,7 +105,7 @@ struct Terms {
 
     /// The clause of a kind of value without a modifier.
     ///
-    /// - Parameter isSought: `false` within a group, whose entries have no rows to seek by.
+    /// - Parameter isSought: `false` within a group, whose entries are not separately indexed.
     func clause(
         _ kind: SearchKind, _ entry: String, isSought: Bool = true
     ) throws(SearchError) -> IndexClause {
@@ -121,7 +121,8 @@ struct Terms {
         }
     }
 
-    /// All components hold within one group. Their own parameters say the same, and can be sought.
+    /// Requires all components to match within one group. Redundant clauses on the components' own
+    /// parameters let the index seek.
     func composites(
         _ entry: String, _ components: [SearchParameterDefinition.Component]
     ) throws(SearchError) -> [IndexClause] {
@@ -141,7 +142,7 @@ struct Terms {
     }
 }
 
-/// Values of search parameters, where `\` takes the meaning from `,`, `|`, `$` and `\`.
+/// Search parameter values, in which `\` escapes `,`, `|`, `$` and `\`.
 enum EscapedText {
     static func split(_ text: String, at separator: Unicode.Scalar) -> [[UInt8]] {
         split(Array(text.utf8), at: separator)
