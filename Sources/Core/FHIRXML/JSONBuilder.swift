@@ -1,7 +1,7 @@
 import FHIR
 
-/// Builds a resource's JSON while its XML is parsed. Only the open elements are kept apart; all
-/// that has ended is JSON text already.
+/// Builds a resource's JSON while its XML is parsed. Only open elements are kept as objects; closed
+/// ones are already JSON text.
 final class JSONBuilder: XMLHandler {
     /// The resource, once its root element has ended.
     private(set) var json: [UInt8] = []
@@ -75,8 +75,7 @@ extension TypeLayout {
 
 /// An element whose end tag has not been read.
 private final class OpenElement {
-    /// The JSON of all values of one name, and beside it that of their ids and extensions, which
-    /// primitives have in `_name`.
+    /// The JSON values of one name, and the ids and extensions that go in `_name`.
     private struct Member {
         let name: String
         let isList: Bool
@@ -139,7 +138,7 @@ private final class OpenElement {
         return Array(root.rawBytes)
     }
 
-    /// Takes a child that has ended.
+    /// Adds a completed child.
     func add(_ child: OpenElement) throws(XMLError) {
         if type.form == .anyResource {
             guard value == nil else { throw XMLError("`\(name)` must contain only one resource") }

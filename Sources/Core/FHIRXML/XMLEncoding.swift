@@ -5,8 +5,8 @@ import FHIR
 enum XMLEncoding {
     /// The text in UTF-8, with blanks in place of its XML declaration.
     ///
-    /// The first bytes decide, then `charset`, then the declaration: editors change a file's
-    /// encoding and leave its declaration as it was.
+    /// The first bytes decide the encoding, then `charset`, then the declaration, which editors do
+    /// not update when they re-encode a file.
     static func utf8(_ bytes: [UInt8], charset: String?) throws(XMLError) -> [UInt8] {
         guard bytes.count <= XMLLimits.sizeBytesMax else {
             throw XMLError("the text is larger than \(XMLLimits.sizeBytesMax >> 20) MiB")

@@ -14,7 +14,7 @@ package struct XMLTree: Sendable {
 
     /// Parses a document into its root element.
     ///
-    /// - Parameter charset: counts more than the document's declaration.
+    /// - Parameter charset: overrides the document's declaration.
     /// - Throws: `XMLError`.
     package init(parsing bytes: [UInt8], charset: String? = nil) throws {
         let builder = TreeBuilder()
