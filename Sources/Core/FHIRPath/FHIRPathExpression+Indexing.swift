@@ -1,6 +1,6 @@
 extension FHIRPathExpression {
-    /// The first function in it that needs a clock or a regular expression. It fails where results
-    /// must follow from the resource alone and in bounded time, as in an index.
+    /// The first function that needs a clock or a regular expression, if any. An index cannot use
+    /// those: its results must depend only on the resource and take bounded time.
     package var unindexableFunction: String? { syntax.unindexableFunction }
 }
 

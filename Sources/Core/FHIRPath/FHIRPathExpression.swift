@@ -37,7 +37,7 @@ package struct FHIRPathExpression: Sendable {
     }
 }
 
-/// What an evaluation takes from its surroundings.
+/// The environment and options of an evaluation.
 package struct FHIRPathOptions {
     /// Milliseconds since 1970 for `now()`, `today()` and `timeOfDay()`, which are in UTC.
     package var nowMs: Int64?

@@ -2,7 +2,7 @@ package import FHIR
 
 /// Checks the invariants of the R4 base definitions.
 package enum Invariants {
-    /// Most findings of each severity: enough to correct by, and a bound on the answer.
+    /// Most issues reported per severity, to bound the size of the response.
     package static let issuesMax = 100
     /// Steps for each byte of the resource, beyond the usual budget. Ordinary data needs under one.
     private static let stepsPerByte = 4
@@ -63,7 +63,7 @@ package enum Invariants {
         switch invariant.key {
         // Most elements are primitives with a value.
         case "ele-1" where node.type.kind == .primitive && node.json != nil: return true
-        // The narrative of a contained resource is that of its container.
+        // A contained resource's narrative belongs in its container.
         case "dom-6" where node.isContained: return true
         case "dom-3": return referencesAllContained(node)
         // Both have the expression `htmlChecks()`, which would report one fault twice.

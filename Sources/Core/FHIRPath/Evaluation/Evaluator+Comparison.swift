@@ -54,7 +54,7 @@ extension Evaluator {
         return try items.filter { seen.insert(try key($0)).inserted }
     }
 
-    /// Nil where a side is empty or the answer is open.
+    /// Nil if a side is empty or the result is indeterminate.
     func equal(_ left: Items, _ right: Items) throws -> Bool? {
         guard !left.isEmpty, !right.isEmpty else { return nil }
         guard left.count == right.count else { return false }
@@ -128,7 +128,7 @@ extension Evaluator {
         }
     }
 
-    /// -1, 0 or 1 for two operands; nil where the order is open.
+    /// -1, 0 or 1 for two operands; nil if the order is indeterminate.
     func order(_ left: FHIRPathValue, _ right: FHIRPathValue) throws -> Int? {
         if let one = left.number, let other = right.number { return one.order(other) }
         if let one = left.measure, let other = right.measure {

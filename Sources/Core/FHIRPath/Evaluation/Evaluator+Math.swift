@@ -1,6 +1,6 @@
 /// Functions on one number, quantity or date. Nil is the empty collection.
 extension Evaluator {
-    /// What a series expansion costs.
+    /// The cost of a series expansion, in steps.
     private static let seriesSteps = 1000
     /// The decimal places of a boundary unless others are asked for.
     private static let boundaryPlaces = 8

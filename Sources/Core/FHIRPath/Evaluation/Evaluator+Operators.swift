@@ -1,6 +1,6 @@
 /// The infix and prefix operators. Nil is the empty collection.
 extension Evaluator {
-    /// What parsing and converting units costs.
+    /// The cost of parsing and converting units, in steps.
     static let quantitySteps = 20
 
     func binary(

@@ -2,7 +2,7 @@
 extension Evaluator {
     private typealias Scalars = [Unicode.Scalar]
 
-    /// What compiling a regular expression costs.
+    /// The cost of compiling a regular expression, in steps.
     private static let patternSteps = 1000
 
     func apply(_ function: Function.Text, to input: Items, arguments: [Items]) throws -> Items {
@@ -91,7 +91,8 @@ extension Evaluator {
         guard let regex = try? Regex(text) else {
             throw FHIRPathError.evaluation("invalid regular expression")
         }
-        // On scalars, Swift's Regex leaves digits out of words at their boundaries.
+        // With scalar semantics, Swift's Regex does not treat digits as word characters at word
+        // boundaries.
         let hasWords = zip(text.utf8, text.utf8.dropFirst()).contains {
             $0 == UInt8(ascii: "\\") && "bBwW".utf8.contains($1)
         }

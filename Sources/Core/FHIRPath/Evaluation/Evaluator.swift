@@ -15,7 +15,7 @@ final class Evaluator {
 
     let options: FHIRPathOptions
     var patterns: [String: Regex<AnyRegexOutput>] = [:]
-    /// What the paths of a ViewDefinition ask for; `rowIndex` is nil for other expressions.
+    /// Context for ViewDefinition paths; `rowIndex` is nil for other expressions.
     var view: (keys: ViewKeys, rowIndex: Int?) = (ViewKeys(), nil)
     private var steps = 0
 
@@ -178,7 +178,7 @@ final class Evaluator {
         return items.first
     }
 
-    /// The System value of an item, paying for its length.
+    /// The System value of an item, charging steps for its length.
     func operand(of item: FHIRPathValue) throws -> FHIRPathValue? {
         let value = item.operand
         if case .string(let text) = value { try charge(bytes: text.utf8.count) }

@@ -25,7 +25,7 @@ package final class FHIRPathNode: Sendable {
         self.init(json: primitive, extras: nil, parent: nil, type: type, property: nil, index: nil)
     }
 
-    /// An element somewhere below `ancestor`, in the same resource. It knows no `location`.
+    /// A descendant of `ancestor` in the same resource, without a usable `location`.
     convenience init(_ json: JSONView, type: FHIRType, below ancestor: FHIRPathNode) {
         self.init(json: json, extras: nil, parent: ancestor, type: type, property: nil, index: nil)
     }
@@ -108,7 +108,7 @@ package final class FHIRPathNode: Sendable {
         return found
     }
 
-    /// Of the two members of a primitive, only one yields the property.
+    /// The property of a JSON key. `_name` yields it only if `name` is absent, to avoid duplicates.
     private func property(forKey key: ArraySlice<UInt8>) -> FHIRProperty? {
         guard key.first == UInt8(ascii: "_") else { return type.properties[String(utf8: key)] }
         let name = String(utf8: key.dropFirst())

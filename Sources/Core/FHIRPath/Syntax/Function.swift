@@ -25,7 +25,7 @@ enum Function: Sendable {
         case precision, lowBoundary, highBoundary, comparable
     }
 
-    /// On the FHIR model and the surroundings.
+    /// Functions on the FHIR model and the environment.
     enum Model: String, Sendable {
         case children, descendants, `extension`, hasExtension, hasValue, getValue, resolve, type
         case conformsTo, htmlChecks, now, today, timeOfDay

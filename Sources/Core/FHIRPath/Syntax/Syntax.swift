@@ -16,7 +16,7 @@ final class Syntax: Sendable {
         /// A chain of `|`, kept flat: search parameters have dozens of branches.
         case union([Syntax])
         case typeOperation(Syntax?, TypeOperator, TypeSpecifier)
-        /// A shortcut in a path of a view, and what it stands for.
+        /// A precompiled path of a view, with the expression that it replaces.
         case direct(DirectPath, Syntax)
     }
 
@@ -120,7 +120,7 @@ struct TypeSpecifier: Sendable {
         self.system = namespace == "FHIR" ? nil : system
     }
 
-    /// A cast takes a primitive for its own type only, though a `code` `is` a `string`.
+    /// For primitives, a cast matches only the exact type, although a `code` `is` a `string`.
     func matches(_ value: FHIRPathValue, isCast: Bool, isLenient: Bool) -> Bool {
         if isAny { return true }
         guard let type = value.node?.type else {

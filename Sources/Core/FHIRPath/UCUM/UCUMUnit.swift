@@ -14,7 +14,7 @@ struct UCUMUnit: Sendable {
         return parts.isEmpty ? "1" : parts.joined(separator: ".")
     }
 
-    /// This times a power of `other`. Nil for a scale with an offset, which stands only alone.
+    /// Multiplies by a power of `other`. Nil for a unit with an offset, which cannot be combined.
     func times(_ other: UCUMUnit, power: Int) -> UCUMUnit? {
         guard offset.isZero, other.offset.isZero, let raised = other.factor.power(power) else {
             return nil

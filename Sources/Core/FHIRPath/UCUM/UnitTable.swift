@@ -8,7 +8,7 @@ struct UnitTable: Sendable {
     private var prefixes: [(code: String, factor: ExactDecimal)] = []
     private(set) var atoms: [String: (unit: UCUMUnit, isMetric: Bool)] = [:]
 
-    /// The temperature scales: absolute zero below their zero, and their degree.
+    /// The temperature scales: each one's offset from absolute zero, and the size of its degree.
     private static let temperatures = [
         "Cel": ("273.15", "K"), "[degF]": ("459.67", "5.K/9"), "[degRe]": ("218.52", "5.K/4"),
     ]

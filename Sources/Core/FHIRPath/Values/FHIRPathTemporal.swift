@@ -134,7 +134,7 @@ package struct FHIRPathTemporal: Sendable, CustomStringConvertible {
         return result.count > Self.second ? result + [nanoseconds] : result
     }
 
-    /// -1, 0 or 1; nil where precision or a missing offset leaves the order open.
+    /// -1, 0 or 1; nil if precision or a missing offset makes the order indeterminate.
     func order(_ other: Self) -> Int? {
         guard hasTime, other.hasTime else { return Self.order(fields, other.fields) }
         if (offsetMinutes == nil) != (other.offsetMinutes == nil) {

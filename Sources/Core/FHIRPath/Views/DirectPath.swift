@@ -1,8 +1,8 @@
 import FHIR
 
 /// A path of elements, `ofType()`, `extension(url)` and `where(element = 'text')` whose types are
-/// resolved beforehand. It is followed through the JSON without a node or a collection for each
-/// step, which is most of what a view costs. What is unusual in the data is left to the evaluator.
+/// resolved beforehand. It walks the JSON without allocating a node or collection per step, a
+/// view's main cost. Unusual data falls back to the evaluator.
 final class DirectPath: Sendable {
     fileprivate final class Step: Sendable {
         /// The members that it may lead to: several for a choice.
@@ -101,7 +101,7 @@ final class DirectPath: Sendable {
         for target in step.targets {
             if let key = target.extrasKey, container[key] != nil { return false }
             guard let member = container[target.key] else { continue }
-            // Two forms of one choice would have to come in the document's order.
+            // Two variants of one choice need document order, so fall back.
             if isFound { return false }
             isFound = true
             values: for value in member.elementsOrSelf where value.kind != .null {
@@ -125,7 +125,7 @@ final class DirectPath: Sendable {
 }
 
 extension Evaluator {
-    /// Nil where the expression that the path stands for must be evaluated.
+    /// Follows a direct path; nil if the caller must evaluate the original expression.
     func follow(_ path: DirectPath, from item: FHIRPathValue) throws -> Items? {
         guard case .node(let node) = item, node.type === path.input, let json = node.json else {
             return nil

@@ -1,7 +1,7 @@
 package import FHIR
 
-/// What `getResourceKey()` and `getReferenceKey()` know beyond one resource: the entries of its
-/// Bundle. A key is a resource's id or, for an entry without one, the last part of its `fullUrl`.
+/// The Bundle entries that `getResourceKey()` and `getReferenceKey()` can resolve. A key is a
+/// resource's id or, for an entry without one, the last part of its `fullUrl`.
 package struct ViewKeys: Sendable {
     /// By `fullUrl`. Only URNs are kept, since other references name their type and id.
     private var entries: [String: (type: String, key: String)] = [:]
@@ -19,7 +19,7 @@ package struct ViewKeys: Sendable {
         entries[url] = (type, resource["id"]?.string ?? Self.key(ofFullURL: url))
     }
 
-    /// The same for the resource of one entry.
+    /// The keys for evaluating one entry's resource.
     package func at(entry: JSONView) -> ViewKeys {
         guard entry["resource"]?["id"] == nil else { return self }
         var keys = self

@@ -4,8 +4,8 @@ package struct ViewPath: Sendable {
     /// The type of its items, if it follows plainly from `inputType`.
     package let resultType: String?
 
-    /// - Parameter inputType: what it is likely to be evaluated on, such as `Patient`. That makes
-    ///   it faster for such input, and changes no result.
+    /// - Parameter inputType: the expected input type, such as `Patient`. It is only an
+    ///   optimisation and changes no result.
     package init(_ text: String, dialect: ViewDialect, inputType: String?) throws(FHIRPathError) {
         let parsed = try Parser.parse(text, dialect: dialect)
         guard let input = inputType.flatMap({ TypeModel.shared[$0] }) else {
@@ -16,8 +16,8 @@ package struct ViewPath: Sendable {
         resultType = DirectPath(parsed, from: input)?.resultType?.name
     }
 
-    /// With a `DirectPath` for each longest path that starts at the input. Arguments stay as they
-    /// are, since they may have another input.
+    /// Replaces each longest path that starts at the input with a `DirectPath`. Arguments are
+    /// unchanged, since they may have another input.
     private static func shortened(_ syntax: Syntax, _ input: FHIRType) throws(FHIRPathError)
         -> Syntax
     {
