@@ -2,22 +2,22 @@ package import Contracts
 package import LedgerCore
 package import SearchIndex
 
-/// What the decision has to know of a record: a row of the index.
+/// The facts about a record that the access decision needs, as stored in its index row.
 package struct AccessedData: Hashable, Sendable {
     package var record: Identifier
     package var type: String
-    /// `Sidecar.patient`; `nil`: it is about nobody.
+    /// `Sidecar.patient`; `nil` if it has no patient.
     package var subject: Identifier?
-    /// Under which a copy came; `nil`: this member keeps the record.
+    /// The share that brought this copy; `nil` if this member is the custodian.
     package var share: Digest?
     package var sensitivity = Choice<Sensitivity>.none
     /// `Sidecar.judgedIn` of the newest version.
     package var judgedIn: UInt32 = 0
-    /// When what it says was so, in ms since 1970.
+    /// The clinical date, in ms since 1970.
     package var dataMs: Int64
-    /// `AccessQuestion.contexts` of an earlier version; `nil`: as the index has the newest.
+    /// `AccessQuestion.contexts` of an earlier version; `nil` to use the newest version's.
     package var contexts: [Identifier]?
-    /// The index entries that an earlier version had; `nil`: as the index has the newest.
+    /// The index entries of an earlier version; `nil` to use the newest version's.
     package var entries: [SearchEntry]?
 
     package init(record: Identifier, type: String, subject: Identifier?, dataMs: Int64) {
@@ -27,16 +27,16 @@ package struct AccessedData: Hashable, Sendable {
         self.dataMs = dataMs
     }
 
-    /// How sensitive one version of the record is: as the newest, and as it was itself, for its
-    /// author may have taken out what made it so. An officer who judged the record meant all
-    /// versions until then.
+    /// The sensitivity of one version: the newest version's classes plus its own, since an author
+    /// may have removed the sensitive part. An officer's relabelling overrides all earlier
+    /// versions.
     package func sensitivity(of version: Sidecar) -> Choice<Sensitivity> {
         guard version.version >= judgedIn else { return sensitivity }
         return Choice(bits: sensitivity.bits | version.sensitivity.bits)
     }
 
-    /// As the index keeps what no other column has: sensitivity (4), time (8), the version in which
-    /// it was judged (4), share (32 or 0).
+    /// The index's access column: sensitivity (4 bytes), clinical date (8), `judgedIn` (4), share
+    /// (32 or 0).
     package var bytes: [UInt8] {
         var bytes: [UInt8] = []
         withUnsafeBytes(of: sensitivity.bits.bigEndian) { bytes += $0 }
@@ -45,16 +45,16 @@ package struct AccessedData: Hashable, Sendable {
         return bytes + (share?.bytes ?? [])
     }
 
-    /// Whether a row of the index says the same.
+    /// Whether an index row's access column equals this value.
     ///
-    /// - Parameter withTime: `false` for a row of an earlier version, which read fewer dates.
+    /// - Parameter withTime: `false` for a row from an earlier release, which read fewer dates.
     package func isStored(as bytes: [UInt8], withTime: Bool) -> Bool {
         var stored = AccessedData(record: record, type: type, subject: subject, bytes: bytes)
         if !withTime { stored?.dataMs = dataMs }
         return stored?.bytes == self.bytes
     }
 
-    /// Reads a row of the index back; `nil` where the bytes are not what `bytes` gives.
+    /// Decodes an index row's access column; `nil` if it is malformed.
     init?(record: Identifier, type: String, subject: Identifier?, bytes: [UInt8]) {
         let data = bytes.withUnsafeBytes {
             AccessedData(record: record, type: type, subject: subject, raw: $0)

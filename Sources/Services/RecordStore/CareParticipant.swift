@@ -3,16 +3,16 @@ import LedgerCore
 
 /// Somebody whom a visit, an episode, an appointment, a care team or an order names.
 package enum CareParticipant: Hashable {
-    /// Nobody is named: all who treat people here.
+    /// Nobody is named, which means all treating staff here.
     case anybody
     /// A person on the ledger, by the text of their id.
     case person(String)
-    /// Whoever holds a role on the ledger, where an Organization is named for that: at it.
+    /// Any holder of a ledger role; `at` is the id of an Organization, if one is named.
     case role(String, at: String? = nil)
     /// A Practitioner, a PractitionerRole, a CareTeam or an Organization of this member.
     case record(type: String, id: String)
 
-    /// Whether it is not about all staff, or all of a ward.
+    /// Whether it is more specific than all staff or a whole Organization.
     package var isNamed: Bool {
         switch self {
         case .anybody, .record("Organization", _): false
@@ -20,8 +20,7 @@ package enum CareParticipant: Hashable {
         }
     }
 
-    /// Where people are named: an element, its part that is the reference, and the part that says
-    /// as what.
+    /// Where a resource names participants: an element, its reference child and its role child.
     package typealias Place = (element: String, part: String?, role: String?)
 
     package static let places: [String: [Place]] = [
@@ -39,20 +38,19 @@ package enum CareParticipant: Hashable {
     private static let records: Set<String> = [
         "CareTeam", "Organization", "Practitioner", "PractitionerRole",
     ]
-    /// They take part, and treat nobody.
+    /// Participant types that do not treat patients.
     private static let others: Set<String> = [
         "Device", "HealthcareService", "Location", "Patient", "RelatedPerson",
     ]
 
-    /// All whom a resource names, with the last moment at which they take part, in ms since 1970.
-    /// Where it names somebody of whom nobody here can tell who that is, it means nobody here, and
-    /// not everybody.
+    /// A resource's participants, each with the end of their participation in ms since 1970. A
+    /// participant who cannot be resolved matches nobody, rather than all staff.
     static func all(in resource: JSONView, _ places: [Place]) -> [CareParticipant: Int64] {
         var found: [CareParticipant: Int64] = [:]
         var hasUnknown = false
         for (element, part, role) in places {
             for value in resource[element]?.elementsOrSelf.map({ $0 }) ?? [] {
-                // Whoever stays away treats nobody, and nobody else is meant in their place.
+                // A participant who declined is skipped, without falling back to all staff.
                 guard value["status"]?.string != "declined" else {
                     hasUnknown = true
                     continue
@@ -69,7 +67,7 @@ package enum CareParticipant: Hashable {
                     continue
                 }
                 switch named(by: reference) {
-                // Of an organisation, those in that role.
+                // An Organization with a role means the holders of that role there.
                 case .record("Organization", let id)? where !alone.isEmpty:
                     add(alone.map { .role($0, at: id) })
                 case let who?: add([who])
@@ -105,7 +103,7 @@ package enum CareParticipant: Hashable {
 
     // MARK: Roles
 
-    /// Of HL7's code system, which FHIR proposes.
+    /// Ledger roles by code of HL7's practitioner-role system.
     private static let common: [String: Role] = [
         "doctor": .practitioner, "nurse": .nurse, "pharmacist": .pharmacist,
     ]
@@ -126,7 +124,7 @@ package enum CareParticipant: Hashable {
             }
     }
 
-    // MARK: As the index has it
+    // MARK: Index encoding
 
     package var text: String {
         switch self {

@@ -3,8 +3,7 @@ package import LedgerCore
 import NodeSupport
 import SearchIndex
 
-/// What tells in the index who leaves a care team that goes on, and when: a search row that no
-/// search parameter reaches.
+/// Internal index entries for when participants leave a care team.
 enum LeavingMark {
     private static let parameter = "cairn-leaves"
     private static let type = "CareTeam"
@@ -21,7 +20,7 @@ enum LeavingMark {
             }
     }
 
-    /// Those who left before a moment, as `Type/id`.
+    /// The participants who left before a given time, as `Type/id`.
     fileprivate static func names(in entries: [SearchEntry], atMs ms: Int64) -> [String] {
         entries.compactMap { entry in
             guard entry.parameter == parameter, case .token(let end?, let name) = entry.value,
@@ -33,8 +32,8 @@ enum LeavingMark {
 }
 
 extension RecordIndex {
-    /// Whether somebody is in a care team of this member at a moment: it is active, in its period,
-    /// and names them as Practitioner, or by a PractitionerRole that they hold, and did not leave.
+    /// Whether a person is in one of this member's care teams at a given time. The team must be in
+    /// force and name them, as a Practitioner or through a PractitionerRole that they hold.
     package func isMember(_ person: Identifier, ofTeam team: Identifier, atMs ms: Int64) throws
         -> Bool
     {
@@ -43,7 +42,7 @@ extension RecordIndex {
         }
     }
 
-    /// Whom a care team names at a moment, as `Type/id`: none where it is not in force.
+    /// A care team's participants at a given time, as `Type/id`; none if it is not in force.
     package func participants(ofTeam team: Identifier, atMs ms: Int64) throws -> [String] {
         guard let found = try found(record: team), found.row.type == "CareTeam",
             !found.row.deleted, found.data.share == nil

@@ -2,10 +2,10 @@ package import FHIR
 
 /// The `policyRule` of a FHIR Consent.
 package enum ConsentPolicyRule {
-    /// Rules that keep out everybody whom no provision lets in: codes of HL7's ActCode.
+    /// HL7 ActCode policies that deny everybody whom no provision permits.
     static let closing = ["EMRGONLY", "OPTOUT", "OPTOUTE"]
 
-    /// Whether a rule is one of these.
+    /// Whether a policy rule denies access by default.
     package static func closes(_ rule: JSONView) -> Bool {
         rule["coding"]?.elements.contains { $0["code"]?.string.map(closing.contains) ?? false }
             ?? false

@@ -3,19 +3,19 @@ package import LedgerRuntime
 package import NodeSupport
 import Synchronization
 
-/// What is said of a record that was erased: that it was, and by which act.
+/// An erased record and the erasure that removed it.
 package struct ErasedRecord: Hashable, Sendable {
     package let record: Identifier
-    /// Type and id, as whoever asks names it.
+    /// `Type/id`, as the caller named it.
     package let reference: String
-    /// The certificate's id: that of the transaction that asked.
+    /// The certificate's id, which is the id of the requesting transaction.
     package let erasure: Digest
-    /// When it was decided, block time.
+    /// The block time of the decision.
     package let decidedMs: UInt64
 }
 
 extension NodeError {
-    /// Why there is nothing to read.
+    /// The error for reading an erased record.
     package init(erased id: Digest) {
         self.init(
             .gone, "this record was permanently erased; its certificate is \(id)",
@@ -24,9 +24,9 @@ extension NodeError {
 }
 
 extension LedgerState {
-    /// Why there is nothing under an id: the record was erased, or there never was one.
+    /// The error for an unknown id: the record was erased, or never existed.
     ///
-    /// An id that a client chose is gone with the record: that it was there says something, too.
+    /// A client-chosen id reads as never used after erasure, since its existence is revealing too.
     package func missing(_ type: String, _ id: String) throws -> NodeError {
         guard let record = Identifier(hex: id), let erasure = try erasure(of: record) else {
             return NodeError(.notFound, "there is no \(type) with this id")
@@ -34,11 +34,10 @@ extension LedgerState {
         return NodeError(erased: erasure)
     }
 
-    /// Whether a record was erased that had an id of the server's, or was a copy that had to go, or
-    /// a medicine that was deleted. Nobody can say any more how sensitive it was: what is derived
-    /// from it stays as it is.
+    /// Whether a record is an erased one with a server-assigned id, a removed copy or a deleted
+    /// Medication. Its sensitivity is then unknown, so derived records keep their labels.
     ///
-    /// - Parameter found: what is here under the id.
+    /// - Parameter found: the record under this id, if any.
     package func isGone(_ id: String, _ found: FoundRecord?) throws -> Bool {
         if let found { return found.row.deleted && found.row.type == "Medication" }
         guard let record = Identifier(hex: id) else { return false }
@@ -59,7 +58,7 @@ extension LedgerState {
 }
 
 extension HistoryPage {
-    /// The history of an erased record: its end.
+    /// The history of an erased record, which lists only the erasure.
     package init(erased record: ErasedRecord) {
         self.init(versions: [], total: 1, nextCursor: nil, erasure: record)
     }

@@ -6,15 +6,15 @@ import Synchronization
 package struct ErasedVersions {
     /// By erasure, as the ledger knows it.
     package var known: [Digest: [ErasurePlan.Version]] = [:]
-    /// Of erasures that are newer than the backup from which this node came.
+    /// Locators erased after the backup from which this node was restored.
     var restored: Set<Identifier> = []
 }
 
 extension Indexer {
-    /// The locators of what a transaction wrote and nobody erased since.
+    /// The locators that a transaction wrote, without those erased since.
     ///
-    /// What this node wrote a moment ago is known without a look at the ledger. Anything else comes
-    /// again, as when an index is built anew, and its keys may be gone.
+    /// Versions that this node just wrote need no ledger lookup. Others are being replayed, as in
+    /// an index rebuild, and their keys may be gone.
     func living(_ transaction: UnverifiedTransaction) throws -> [Identifier] {
         let attached = transaction.attachment.writes
         let all = attached.filter { $0.satisfiedBy == nil }.map(\.locator)

@@ -2,7 +2,7 @@ package import LedgerCore
 package import NodeSupport
 package import Vault
 
-/// What an erasure destroys at this node: every version of its records, and the claims they took.
+/// What an erasure destroys at this node: every version of its records, and their reservations.
 package struct ErasurePlan {
     let identity: NodeIdentity
     package private(set) var wire = WireErasurePlan()
@@ -12,7 +12,7 @@ package struct ErasurePlan {
         package let record: Identifier
         package let version: UInt32
         package let locator: Identifier
-        /// The transaction that wrote it; `nil` for a copy, which took no claims here.
+        /// The transaction that wrote it; `nil` for a copy, which has no reservations here.
         package let transaction: UnverifiedTransaction?
 
         package init(
@@ -37,7 +37,7 @@ package struct ErasurePlan {
         wire.receipt.member = identity.member.bytes.field
         wire.receipt.node = identity.node.bytes.field
         wire.receipt.keysDestroyedMs = nowMs
-        // A copy is as old as what it is a copy of, or younger.
+        // A copy is no older than its original.
         wire.sinceMs = versions.map { $0.transaction?.intent.notBeforeMs ?? 0 }.min() ?? 0
         var claims = Set<Digest>()
         for version in versions {
@@ -51,7 +51,7 @@ package struct ErasurePlan {
         wire.claims = claims.sorted().map { $0.bytes.field }
     }
 
-    /// What a node noted before.
+    /// Restores a plan that the node saved earlier.
     package init(_ work: ErasureWork, _ identity: NodeIdentity) throws {
         self.identity = identity
         wire = try Wire.decode(
@@ -65,7 +65,7 @@ package struct ErasurePlan {
         wire.receipt.versions.compactMap { Identifier($0.locator) }
     }
 
-    /// The claims that a version's transaction took for its record.
+    /// The reservations that a version's transaction took for its record.
     private static func claims(of version: Version) throws -> [Digest] {
         guard let transaction = version.transaction else { return [] }
         let writes = try RecordsCommand.writes(transaction.intent.command)
@@ -74,10 +74,10 @@ package struct ErasurePlan {
         }.map(\.id)
     }
 
-    /// What the node signs once nothing is left, as far as its providers were asked: it names those
-    /// that were left with fragments on them, and may have some of these versions.
+    /// The receipt that the node signs when the erasure is complete. It also names removed backends
+    /// that may still hold fragments of these versions.
     ///
-    /// - Parameter work: `nil` where there was nothing.
+    /// - Parameter work: `nil` if there was nothing to erase.
     package func receipt(
         of work: ErasureWork?, in vault: Vault, finishedMs: UInt64
     ) throws -> WireErasureReceipt {

@@ -4,20 +4,20 @@ package import LedgerCore
 import LedgerRuntime
 import NodeSupport
 
-/// Which records an erasure takes: one with its files and originals, or everything of a patient.
+/// Which records an erasure covers: one with its files and originals, or all of a patient's.
 extension Records {
     /// What somebody wants erased.
     package enum ErasureTarget: Hashable, Sendable {
         /// `Type/id`, or a record's id.
         case record(String)
-        /// A patient's FHIR id, or the id of their record: all that is said about them.
+        /// All records of a patient, given by FHIR id or record id.
         case subject(String)
     }
 
-    /// The records that go, by id; deleted ones too.
+    /// The records to erase, including deleted ones, sorted by id.
     ///
-    /// - Parameter all: also files that other records name, too, and that stay with these.
-    /// - Throws: `NodeError`: `notFound`; `gone` where it was erased before.
+    /// - Parameter all: include files that other records also reference, which normally stay.
+    /// - Throws: `NodeError`: `notFound`; `gone` if it was already erased.
     package func erasureScope(
         _ target: ErasureTarget, all: Bool = false
     ) async throws -> [VersionRow] {
@@ -54,17 +54,17 @@ extension Records {
         let attached = try files.filter { file in
             guard !all else { return true }
             let others = try index.found(naming: file).map(\.row)
-            // A study's or document's file does not stay for the sake of its Provenance.
+            // An import's Provenance alone does not keep a study's or document's file.
             let holders = others.filter { !$0.isImportNote }
             return (holders.isEmpty ? others : holders).allSatisfy { naming.contains($0.record) }
         }
         return try attached + originals(of: rows).filter(isOwn)
     }
 
-    /// Refuses to approve where what was asked for means something else by now: it would take what
-    /// is another patient's or what another record names, or leave a part of a patient behind.
+    /// Refuses approval if writes since the request changed its meaning: it would erase another
+    /// patient's record or a newly referenced file, or miss a patient's new records.
     ///
-    /// - Parameter id: of the transaction that asked.
+    /// - Parameter id: of the requesting transaction.
     package func requireAsAsked(_ rows: [VersionRow], _ id: Digest) async throws {
         guard let asked = try state.store.transaction(id)?.height else { return }
         let going = Set(rows.map(\.record))
@@ -89,18 +89,18 @@ extension Records {
         }
     }
 
-    /// Whether a record was about somebody else when a block was made.
+    /// Whether a record belonged to another patient at a block height.
     private func isAnothers(_ row: VersionRow, since height: UInt64) async throws -> Bool {
         let places = try index.places(of: row.record)
-        // A deletion says nothing of its own.
+        // Skip deletions, which only inherit their patient.
         guard places.contains(where: { $0.place.height > height }),
             let asked = places.first(where: { $0.place.height <= height && !$0.row.deleted })
         else { return false }
         return try await open(asked.row).sidecar.patient != index.subject(of: row.record)
     }
 
-    /// What came about a patient after a block, where all goes that there was then. Where some of
-    /// that stays, somebody wants it so.
+    /// A patient's records written after a block, if the erasure covers all older ones. If an older
+    /// one is left out, the erasure is taken to be partial on purpose.
     private func newcomers(
         about patient: VersionRow, besides going: Set<Identifier>, since height: UInt64
     ) throws -> [VersionRow] {
@@ -116,15 +116,15 @@ extension Records {
         return areNew ? left : []
     }
 
-    /// Whether this member keeps a record. Own ones may name copies, and patients of whom there are
-    /// copies; their custodian erases those.
+    /// Whether this member is a record's custodian. Its records may refer to copies, or share a
+    /// patient with them; only the copies' custodian erases those.
     private func isOwn(_ row: VersionRow) throws -> Bool {
         let custodian = try state.record(row.record).flatMap { Identifier($0.custodian) }
         return custodian == nil || custodian == committer.member
     }
 
     package func row(named text: String, type: String?) throws -> VersionRow {
-        // Many clients give ids of their own that look like a record's.
+        // Many clients choose FHIR ids that look like record ids.
         if let type, let row = try index.current(type: type, fhirID: text) { return row }
         if let record = Identifier(hex: text) {
             guard let row = try index.current(record: record), !row.isPrivate else {

@@ -1,13 +1,12 @@
 import FHIR
 package import SearchIndex
 
-/// What tells in the index which prescriptions go on, and which consents and documents are advance
-/// directives: a search row that no search parameter reaches. They are few among many others, and
-/// whoever helps a patient needs them first.
+/// An internal index entry on active medications and advance directives. They are few among many
+/// records, and emergency care needs them first.
 package enum EssentialMark {
     private static let parameter = "cairn-essential"
     private static let code = "yes"
-    /// Types of documents, by LOINC, in which people say beforehand what they want.
+    /// LOINC document types of advance directives.
     private static let directives: Set<String> = ["42348-3", "81334-5", "86533-7", "64298-3"]
 
     static func entries(of resource: JSONView) -> [SearchEntry] {
@@ -33,7 +32,7 @@ package enum EssentialMark {
         }
     }
 
-    /// Holds for those alone.
+    /// Matches only marked records.
     package static var present: IndexClause {
         .token(parameter: parameter, anyOf: [.noSystem(code: code)])
     }

@@ -2,15 +2,15 @@ import FHIR
 package import LedgerCore
 import SearchIndex
 
-/// What tells in the index whom a file is about: the records that name it, and who brought it.
-/// Search rows that no search parameter reaches.
+/// Internal index entries that tie a file to a patient: the records that reference it, and its
+/// uploader.
 enum FileMark {
     private static let naming = "cairn-file"
     private static let bringing = "cairn-author"
     private static let type = "Binary"
 
-    /// Of a record that names files of this server. A copy names those alone that its custodian
-    /// keeps, as `CopySidecar` wrote them into it: whoever reads a record reads its files.
+    /// Entries for the local files that a record references. Reading a record grants its files, so
+    /// a copy gets entries only for its custodian's files, as `CopySidecar` wrote them.
     static func names(in resource: JSONView, _ sidecar: Sidecar) -> [SearchEntry] {
         let isCopy = sidecar.origin != nil
         let ids = isCopy ? written(sidecar.edits).sorted() : Attachments.ids(in: resource)
@@ -19,7 +19,7 @@ enum FileMark {
         }
     }
 
-    /// Files that edits name: they come along however a record refers to them.
+    /// The ids of the files that edits insert, whichever element refers to them.
     private static func written(_ edits: [Edit]) -> Set<String> {
         let start = "\"\(type)/"
         let texts = edits.map { String(decoding: $0.inserted, as: UTF8.self) }
@@ -29,7 +29,7 @@ enum FileMark {
             })
     }
 
-    /// Of a file.
+    /// The uploader's entry for a file; none for other resources.
     static func author(of sidecar: Sidecar) -> [SearchEntry] {
         guard sidecar.type == type else { return [] }
         return [
@@ -56,7 +56,7 @@ enum FileMark {
         }
     }
 
-    /// Whether somebody brought the newest version of a file.
+    /// Whether a person uploaded the newest version of a file.
     fileprivate static func isAuthor(
         _ person: Identifier, of file: VersionRow, _ index: SearchIndex.Index
     ) throws -> Bool {
@@ -76,7 +76,7 @@ extension RecordIndex {
         try ask { try FileMark.files(namedBy: record, $0) }
     }
 
-    /// Whether somebody brought the newest version of a file.
+    /// Whether a person uploaded the newest version of a file.
     package func isAuthor(_ person: Identifier, of file: VersionRow) throws -> Bool {
         try ask { try FileMark.isAuthor(person, of: file, $0) }
     }

@@ -2,7 +2,7 @@ package import LedgerCore
 import NodeSupport
 package import SearchIndex
 
-/// The newest version of a record, with what decides who may know of it.
+/// The newest version of a record, with its access data.
 package struct FoundRecord: Sendable {
     package let row: VersionRow
     package let data: AccessedData
@@ -19,7 +19,7 @@ extension RecordIndex {
         try ask { try $0.resource(type: type, fhirId: fhirID) }.map(found)
     }
 
-    /// The same by its id on the ledger.
+    /// A record by its ledger id, also a deleted one.
     package func found(record: Identifier) throws -> FoundRecord? {
         try ask { try $0.resource(record: record) }.map(found)
     }

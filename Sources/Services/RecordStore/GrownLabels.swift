@@ -4,15 +4,15 @@ package import LedgerCore
 import SearchIndex
 package import Synchronization
 
-/// Patients of whom a record became more sensitive, or came after what is derived from it: the
-/// labels of their other records have yet to follow.
+/// Patients whose derived records need relabelling, because a source record became more sensitive
+/// or arrived late.
 package final class GrownLabels: Sendable {
-    /// By patient, the record that it began with.
+    /// The record that triggered it, by patient.
     private let waiting = Mutex<[Identifier: Identifier]>([:])
     /// Medications that came after the prescriptions that name them.
     private let medicines = Mutex<Set<Identifier>>([])
 
-    /// Records that got another patient, until somebody has looked at their files.
+    /// Records refiled under another patient, whose files have yet to be checked.
     package let moved = Mutex<Set<Identifier>>([])
     /// Set when a Patient or a Task is written: a queued import may then have a patient.
     package let mayMatchQueue = Atomic(false)
@@ -23,17 +23,16 @@ package final class GrownLabels: Sendable {
 
     func note(medicine: Identifier) { medicines.withLock { _ = $0.insert(medicine) } }
 
-    /// One that waits, and waits no longer.
+    /// Dequeues a Medication that arrived late.
     package func nextMedicine() -> Identifier? { medicines.withLock { $0.popFirst() } }
 
-    /// One that waits, and waits no longer.
+    /// Dequeues a patient with the triggering record.
     package func next() -> (patient: Identifier, record: Identifier)? {
         waiting.withLock { $0.popFirst() }.map { (patient: $0.key, record: $0.value) }
     }
 }
 
-/// What tells in the index which records are derived from one that was not there yet: search rows
-/// that no search parameter reaches.
+/// Internal index entries on records derived from a source that did not exist yet.
 enum AwaitedMark {
     fileprivate static let parameter = "cairn-awaited"
 
@@ -47,7 +46,7 @@ enum AwaitedMark {
 }
 
 extension RecordIndex {
-    /// The records that are derived from one that was not there yet.
+    /// The records derived from `row` that were written before it existed.
     package func found(awaiting row: VersionRow) throws -> [FoundRecord] {
         try ask {
             try $0.resources(naming: row.fhirID, type: row.type, parameter: AwaitedMark.parameter)
@@ -56,8 +55,8 @@ extension RecordIndex {
 }
 
 extension Indexer {
-    /// Takes note of a published version from which a record is derived that came before it, or
-    /// that is derived itself from what came at the same time.
+    /// Queues relabelling if a published version arrived after a record derived from it, or
+    /// concurrently with its own source.
     func noteLate(_ version: IndexedVersion) throws {
         let (row, label) = (version.row, version.access.sensitivity)
         if row.type == "Patient" || row.type == "Task" {

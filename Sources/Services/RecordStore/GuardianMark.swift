@@ -3,8 +3,8 @@ package import FHIR
 package import LedgerCore
 import SearchIndex
 
-/// What a RelatedPerson says of somebody who acts for the patient: by which law, until when, and
-/// for what. Without law and end, or where it is not understood, it is none.
+/// A guardianship as a RelatedPerson states it: legal basis, period and scope. One without a legal
+/// basis or an end, or with an invalid scope, does not count.
 package struct Guardianship: Hashable, Sendable {
     /// The relationship, as the record has it.
     package let legal: String
@@ -35,7 +35,7 @@ package struct Guardianship: Hashable, Sendable {
         self.scope = scope
     }
 
-    /// As a row of the index has it.
+    /// The encoding in the index.
     fileprivate var text: String {
         let acts = scope.decides ? "all" : "read"
         return "\(fromMs)/\(untilMs)/\(legal)/\(acts)/" + scope.except.codes.joined(separator: " ")
@@ -55,7 +55,7 @@ package struct Guardianship: Hashable, Sendable {
 }
 
 extension [Guardianship] {
-    /// What all of them let somebody see and do: the narrowest counts.
+    /// The intersection of all their scopes.
     package var scope: GuardianScope {
         let classes = Sensitivity.allCases.filter { one in
             contains { $0.scope.except.contains(one) }
@@ -64,13 +64,13 @@ extension [Guardianship] {
     }
 }
 
-/// Who acts for a patient: a RelatedPerson of this member that names a person on the ledger. A
-/// search row that no search parameter reaches has that person, the patient, and `Guardianship`.
+/// Internal index entries for guardians: this member's RelatedPersons that name a person on the
+/// ledger. Each entry holds the person, the patient and the `Guardianship`.
 package enum GuardianMark {
     fileprivate static let parameter = "cairn-guardian"
     package static let type = "RelatedPerson"
 
-    /// Of a RelatedPerson that counts.
+    /// Entries for a RelatedPerson with a valid guardianship.
     static func entries(
         of resource: JSONView, about patient: Identifier?
     ) -> [SearchEntry] {
@@ -87,15 +87,14 @@ package enum GuardianMark {
 }
 
 extension RecordIndex {
-    /// What RelatedPersons say of a person as a guardian, as far as it is not over at a moment, by
-    /// patient, as `Sidecar.patient` names them.
+    /// A person's guardianships that have not ended at a given time, by `Sidecar.patient`.
     ///
-    /// - Parameter subject: of this patient alone.
+    /// - Parameter subject: restricts the result to this patient.
     package func guardianships(
         of person: Identifier, for subject: Identifier? = nil, atMs ms: Int64
     ) throws -> [Identifier: [Guardianship]] {
         let prefix = "\(person)" + (subject.map { "/\($0)" } ?? "")
-        // A slash comes just before a zero.
+        // A prefix range: "0" follows "/" in ASCII.
         let rows = try ask {
             try $0.codes(
                 from: prefix + "/", below: prefix + "0", of: GuardianMark.parameter,
@@ -112,7 +111,7 @@ extension RecordIndex {
         return found
     }
 
-    /// Whether a RelatedPerson says of a person that they are a guardian, at whatever time.
+    /// Whether a RelatedPerson record names a person as guardian, for any period.
     package func isGuardian(_ person: Identifier, by record: Identifier) throws -> Bool {
         try ask {
             try $0.codes(

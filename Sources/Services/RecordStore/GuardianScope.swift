@@ -2,22 +2,21 @@ package import Contracts
 import FHIR
 import NodeSupport
 
-/// What a guardian sees of a patient's records, and whether they decide about it, as an extension
-/// of their RelatedPerson says.
+/// What a guardian may see and decide for a patient, from an extension of the RelatedPerson.
 package struct GuardianScope: Hashable, Sendable {
-    /// Classes of sensitive data that are none of theirs.
+    /// Sensitivity classes hidden from the guardian.
     package var except = Choice<Sensitivity>.none
-    /// Whether they decide, and do not only see.
+    /// Whether the guardian may make decisions as well as read.
     package var decides = true
 
     private static let url = "urn:cairn:guardian-scope"
 }
 
 extension GuardianScope {
-    /// Without the extension it is everything.
+    /// Reads the extension; without it, the scope is unrestricted.
     ///
-    /// - Throws: `NodeError`: `unprocessable` for an extension that is not understood: whoever
-    ///   wrote it meant less than everything.
+    /// - Throws: `NodeError`: `unprocessable` for an invalid extension, since its author meant to
+    ///   restrict something.
     init(of relatedPerson: JSONView) throws {
         func scopes(_ name: String) -> [JSONView] {
             relatedPerson[name]?.elements.filter { $0["url"]?.string == GuardianScope.url } ?? []

@@ -4,9 +4,9 @@ package import LedgerRuntime
 import NodeSupport
 
 extension LedgerState {
-    /// Refuses to read a copy whose share is over, or whose record was erased.
+    /// Refuses to read a copy whose share has ended, or whose record was erased.
     ///
-    /// - Parameter inForce: shares that were in force a moment ago, and are not looked up again.
+    /// - Parameter inForce: shares just found to be in force, which are not looked up again.
     package func requireShared(_ sidecar: Sidecar, nowMs: UInt64, inForce: Set<Digest> = []) throws
     {
         guard let origin = sidecar.origin else { return }

@@ -4,15 +4,14 @@ package import NodeSupport
 package import Synchronization
 import Vault
 
-/// `DIR/lost`: versions of this member that the ledger has and this node has not, for they were
-/// written after the backup from which its folder came, or too few fragments of them were left when
-/// the index took them over. One after the other: record (16 bytes), version (4, big-endian),
-/// locator (16).
+/// `DIR/lost`: this member's versions that are on the ledger but missing here, because they are
+/// newer than the restored backup or had too few fragments when indexed. Each entry is a record (16
+/// bytes), a version (4, big-endian) and a locator (16).
 ///
-/// The index leaves them out, and a record's next version follows them all the same.
+/// The index omits them, but a record's next version is still numbered after them.
 ///
-/// Likewise what patients permitted or forbade since then: under version 0, the first and the last
-/// half of its transaction's id.
+/// A lost consent is stored as version 0, with the halves of its transaction id as record and
+/// locator.
 package final class LostVersions: Sendable {
     package struct Version: Hashable {
         package let record: Identifier
@@ -36,10 +35,10 @@ package final class LostVersions: Sendable {
     }
 
     private let path: String
-    /// When the backup was made from which this folder came, in ms since 1970; `nil` once this node
-    /// is known to have caught up. Later whatever is missing is damage.
+    /// The time of the restored backup, in ms since 1970; `nil` once this node has caught up. After
+    /// that, anything missing is damage.
     package let backupMs: UInt64?
-    /// Whether there may be more.
+    /// Whether more lost versions may still be found.
     package var mayGrow: Bool { backupMs != nil }
     package let known: Mutex<Known>
 
@@ -58,7 +57,7 @@ package final class LostVersions: Sendable {
         var known = Known()
         if !FileSystem.isAbsent(path) {
             let bytes = try FileSystem.read(path, limitBytes: LostVersions.bytesMax)
-            // A crash may have torn the last entry; it comes again.
+            // A crash may have torn the last entry; it will be recorded again.
             for start in stride(
                 from: 0, through: bytes.count - LostVersions.entryBytes,
                 by: LostVersions.entryBytes)
@@ -81,13 +80,13 @@ package final class LostVersions: Sendable {
     /// How many versions are lost.
     package var count: Int { known.withLock { $0.versions.count } }
 
-    /// All of them.
+    /// The locators of all lost versions.
     package var locators: Set<Identifier> { known.withLock { Set($0.versions.keys) } }
 
-    /// What patients said of which this node has no terms.
+    /// The consents whose terms this node has lost.
     package var consents: Set<Digest> { known.withLock { $0.consents } }
 
-    /// Takes note of one of these.
+    /// Records a consent as lost.
     package func note(consent id: Digest) throws {
         guard !consents.contains(id), let record = Identifier(id.bytes.prefix(Identifier.size)),
             let locator = Identifier(id.bytes.suffix(Identifier.size))
@@ -95,8 +94,8 @@ package final class LostVersions: Sendable {
         try note(Version(record: record, number: 0), locator)
     }
 
-    /// Whether a version that a transaction wrote is lost. After a restore, whatever the vault has
-    /// not is noted as such.
+    /// Whether a version that a transaction wrote is lost. After a restore, any version missing
+    /// from the vault is recorded as lost.
     func holds(
         _ locator: Identifier, of transaction: UnverifiedTransaction, _ vault: Vault
     ) throws -> Bool {
@@ -106,7 +105,7 @@ package final class LostVersions: Sendable {
         return true
     }
 
-    /// Takes note that a version is lost which a transaction wrote.
+    /// Records a transaction's version as lost.
     func note(_ locator: Identifier, of transaction: UnverifiedTransaction) throws {
         let writes = try RecordsCommand.writes(transaction.intent.command)
         for (write, place) in zip(writes, transaction.attachment.writes)
@@ -129,7 +128,7 @@ package final class LostVersions: Sendable {
         let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw FileStream.failure("cannot write", path) }
         defer { close(descriptor) }
-        // Over a torn entry, not behind it.
+        // Overwrite a torn last entry.
         let end = Int(lseek(descriptor, 0, SEEK_END)) / entry.count * entry.count
         guard pwrite(descriptor, entry, entry.count, off_t(end)) == entry.count,
             fsync(descriptor) == 0

@@ -3,17 +3,15 @@ package import LedgerCore
 import NodeSupport
 package import SearchIndex
 
-/// What tells in the index which orders were written, and what follows from them: a search row of
-/// each newest version, which no search parameter reaches. It has the time of writing and the
+/// An internal index entry on the newest version of each order and result, with its write time and
 /// references.
 package enum OrderMark: String {
-    /// Of a result, or a dispensed medicine, to its orders.
+    /// Links a result or dispense to its orders.
     case basedOn
-    /// Of an order or a prescription, whatever became of it, to the organisations that are to carry
-    /// it out.
+    /// Links an order or prescription, in any status, to its performing organisations.
     case performer
 
-    /// One that was found.
+    /// A decoded index entry.
     package struct Row: Hashable {
         package let mark: OrderMark
         package let record: Identifier
@@ -32,15 +30,15 @@ package enum OrderMark: String {
     /// Whether others may have to carry out a resource of this type.
     package static func isOrder(_ type: String) -> Bool { orders.contains(type) }
 
-    /// Of a version of this member.
+    /// Entries for one of this member's versions.
     ///
-    /// - Parameter resource: `nil` where it was deleted.
+    /// - Parameter resource: `nil` for a deletion.
     package static func entries(of resource: JSONView?, _ row: VersionRow) -> [SearchEntry] {
         guard types.contains(row.type) else { return [] }
         let mark = isOrder(row.type) ? OrderMark.performer : .basedOn
         let names = resource.map { mark.references(in: $0) } ?? []
         guard mark == .performer || !names.isEmpty else { return [] }
-        // No reference has a blank.
+        // References contain no spaces.
         let code =
             "\(mark.rawValue)/\(TimeText.text(row.lastUpdatedMs))/"
             + names.sorted().joined(separator: " ")
@@ -64,9 +62,9 @@ package enum OrderMark: String {
         return names
     }
 
-    /// Records that were written from a moment on.
+    /// The records written at or after a given time.
     package func written(fromMs ms: Int64, _ index: SearchIndex.Index) throws -> [Row] {
-        // A slash comes just before a zero.
+        // A prefix range: "0" follows "/" in ASCII.
         try index.codes(
             from: "\(rawValue)/\(TimeText.text(ms))", below: "\(rawValue)0",
             of: OrderMark.parameter, types: OrderMark.types

@@ -3,10 +3,10 @@ package import LedgerCore
 import SearchIndex
 import Vault
 
-/// An imported file follows the records that were made from it.
+/// Access to an imported file depends on the records made from it.
 ///
-/// It holds what they say and names their patient. Once one of them is erased or filed under
-/// another patient, nobody may read it. All of this follows from the index at the time of a read.
+/// The file contains their data and names their patient. Once one of them is erased or filed under
+/// another patient, nobody may read it. This is derived from the index at read time.
 extension Records {
     /// The start of the ids of an import's Provenance, of its queue item, and of the resources that
     /// were read from a clinical document.
@@ -18,7 +18,7 @@ extension Records {
         "application/fhir+", "application/x-bdf", "application/x-edf", "application/xml",
         "text/xml", "x-application/hl7-v2",
     ]
-    /// More merges than lie between two registrations of one person.
+    /// Longest chain of patient merges that is followed.
     private static let mergesMax = 16
 
     /// The records through which a file is read; `nil` if it is withheld from everybody.
@@ -44,7 +44,7 @@ extension Records {
         return readers.isEmpty || readers.contains { [nil, subject].contains($0.data.subject) }
     }
 
-    /// The patient whom a file may name, if its study or document was moved after it was stored.
+    /// The former patient that a file may name, if its study or document was refiled since.
     package func formerPatient(in file: VersionRow, of holder: FoundRecord) throws -> Identifier? {
         guard holder.row.version > 1,
             ["DocumentReference", "ImagingStudy"].contains(holder.row.type),
@@ -81,7 +81,7 @@ extension Records {
         }
     }
 
-    /// The imported files that contain any of some records, and are not just their attachments.
+    /// The imported files that contain any of these records, excluding mere attachments.
     package func originals(of rows: [VersionRow]) throws -> [VersionRow] {
         var provenances: [Identifier: FoundRecord] = [:]
         for row in rows where try index.subject(of: row.record) != nil {
@@ -106,8 +106,8 @@ extension Records {
             }
     }
 
-    /// What an erasure takes along with imported files: their queue items, and the Provenances of
-    /// which no record remains.
+    /// The records erased along with imported files: their queue items, and Provenances with no
+    /// remaining targets.
     func importNotes(goingWith rows: [VersionRow]) throws -> [VersionRow] {
         let going = Set(rows.map(\.record))
         let notes = try rows.filter { $0.type == "Binary" }.flatMap(index.found(naming:))
@@ -166,7 +166,7 @@ extension Records {
         }
     }
 
-    /// Whose a record was when a file was stored, or else at first, if that is not whose it is now.
+    /// A record's patient when a file was stored (or in version 1), if it has changed since.
     private func formerPatient(of record: FoundRecord, whenStored file: VersionRow) throws
         -> Identifier?
     {
@@ -184,7 +184,7 @@ extension Records {
         return try formerPatient(of: record, in: then.locator)
     }
 
-    /// The key of a version stays with the patient under whom it was filed.
+    /// A version's key stays in the key scope of the patient it was filed under.
     private func formerPatient(of record: FoundRecord, in locator: Identifier) throws -> Identifier?
     {
         let former: Identifier?
@@ -196,7 +196,7 @@ extension Records {
         return isMerged ? nil : former
     }
 
-    /// The patient who goes on in the place of one who was registered twice.
+    /// The surviving patient after following merges.
     private func survivor(_ subject: Identifier) throws -> Identifier {
         var seen = [subject]
         while seen.count < Self.mergesMax,
@@ -213,7 +213,7 @@ extension Records {
         return seen[seen.count - 1]
     }
 
-    /// Of the block that wrote a version; 0 if that version is lost.
+    /// The height of the block that wrote a version; 0 if that version is lost.
     private func height(of record: Identifier, _ version: UInt32) throws -> UInt64 {
         try index.ask { try $0.version(record, UInt64(version)) }?.height ?? 0
     }

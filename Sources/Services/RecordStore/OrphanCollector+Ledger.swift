@@ -5,10 +5,10 @@ package import LedgerRuntime
 package import NodeSupport
 package import Vault
 
-/// What the collector asks the ledger.
+/// The collector's ledger lookups.
 extension OrphanCollector {
-    /// Collects by what the engine has applied. A node that has halted collects nothing: its state
-    /// may not be what it should be.
+    /// Creates a collector that follows the engine's applied blocks. A halted node collects
+    /// nothing, since its state may be wrong.
     package convenience init(
         vault: Vault, engine: LedgerEngine, ledger: LedgerReader, directory: DataDirectory,
         isRestored: Bool
@@ -25,7 +25,7 @@ extension OrphanCollector {
             }, hold: { CollectionHold.forRound(directory) })
     }
 
-    /// Takes note of what blocks accepted from a node.
+    /// Records the versions that these blocks accepted from a node.
     package func note(_ blocks: [ExecutedBlock], from node: Identifier) {
         note(
             blocks.flatMap(\.outcomes).filter { $0.refusal == nil && $0.node == node }

@@ -3,17 +3,17 @@ package import NodeSupport
 import Synchronization
 package import Vault
 
-/// Collects what was sealed and never accepted: the keys, packs, fragments and catalogue entries
-/// of versions whose transactions were refused, or never ordered, or whose request a crash cut off.
+/// Garbage-collects versions that were stored but never accepted: their keys, packs, fragments and
+/// catalogue entries. Their transactions were refused, never ordered, or cut off by a crash.
 ///
 /// Contract:
-/// - A version is an orphan once the window of the transaction that names it has ended in a block
-///   *applied here* and no applied block accepted it: no later block can. No clock is asked.
-/// - A node that has halted collects nothing: its state may not be what it should be.
-/// - One that was just restored removes no fragments that its catalogue does not name: they may be
-///   younger than its keys, and whoever then restores a newer backup needs them.
-/// - A crash anywhere is harmless; the next round goes on. A failure is kept in `problem`, and the
-///   round is made again.
+/// - A version is an orphan once its transaction's window has ended in a block *applied here* and
+///   no applied block accepted it: no later block can. No wall clock is used.
+/// - A halted node collects nothing, since its state may be wrong.
+/// - A freshly restored node removes no uncatalogued fragments: they may be newer than its keys,
+///   and restoring a newer backup would need them.
+/// - A crash anywhere is harmless; the next round resumes. A failure is kept in `problem`, and the
+///   round is retried.
 package final class OrphanCollector: Sendable {
     /// What was collected since the start.
     package struct Tally: Hashable, Sendable {
@@ -21,7 +21,7 @@ package final class OrphanCollector: Sendable {
         package var versions = 0
         /// Packs that were removed whole.
         package var packs = 0
-        /// Fragments that no record named.
+        /// Fragments that were not in the catalogue.
         package var fragments = 0
 
         package init() {}
@@ -31,11 +31,11 @@ package final class OrphanCollector: Sendable {
     private static let roundVersions = 1_024
     /// Merged packs that one round removes: a backup waits for its end.
     private static let roundPacks = 256
-    /// Accepted versions that wait to be settled; what is beyond is looked up on the ledger later.
+    /// Most accepted versions queued for settling; any more are looked up on the ledger later.
     private static let acceptedMax = 65_536
     private static let pauseMs = 1_000
     private static let shortPauseMs = 20
-    /// Pause before a provider that did not let go is asked again, and a failed step repeated.
+    /// Delay before retrying a backend's failed deletion, or a failed step.
     private static let retrySeconds = 60
 
     private let vault: Vault
@@ -48,8 +48,7 @@ package final class OrphanCollector: Sendable {
         var accepted: [NamedVersion] = []
         var tally = Tally()
         var problem: String?
-        /// When packs whose collection has begun are looked at, and providers are asked again;
-        /// `nil`: with the next that begins.
+        /// When to retry half-collected packs and failed deletions; `nil` if none is pending.
         var retryAt: ContinuousClock.Instant? = .now
     }
     private let state = Mutex(State())
@@ -57,12 +56,10 @@ package final class OrphanCollector: Sendable {
     /// - Parameters:
     ///   - appliedMs: the time of the newest applied block, milliseconds since 1970; `nil` where
     ///     nothing may be collected.
-    ///   - accepted: the locators that an accepted transaction names; none where the applied blocks
-    ///     accepted no transaction of that id. The id alone says too little: of two submissions of
-    ///     one intent, the other may be the accepted one.
-    ///   - hold: held while a round of the background's work goes on; `nil` while a backup copies
-    ///     what a round could remove.
-    ///   - isRestored: whether the folder came from a backup just now.
+    ///   - accepted: the locators of the accepted transaction with an id; none if there is none.
+    ///     The id is not enough: another submission of the same intent may be the accepted one.
+    ///   - hold: takes the lock for one round; `nil` while a backup is copying.
+    ///   - isRestored: whether the data directory was just restored from a backup.
     package init(
         vault: Vault, isRestored: Bool = false, appliedMs: @escaping @Sendable () -> UInt64?,
         accepted: @escaping @Sendable (Digest) throws -> Set<Identifier>,
@@ -93,7 +90,7 @@ package final class OrphanCollector: Sendable {
 
     /// Works in the background until it is cancelled.
     package func run() async {
-        // What is left for it makes the next start do it.
+        // An unfinished sweep runs again at the next start.
         var sweep = vault.needsSweep && !isRestored ? FragmentSweep(vault) : nil
         while !Task.isCancelled {
             var isMore = false
@@ -173,7 +170,7 @@ package final class OrphanCollector: Sendable {
         }
     }
 
-    /// Removes what is left of packs whose place others have taken, where providers let go of it.
+    /// Deletes the fragments of replaced packs, and schedules a retry if a backend fails.
     private func removeReplaced() async throws {
         let isGone = try await vault.removeReplaced(limit: OrphanCollector.roundPacks)
         guard !isGone else { return }
@@ -182,10 +179,9 @@ package final class OrphanCollector: Sendable {
         }
     }
 
-    /// Removes packs whose collection has begun, now or before a crash, and what is left of those
-    /// whose place others have taken.
+    /// Deletes packs marked for collection, now or before a crash, and replaced packs.
     private func removeDoomed() async throws {
-        // Also where a step fails.
+        // Set first, so that a failed step is retried too.
         state.withLock { $0.retryAt = .now + .seconds(OrphanCollector.retrySeconds) }
         let doomed = try vault.doomed(limit: OrphanCollector.roundVersions)
         var isLeft = false

@@ -2,20 +2,19 @@ import FoundationEssentials
 package import LedgerCore
 import Synchronization
 
-/// Of which patients records were written lately, so that nobody looks for news where there is
-/// none.
+/// Tracks which patients' records changed recently, so that pollers can skip the others.
 package final class PatientChanges: Sendable {
     private struct State {
         /// Goes up with every change.
         var sequence: UInt64 = 0
         var newest: [Identifier: UInt64] = [:]
-        /// Of patients that are not listed.
+        /// The sequence number assumed for patients not in `newest`.
         var floor: UInt64 = 0
-        /// When the oldest version was written of those that came since somebody asked.
+        /// The oldest write time since the last `takeOldestMs()`.
         var oldestMs = Int64.max
-        /// Patients whose guardians may have changed, with the change.
+        /// Patients whose guardians may have changed, with the sequence number.
         var guarded: [Identifier: UInt64] = [:]
-        /// Patients of whom it may have changed who treats them; `nil` where nobody asks.
+        /// Patients whose care participants may have changed; `nil` until `takeTreated()` runs.
         var treated: Set<Identifier>?
     }
 
@@ -24,9 +23,9 @@ package final class PatientChanges: Sendable {
     /// Patients that are remembered, 40 bytes each.
     private static let patientsMax = 65_536
 
-    /// Takes note of versions that are in the index.
+    /// Records newly indexed versions.
     ///
-    /// - Parameter former: patients whom some of these records were about before.
+    /// - Parameter former: the previous patients of refiled records.
     func note(_ blocks: [PublishedBlock], leaving former: Set<Identifier> = []) {
         state.withLock { state in
             for version in blocks.flatMap(\.versions) {
@@ -50,29 +49,29 @@ package final class PatientChanges: Sendable {
         }
     }
 
-    /// Patients whose guardians are to be looked at, with the change that says so.
+    /// Patients whose guardians need rechecking, with the change's sequence number.
     package var guarded: [Identifier: UInt64] { state.withLock { $0.guarded } }
 
-    /// Has a patient's guardians looked at.
+    /// Queues a patient's guardians for rechecking.
     package func noteGuardian(of patient: Identifier) {
         state.withLock { state in
-            // A change of its own: whoever looks just now may have missed it.
+            // A new sequence number, since a check in progress may have missed this.
             state.sequence += 1
             state.guarded[patient] = state.sequence
         }
     }
 
-    /// A patient's guardians were looked at, unless they changed again.
+    /// Marks a patient's guardians as checked, unless they changed again.
     package func settle(_ patient: Identifier, _ change: UInt64) {
         state.withLock { if $0.guarded[patient] == change { $0.guarded[patient] = nil } }
     }
 
-    /// Has it looked at who treats a patient.
+    /// Queues a patient's care participants for rechecking.
     package func noteTreatment(of patient: Identifier) {
         state.withLock { _ = $0.treated?.insert(patient) }
     }
 
-    /// Patients of whom it may have changed who treats them, since this was asked last.
+    /// Patients whose care participants may have changed since the last call.
     package func takeTreated() -> Set<Identifier> {
         state.withLock { state in
             defer { state.treated = [] }
@@ -80,7 +79,7 @@ package final class PatientChanges: Sendable {
         }
     }
 
-    /// When the oldest version was written of those that came since this was asked last.
+    /// The oldest write time among the versions indexed since the last call.
     package func takeOldestMs() -> Int64 {
         state.withLock { state in
             defer { state.oldestMs = .max }
@@ -91,7 +90,7 @@ package final class PatientChanges: Sendable {
     /// How many changes there were, also of records that are about no patient.
     package var sequence: UInt64 { state.withLock { $0.sequence } }
 
-    /// The newest change of a patient's records, or a later one.
+    /// An upper bound on the sequence number of a patient's last change.
     package func newest(of patient: Identifier) -> UInt64 {
         state.withLock { $0.newest[patient] ?? $0.floor }
     }

@@ -12,7 +12,7 @@ package enum PrivateRecord {
     package static let type = Index.unlistedType
     /// The key of a record that waits for its erasure.
     package static let removedKey = "removed"
-    /// The search row of its keys, which no search parameter reaches.
+    /// The internal index parameter for its keys.
     package static let parameter = "cairn-private"
 
     /// The key of a record that is erased with another one.

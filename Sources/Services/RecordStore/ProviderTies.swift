@@ -11,15 +11,15 @@ extension LedgerState {
     }
 }
 
-/// Ties the providers that are other members' nodes to the ledger, and to the transport. Every
-/// configuration that a vault uses goes through here.
+/// Connects peer storage backends to the ledger and the transport. Every vault configuration passes
+/// through here.
 package struct ProviderTies: Sendable {
     private let directory: DataDirectory
     private let identity: NodeIdentity
     private let state: LedgerState
     private let peers: FragmentPeers?
 
-    /// - Parameter peers: without it, those nodes cannot be asked.
+    /// - Parameter peers: if `nil`, peer backends are unreachable.
     package init(
         _ directory: DataDirectory, _ identity: NodeIdentity, _ state: LedgerState,
         _ peers: FragmentPeers?
@@ -30,8 +30,8 @@ package struct ProviderTies: Sendable {
         self.peers = peers
     }
 
-    /// - Throws: `NodeError.conflict` where the file says something else of their jurisdictions
-    ///   than the ledger, and where the residency policy then leaves too few.
+    /// - Throws: `NodeError.conflict` if the file and the ledger disagree on a jurisdiction, or the
+    ///   residency policy leaves too few backends.
     package func connect(_ configuration: VaultConfiguration) throws -> VaultConfiguration {
         var connected = configuration
         connected.providers = try configuration.providers.map { provider in
@@ -49,7 +49,7 @@ package struct ProviderTies: Sendable {
             throw ProvidersFile.unusable(
                 directory, "\(peer.name) is this member's own node: use a directory or a bucket")
         }
-        // Asked at each placement: this node may hear of the member only later.
+        // Looked up at each placement: the member may reach this node's ledger only later.
         let law: @Sendable () -> String? = { [state] in try? state.jurisdiction(of: member) }
         if let declared = peer.declaredJurisdiction, let law = law(), law != declared {
             throw ProvidersFile.unusable(
@@ -64,7 +64,7 @@ package struct ProviderTies: Sendable {
         return peer.reached(by: way.map(told), lawOnLedger: law)
     }
 
-    /// Says why there is no reply as the vault does.
+    /// Converts transport errors to the vault's `Unreached`.
     private func told(_ way: @escaping FragmentPeers.Way) -> PeerProvider.Way {
         { call in
             do { return try await way(call) } catch let error as NodeError {

@@ -2,7 +2,7 @@ import Glibc
 package import LedgerCore
 import NodeSupport
 
-/// `DIR/erasures`: what this node said that it destroyed, and the certificates over it.
+/// `DIR/erasures`: signed erasure receipts and their certificates.
 package struct ReceiptFolder: Sendable {
     package let path: String
 
@@ -16,7 +16,7 @@ package struct ReceiptFolder: Sendable {
     /// The receipt that was signed; `nil` where there is none.
     package func read(_ id: Digest) throws -> WireSignedReceipt? { try read(receipt(id)) }
 
-    /// One that is damaged counts as none: whoever signed it has it, and no node stops for it.
+    /// A damaged receipt counts as absent: its signer has a copy, and it must not stop a node.
     private func read(_ path: String) throws -> WireSignedReceipt? {
         if FileSystem.isAbsent(path) { return nil }
         let bytes = try FileSystem.read(path, limitBytes: CertificateFile.bytesMax)
@@ -35,7 +35,7 @@ package struct ReceiptFolder: Sendable {
         "\(path)/\(id).\(member)"
     }
 
-    /// The receipt of another member's node, as it was brought; `nil` where it was not.
+    /// The receipt of another member's node; `nil` if it has not arrived.
     package func read(_ id: Digest, of member: Identifier) throws -> WireSignedReceipt? {
         try read(receipt(id, of: member))
     }
@@ -56,8 +56,7 @@ package struct ReceiptFolder: Sendable {
 
     private var restored: String { path + "/restored" }
 
-    /// Notes versions that were erased after the backup from which this folder came: the ledger in
-    /// it does not say so.
+    /// Saves the locators erased after the restored backup, whose ledger lacks those erasures.
     package func keepRestored(_ locators: Set<Identifier>) throws {
         try FileSystem.makeDirectory(path, mode: 0o700)
         try FileSystem.write(locators.sorted().flatMap(\.bytes), to: restored, mode: 0o600)
@@ -73,7 +72,7 @@ package struct ReceiptFolder: Sendable {
             })
     }
 
-    /// A certificate that needs nothing more.
+    /// A complete certificate, if one was saved.
     package func readCertificate(_ id: Digest) throws -> [UInt8]? {
         if FileSystem.isAbsent(certificate(id)) { return nil }
         return try FileSystem.read(certificate(id), limitBytes: CertificateFile.bytesMax)

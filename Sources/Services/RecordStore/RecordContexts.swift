@@ -2,21 +2,21 @@ import FHIR
 package import LedgerCore
 import SearchIndex
 
-/// By what a consent names records other than by themselves. The raw values are FHIR's.
+/// How a consent selects records indirectly. The raw values are FHIR's.
 package enum RecordContext: String, CaseIterable {
-    /// A visit, a care plan or an episode: what belongs to it.
+    /// The records that belong to a visit, care plan or episode.
     case visit = "related"
-    /// Somebody: what they wrote.
+    /// The records by an author.
     case author = "authoredby"
 
     private static let visits: Set<String> = ["CarePlan", "Encounter", "EpisodeOfCare"]
-    /// About no patient, so that everybody may name them.
+    /// Author types that belong to no patient, so any consent may name them.
     private static let workers: Set<String> = [
         "CareTeam", "Device", "Group", "Organization", "Practitioner", "PractitionerRole",
     ]
     private static let relatives: Set<String> = ["Patient", "RelatedPerson"]
 
-    /// Of a record of this type; `nil` where it is none.
+    /// The context that a resource type provides; `nil` if none.
     package init?(type: String) {
         if RecordContext.visits.contains(type) {
             self = .visit
@@ -27,31 +27,30 @@ package enum RecordContext: String, CaseIterable {
         }
     }
 
-    /// Of `Type/id`.
+    /// The context that a `Type/id` reference provides.
     package init?(reference: String) { self.init(type: RecordContext.typeName(reference)) }
 
     static func typeName(_ reference: String) -> String {
         String(reference.prefix { $0 != "/" })
     }
 
-    /// Whether a reference says something of a patient.
+    /// Whether a reference's type can belong to a patient.
     package static func isPatients(_ reference: String) -> Bool {
         !workers.contains(typeName(reference))
     }
 
-    /// Stands for one that is not here, or not any more, and may have been any. No record has this
-    /// id.
+    /// A placeholder id for a missing context, which could be any. No record has this id.
     var absent: Identifier? {
         let byte: UInt8 = self == .visit ? 1 : 2
         return Identifier(repeatElement(byte, count: Identifier.size))
     }
 
-    /// One of each.
+    /// The placeholders of all kinds of context.
     package static let allAbsent: [Identifier] = RecordContext.allCases.compactMap { $0.absent }
 
-    /// What terms name, as `AccessRule.contexts`; `nil` where they are malformed.
+    /// The contexts in consent terms, as `AccessRule.contexts`; `nil` if they are malformed.
     ///
-    /// - Parameter forbids: whether it is about what may belong to them, too.
+    /// - Parameter forbids: also match records whose context is missing.
     package static func identifiers(
         of contexts: [WireTermsContext], forbids: Bool
     ) -> [Identifier]? {
@@ -67,11 +66,10 @@ package enum RecordContext: String, CaseIterable {
     }
 }
 
-/// What tells in the index to which visits, care plans and episodes a record belongs, and who wrote
-/// it: a search row that no search parameter reaches.
+/// An internal index entry with a record's visits, care plans, episodes and authors.
 enum ContextMark {
     private static let parameter = "cairn-context"
-    /// Elements that say who wrote a resource, or said what it says.
+    /// Elements that name a resource's author or source.
     private static let authorElements = [
         "assessor", "asserter", "author", "contributor", "enterer", "expressedBy",
         "informationSource", "interpreter", "operator", "orderer", "performer", "prescriber",
@@ -81,13 +79,13 @@ enum ContextMark {
     static func entries(of resource: JSONView, _ sidecar: Sidecar) -> [SearchEntry] {
         let names = names(in: resource, sidecar)
         guard !names.isEmpty else { return [] }
-        // No reference has a blank.
+        // References contain no spaces.
         let code = names.joined(separator: " ")
         return [SearchEntry(parameter, .token(system: nil, code: code))]
     }
 
-    /// `Type/id` of all that a resource belongs to and of who wrote it; where it does not say who,
-    /// those on the ledger who wrote its versions. None of a Patient: who somebody is, is nobody's.
+    /// `Type/id` of a resource's visits and authors. If it names no author, the ledger authors of
+    /// its versions are used. A Patient has none.
     static func names(in resource: JSONView, _ sidecar: Sidecar) -> [String] {
         guard sidecar.type != "Patient" else { return [] }
         if let origin = sidecar.origin { return origin.contexts.map(name(of:)) }
@@ -101,10 +99,10 @@ enum ContextMark {
 
     /// Elements that name a visit or an episode, if anything.
     private static let visitElements: [StaticString] = ["context", "encounter", "episodeOfCare"]
-    /// Stands in the place of a type where a visit goes by its number alone.
+    /// The pseudo-type for a visit known only by its identifier.
     fileprivate static let numbered = "number"
 
-    /// Of a visit that a reference names without saying where it is: laboratories know no other.
+    /// The name for a visit referenced only by identifier, as laboratories do.
     private static func number(in reference: JSONView) -> String? {
         guard reference["reference"] == nil, let identifier = reference["identifier"],
             let value = identifier["value"]?.string
@@ -113,7 +111,7 @@ enum ContextMark {
         return "\(numbered)/" + Hex.encode(Array("\(system)|\(value)".utf8))
     }
 
-    /// Reads it back, as searches name an identifier.
+    /// Decodes such a name into an identifier search.
     fileprivate static func identifier(_ number: String) -> TokenMatch? {
         let text = Hex.decode(number).map { String(decoding: $0, as: UTF8.self) }
         let parts = text?.split(separator: "|", maxSplits: 1, omittingEmptySubsequences: false)
@@ -123,7 +121,7 @@ enum ContextMark {
             ? .anySystem(code: parts[1]) : .exact(system: parts[0], code: parts[1])
     }
 
-    /// Of somebody on the ledger, and of all that another member said of a copy.
+    /// The name for a person on the ledger, or for a context that a copy's custodian sent.
     private static func name(of id: Identifier) -> String { "ledger/\(id)" }
 
     private static func name(_ reference: String, _ context: RecordContext) -> String? {
@@ -149,7 +147,7 @@ enum ContextMark {
 
     private static func authors(of resource: JSONView) -> [String] {
         authorElements.flatMap { element -> [String] in
-            // Of what is only intended, it says who is to do it.
+            // In a request, `performer` is who should act, not an author.
             guard let values = resource[element],
                 element != "performer" || resource["intent"] == nil
             else { return [] }
@@ -164,7 +162,7 @@ enum ContextMark {
         }
     }
 
-    /// The same names, out of the index.
+    /// The context names stored in index entries.
     fileprivate static func names(in entries: [SearchEntry]) -> [String] {
         entries.flatMap { entry -> [String] in
             guard entry.parameter == parameter, case .token(_, let code) = entry.value else {
@@ -174,12 +172,12 @@ enum ContextMark {
         }
     }
 
-    /// Whether records of a type belong to others of which there may be talk, too.
+    /// Whether a context of this type can have contexts of its own.
     fileprivate static func leadsOn(_ type: String) -> Bool {
         type == "PractitionerRole" || RecordContext(type: type) == .visit
     }
 
-    /// To what a visit belongs itself, and whose a role is.
+    /// A visit's enclosing contexts, or a PractitionerRole's Practitioner.
     fileprivate static func outer(_ type: String, _ entries: [SearchEntry]) -> [String] {
         guard type != "PractitionerRole" else {
             return entries.compactMap { entry in
@@ -189,14 +187,14 @@ enum ContextMark {
                 return "Practitioner/\(id)"
             }
         }
-        // A plan that was made at a visit goes on after it.
+        // A care plan outlasts the visit at which it was made.
         let outer = type == "CarePlan" ? ["CarePlan"] : ["Encounter", "EpisodeOfCare", numbered]
         return names(in: entries).filter { outer.contains(RecordContext.typeName($0)) }
     }
 }
 
 extension Records {
-    /// Names that are looked up for one record: visits lie in others, also in a circle.
+    /// Most contexts resolved for one record: visits can nest, even cyclically.
     private static let contextsMax = 256
 
     /// What the newest version of a record belongs to and who wrote it, as
@@ -206,7 +204,7 @@ extension Records {
         return try contexts(ContextMark.names(in: entries), of: data.record, data.type)
     }
 
-    /// The same of one version.
+    /// The contexts of one version.
     package func contexts(of stored: StoredVersion) throws -> [Identifier] {
         var names: [String] = []
         if stored.sidecar.form == .fhirJSON {
@@ -220,7 +218,7 @@ extension Records {
         _ names: [String], of record: Identifier, _ type: String
     ) throws -> [Identifier] {
         var found: Set<Identifier> = RecordContext(type: type) == .visit ? [record] : []
-        // A deletion does not say any more to what it belonged.
+        // A deletion has lost its contexts, so it could have had any.
         if names.isEmpty, type != "Patient" { found.formUnion(RecordContext.allAbsent) }
         var names = names
         var known = Set(names)
@@ -235,7 +233,7 @@ extension Records {
             guard parts.count == 2 else { continue }
             if parts[0] == ContextMark.numbered {
                 let visits = try visits(numbered: parts[1])
-                // One that is not here may be any.
+                // An unknown visit could be any.
                 if visits.isEmpty, let absent = RecordContext.visit.absent { found.insert(absent) }
                 names += visits.filter { known.insert($0).inserted }
                 continue
@@ -259,7 +257,7 @@ extension Records {
         return found.sorted()
     }
 
-    /// `Type/id` of this member's visits and episodes that have a number.
+    /// `Type/id` of this member's visits and episodes with an identifier.
     private func visits(numbered number: String) throws -> [String] {
         guard let identifier = ContextMark.identifier(number) else { return [] }
         return try ["Encounter", "EpisodeOfCare"].flatMap { type -> [String] in

@@ -2,27 +2,26 @@ import FHIR
 package import LedgerCore
 package import SearchIndex
 
-/// What tells copies of other members' records from own ones in the index: a search row that no
-/// search parameter reaches.
+/// An internal index entry that marks copies of other members' records.
 package enum CopyMark {
     private static let parameter = "cairn-copy"
 
-    /// Of a copy.
+    /// The entry for a copy.
     static func entry(_ origin: Sidecar.Origin) -> SearchEntry {
         SearchEntry(
             parameter, .token(system: nil, code: "\(origin.custodian)"))
     }
 
-    /// Holds for own records alone.
+    /// Matches only this member's own records.
     package static var absent: IndexClause { .missing(parameter: parameter, true) }
 }
 
-/// A copy as the index takes it over.
+/// A copy to be added to the index.
 package struct IndexedCopy: Sendable {
     package let version: IndexedVersion
-    /// Wrote it, at the custodian.
+    /// The custodian's transaction that wrote it.
     package let transaction: Digest
-    /// Of that transaction's block.
+    /// The height of that transaction's block.
     package let height: UInt64
 
     package init(version: IndexedVersion, transaction: Digest, height: UInt64) {
@@ -34,8 +33,8 @@ package struct IndexedCopy: Sendable {
 }
 
 extension RecordIndex {
-    /// Versions of a patient's records, or of some records, after a place, with their places on the
-    /// ledger.
+    /// Versions of a patient's records, or of given records, after a position, with their
+    /// transactions and heights.
     package func versions(
         ofSubject subject: Identifier, records: [Identifier], after place: VersionPlace, limit: Int
     ) throws -> [(row: VersionRow, place: Records.Place)] {

@@ -12,19 +12,17 @@ package struct Recovery {
     package let chain: ChainLog
     package let state: LedgerState
     let execution: Execution
-    /// Transactions whose stamps are known to hold. A start knows of none, and checks them all.
+    /// Transactions whose signatures are already verified; `nil` at startup, which checks all.
     var verified: [Digest: VerifiedTransaction]?
     /// Reads an entry of a batch; `nil` where it is no submission.
     var submission: ([UInt8]) -> Submission? = { try? Submission(bytes: $0) }
     /// For how many blocks back the state can be proved.
     var stateHistoryBlocks = NodeConfiguration.stateHistoryBlocksDefault
 
-    /// Applies blocks that the chain has and the state has not; writes block 0 into an empty chain.
+    /// Applies the blocks that the state lacks; writes block 0 into an empty chain.
     ///
-    /// - Returns: where the channel stands, its newest header, and how many blocks were applied
-    ///   again.
-    /// - Throws: `NodeError.damaged` where a block does not follow from the one before and the
-    ///   state.
+    /// - Returns: the channel's tip, its newest header, and the number of replayed blocks.
+    /// - Throws: `NodeError.damaged` if a block does not follow from the one before and the state.
     package func applyChain() async throws -> (tip: LedgerTip, headerBytes: [UInt8], replayed: Int)
     {
         var tip = try LedgerTip(readFrom: state.store)
@@ -111,8 +109,8 @@ package struct Recovery {
         tip: LedgerTip, index: RecordIndex, indexer: Indexer, reader: LedgerReader
     ) async throws {
         let applied = try index.appliedHeight
-        // A block is on the disk before the index has it. To order from an older one would make a
-        // second history.
+        // A block is durable before it is indexed. Ordering from an older one would fork the
+        // ledger.
         if let applied, applied > tip.height {
             throw NodeError(
                 .damaged,
@@ -122,13 +120,12 @@ package struct Recovery {
                     + "directory from your backup"
             )
         }
-        // What lies before a snapshot is with other nodes, and none of it is this member's.
+        // Blocks before a snapshot are not stored here, and hold none of this member's records.
         let next = max(applied.map { $0 + 1 } ?? 0, reader.firstBody ?? 0)
         guard next <= tip.height else { return }
         if applied == nil || index.lost.mayGrow, tip.height > 0 {
-            // Everything is read now, as after a restore: the backup may name packs that were
-            // merged since. What cannot be found shows when it is read; then a later start looks
-            // again.
+            // Everything is about to be read, and a restored backup may name packs merged since. A
+            // missing pack fails its read, and a later start retries.
             try? await indexer.vault.catchUp()
         }
         var waiting = [PublishedBlock]()

@@ -2,18 +2,16 @@ import ChainStore
 import LedgerCore
 import LedgerRuntime
 
-/// Some blocks of the chain that a start applies again, taken apart, and what is known of their
-/// stamps.
+/// A run of decoded blocks to replay at startup, with their signature checks.
 ///
-/// These are checked over all cores, as when the blocks were made, and for several blocks at once:
-/// a small one has too few to keep them busy. A key that comes with one of these blocks is not
-/// known yet; what is stamped by it is checked at its place.
+/// Signatures are verified on all cores and across blocks, since a small block has too few to keep
+/// the cores busy. Signatures by a key added within the run are checked in block order.
 struct ReplayBatch {
     struct Entry {
         let record: ChainRecord
         let block: Block
         let batch: Batch
-        /// Without those that did not decode when the block was made, either.
+        /// Excludes undecodable submissions, as the original execution did.
         let submissions: [Submission]
     }
 
@@ -23,15 +21,15 @@ struct ReplayBatch {
 
     /// Blocks that are taken at once.
     private static let blocksMax = 64
-    /// Their bytes, after which no further one is taken: bounds the memory.
+    /// Byte limit after which no further block is taken, to bound memory.
     private static let bytesMax = 4 << 20
 
-    /// Takes the next blocks; `nil` where there are none.
+    /// Takes the next blocks; `nil` if there are none.
     ///
     /// - Parameters:
-    ///   - submission: reads an entry of a batch; `nil` where it is no submission.
-    ///   - verified: transactions whose stamps are known to hold, and no other is checked here;
-    ///     `nil` to check all.
+    ///   - submission: decodes an entry of a batch; `nil` if it is no submission.
+    ///   - verified: transactions already verified, in which case none is checked here; `nil` to
+    ///     check all.
     init?(
         _ records: inout ChainWalk, state: LedgerState, submission: ([UInt8]) -> Submission?,
         verified known: [Digest: VerifiedTransaction]?

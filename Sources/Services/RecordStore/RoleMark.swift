@@ -2,8 +2,7 @@ import FHIR
 package import LedgerCore
 package import SearchIndex
 
-/// What limits by role need to know of a version: who wrote it, and whether it states a diagnosis.
-/// Index entries that no search parameter reaches.
+/// Internal index entries for role limits: who wrote a version, and whether it states a diagnosis.
 package enum RoleMark {
     private static let writer = "cairn-writer"
     private static let diagnosis = SearchEntry("cairn-diagnosis", .text("yes"))
@@ -27,7 +26,7 @@ package enum RoleMark {
         SearchEntry(writer, .text("\(person)"))
     }
 
-    /// A reason in free text, as a clerk types it for an appointment, is none.
+    /// A free-text reason, as a clerk types for an appointment, does not count.
     private static func statesDiagnosis(_ resource: JSONView) -> Bool {
         resource.members.contains { key, value in
             if key.isString("reasonCode") || key.isString("reason") {

@@ -6,13 +6,12 @@ import Synchronization
 package import Vault
 import struct LedgerCore.Digest
 
-/// Keeps a token index at another member's node: whoever has this node's keys finds a patient's
-/// records by it where the node's own index is lost (``PatientFinder``). Its holder learns neither
+/// Keeps an encrypted token index at another member's node, so that this node's keys can find a
+/// patient's records if the local index is lost (``PatientFinder``). The holder learns neither
 /// terms nor records; docs/design/threat-model.md says what it does learn.
 ///
-/// Everything is handed over anew each time, under tokens that the holder has never seen: which
-/// postings change would tell whose records the writes on the ledger are. A *head*, whose token
-/// stays, leads to the newest ones.
+/// The whole index is resent under fresh tokens each time, since incremental updates would link
+/// ledger writes to patients. A *head* with a fixed token points to the newest postings.
 package final class TokenIndex: Sendable {
     package let holder: PeerProvider
     private let index: RecordIndex
@@ -22,34 +21,33 @@ package final class TokenIndex: Sendable {
     private struct State {
         /// What the holder has; `nil` at first, and after a failure.
         var done: Moment?
-        /// When it is looked at again, unless the keys change.
+        /// When the next upload is due, unless the keys change.
         var next = ContinuousClock.now
         var problem: String?
     }
 
-    /// What the index knows, and what its keys follow from.
+    /// The index's height and the root of its token keys.
     private struct Moment: Equatable {
         let height: UInt64
         let root: SymmetricKey
     }
 
-    /// Between two looks whether there is something to do.
+    /// Polling interval.
     private static let lookMs = 1_000
-    /// Between two times that everything is handed over, and longer where that takes long: it stays
-    /// a small part of what both nodes do.
+    /// Minimum time between uploads; longer after a slow one, to keep the load on both nodes small.
     private static let pause = Duration.seconds(3_600)
     private static let pauseFactor = 200
-    /// How long a failure is waited out, as where the holder is away. With too many entries it
-    /// fails again, after all that it takes have been read.
+    /// The delay before retrying. It is long after `tooLarge`, which would recur only after reading
+    /// all the entries again.
     static func retry(after error: any Error) -> Duration {
         (error as? NodeError)?.code == .tooLarge ? pause : .seconds(30)
     }
-    /// Postings that are handed over side by side: each waits for the holder's disk.
+    /// Concurrent uploads of postings; each waits for the holder's disk.
     private static let atOnce = 8
-    /// Postings that go in one time: what a few times left that failed half-way.
+    /// Deletions per run, as a multiple of the postings: enough for a few failed uploads.
     private static let removedFactor = 4
     static let removedMin = 1_024
-    /// Entries, at some 16 bytes of memory each while they are handed over.
+    /// Most entries; each takes about 16 bytes of memory during an upload.
     private static let entriesMax = 4_000_000
 
     package init(
@@ -60,7 +58,7 @@ package final class TokenIndex: Sendable {
         self.clock = clock
     }
 
-    /// Why the holder does not have what it should; `nil` where it has.
+    /// Why the last upload failed; `nil` if it did not.
     package var problem: String? { state.withLock { $0.problem } }
 
     /// Whether the holder has what the index knew at a height.
@@ -90,7 +88,7 @@ package final class TokenIndex: Sendable {
         let isTime = ContinuousClock.now >= next
         guard let done else { return isTime }
         let now = try moment()
-        // Records were erased: what the holder has opens no more.
+        // An erasure changes the root key, which makes the holder's postings unreadable.
         return now.root != done.root || isTime && now.height != done.height
     }
 
@@ -101,7 +99,7 @@ package final class TokenIndex: Sendable {
         return Moment(height: try index.appliedHeight ?? 0, root: root)
     }
 
-    /// Hands everything over, and has the holder let go of what it had. One call at a time.
+    /// Uploads all postings and deletes the old ones. One call at a time.
     package func handOver() async throws {
         let began = ContinuousClock.now
         let now = try moment()
@@ -118,7 +116,7 @@ package final class TokenIndex: Sendable {
             try await holder.put("\(token)", posting[...])
             try await remove(besides: postings.count) { $0 == token || postings[$0] != nil }
         } catch VaultError.full(let place) {
-            // The next time has all the room.
+            // Delete everything, so that the next attempt has the whole quota.
             try await remove(besides: postings.count) { _ in false }
             throw VaultError.full(place: place)
         }
@@ -150,10 +148,10 @@ package final class TokenIndex: Sendable {
         return postings
     }
 
-    /// Has the holder let go of what it had before, a page at a time.
+    /// Deletes the holder's old postings, a page at a time.
     ///
-    /// It may name more than it ever got. Of names beyond some times as many as it has now, the
-    /// rest is left for the next time.
+    /// A dishonest holder could list any number, so deletions are capped at a multiple of `count`.
+    /// The rest wait for the next run.
     private func remove(
         besides count: Int, _ isKept: @Sendable (Digest) -> Bool
     ) async throws {
@@ -168,7 +166,7 @@ package final class TokenIndex: Sendable {
         } while cursor != nil && left > 0
     }
 
-    /// Runs `body` for all, some at a time.
+    /// Runs `body` on all items with bounded concurrency.
     private func each<Item: Sendable>(
         _ items: [Item], _ body: @escaping @Sendable (Item) async throws -> Void
     ) async throws {

@@ -2,11 +2,11 @@ package import Crypto
 package import LedgerCore
 package import struct LedgerCore.Digest
 
-/// What the holder of a token index gets in place of terms and records.
+/// The keys that hide a token index's terms and records from its holder.
 ///
-/// A *token* stands for a term: its HMAC-SHA256 under a key of the member. Under it lies a sealed
-/// *posting*: how many entries it has (4 bytes, big-endian), the entries (16 each), and zeros up to
-/// a size that many postings share; all of it by AES-256-GCM, bound to the token.
+/// A *token* is a term's HMAC-SHA256 under a key of the member. It names a *posting*: the entry
+/// count (4 bytes, big-endian), the entries (16 each) and zero padding to a common size, encrypted
+/// with AES-256-GCM and bound to the token.
 package struct TokenKeys: Sendable {
     private let naming: SymmetricKey
     private let sealing: SymmetricKey
@@ -15,7 +15,7 @@ package struct TokenKeys: Sendable {
     package enum Term: Hashable, Sendable {
         /// Gives the patients that have this identifier, whatever its system.
         case identifier(String)
-        /// Gives the locators of what is said of a patient.
+        /// Gives the locators of a patient's records.
         case patient(Identifier)
         /// Leads to the newest postings.
         case head
@@ -27,8 +27,8 @@ package struct TokenKeys: Sendable {
     private static let growth = 4
 
     /// - Parameters:
-    ///   - root: changes when records are erased, so that older postings open no more.
-    ///   - epoch: drawn each time that everything is handed over.
+    ///   - root: changes when records are erased, making older postings unreadable.
+    ///   - epoch: random for each upload of the index.
     package init(root: SymmetricKey, epoch: Identifier) {
         func key(_ use: String) -> SymmetricKey {
             HKDF<SHA256>.deriveKey(
@@ -39,7 +39,7 @@ package struct TokenKeys: Sendable {
         sealing = key("seal")
     }
 
-    /// What stands for a term.
+    /// The token for a term.
     package func token(_ term: Term) -> Digest {
         var hmac = HMAC<SHA256>(key: naming)
         switch term {
@@ -50,14 +50,14 @@ package struct TokenKeys: Sendable {
         return Digest(Array(hmac.finalize())) ?? .zero
     }
 
-    /// For how many entries a posting has room.
+    /// The padded capacity of a posting with `count` entries.
     package static func room(for count: Int) -> Int {
         var room = entriesMin
         while room < count { room *= growth }
         return room
     }
 
-    /// A posting as its holder gets it.
+    /// Pads and encrypts a posting.
     package func seal(_ entries: [Identifier], under token: Digest) throws -> [UInt8] {
         var bytes = [UInt8]()
         bytes.reserveCapacity(4 + Self.room(for: entries.count) * Identifier.size)
@@ -69,7 +69,7 @@ package struct TokenKeys: Sendable {
         return Array(box.nonce) + Array(box.ciphertext) + Array(box.tag)
     }
 
-    /// Opens a posting; throws `MalformedBytes` where it is not what was sealed for this token.
+    /// Decrypts a posting; throws `MalformedBytes` if it is not authentic for this token.
     package func open(_ bytes: [UInt8], under token: Digest) throws -> [Identifier] {
         guard let box = try? AES.GCM.SealedBox(combined: bytes),
             let opened = try? AES.GCM.open(box, using: sealing, authenticating: token.bytes)
@@ -86,9 +86,8 @@ package struct TokenKeys: Sendable {
     }
 }
 
-/// Which postings at the holder are the newest: a posting itself, whose token stays until records
-/// are erased. Its entries are the epoch, and height and time (8 bytes each, big-endian) of what it
-/// knows.
+/// The posting that points to the newest postings; its token is fixed until records are erased. Its
+/// entries are the epoch, then the index's height and time (8 bytes each, big-endian).
 package struct TokenHead {
     package let epoch: Identifier
     let height: UInt64
@@ -108,7 +107,7 @@ package struct TokenHead {
         return TokenKeys(root: root, epoch: epoch)
     }
 
-    /// Where it lies.
+    /// The head's token.
     package static func token(root: SymmetricKey) throws -> Digest { try keys(root).token(.head) }
 
     func sealed(root: SymmetricKey) throws -> (token: Digest, posting: [UInt8]) {

@@ -3,25 +3,25 @@ package import LedgerCore
 import NodeSupport
 import SearchIndex
 
-/// What tells in the index who treats whom: visits, episodes, appointments, care teams and orders
-/// of this member. For each who is named there is a search row that no search parameter reaches; it
-/// has the patient, when it ends and begins, and the name (`CareParticipant`).
+/// Internal index entries for treatment relationships, from this member's visits, episodes,
+/// appointments, care teams and orders. Each entry holds the patient, the end, the start and one
+/// `CareParticipant`.
 package enum TreatmentMark {
     fileprivate static let parameter = "cairn-treats"
     fileprivate static let types = CareParticipant.places.keys.sorted()
 
-    /// By these nobody treats anybody.
+    /// Statuses and intents that establish no treatment.
     private static let void: Set<String> = [
         "cancelled", "draft", "entered-in-error", "noshow", "option", "plan", "proposal",
         "proposed", "revoked",
     ]
     private static let over: Set<String> = ["completed", "finished", "fulfilled", "inactive"]
-    /// Who waits for an appointment has none yet.
+    /// Statuses of appointments that are not booked yet.
     private static let unbooked: Set<String> = ["pending", "waitlist"]
 
-    /// Of a resource that says so.
+    /// Entries for a resource that establishes treatment.
     ///
-    /// - Parameter writtenMs: when it ended, where it is over and does not say since when.
+    /// - Parameter writtenMs: used as the end if it is finished but states no end.
     static func entries(
         of resource: JSONView, about patient: Identifier?, writtenMs: Int64
     ) -> [SearchEntry] {
@@ -34,7 +34,7 @@ package enum TreatmentMark {
             resource["doNotPerform"]?.bool != true
         else { return [] }
         let period = resource["period"] ?? resource
-        // An order is a moment; who has an appointment is expected before it begins.
+        // An order is a point in time; an appointment counts even before its start.
         let start = type == "Appointment" ? nil : period["start"]
         let end = period["end"] ?? resource["authoredOn"]
         let due = resource["occurrenceDateTime"] ?? resource["occurrencePeriod"]?["end"]
@@ -62,7 +62,7 @@ package enum TreatmentMark {
         }
     }
 
-    /// Reads a row back: from when until when, and who.
+    /// Decodes an entry's period and participant.
     fileprivate static func read(
         _ code: String
     ) -> (startMs: Int64, endMs: Int64, who: CareParticipant)? {
@@ -74,8 +74,8 @@ package enum TreatmentMark {
     }
 }
 
-/// What tells in the index that a PractitionerRole is somebody's, also where no reference leads to
-/// them: a search row that no search parameter reaches. Else it would mean all who have that role.
+/// An internal index entry on a PractitionerRole that has a practitioner, even an unresolvable one.
+/// Without it, the record would mean all holders of the role.
 enum HolderMark {
     private static let parameter = "cairn-holder"
 
@@ -86,26 +86,25 @@ enum HolderMark {
         return [SearchEntry(parameter, .token(system: nil, code: "named"))]
     }
 
-    /// Whether there is one. What was indexed earlier has the reference alone.
+    /// Whether it has a practitioner. Older index rows have only the reference.
     fileprivate static func isNamed(in entries: [SearchEntry]) -> Bool {
         entries.contains { $0.parameter == parameter || $0.parameter == "practitioner" }
     }
 }
 
 extension RecordIndex {
-    /// The transaction by which one of the staff treats a patient at a moment; `nil` where none
-    /// does.
+    /// The transaction that shows a staff member treating a patient at a given time, if any.
     ///
     /// - Parameters:
-    ///   - roles: what they hold, where a role alone is named.
-    ///   - afterMs: how long it counts after its end.
-    ///   - isNamed: whether what is about all staff, or those of a ward, does not count.
+    ///   - roles: the person's roles, for participants given only as a role.
+    ///   - afterMs: how long a relationship counts after its end.
+    ///   - isNamed: ignore relationships with all staff or a whole Organization.
     package func treatment(
         of patient: Identifier, by person: Identifier, holding roles: [String] = [], atMs ms: Int64,
         afterMs: Int64, isNamed: Bool = false
     ) throws -> Digest? {
         let rows = try ask {
-            // A slash comes just before a zero.
+            // A prefix range: "0" follows "/" in ASCII.
             try $0.codes(
                 from: "\(patient)/\(TimeText.text(ms - afterMs))", below: "\(patient)0",
                 of: TreatmentMark.parameter, types: TreatmentMark.types)
@@ -120,8 +119,8 @@ extension RecordIndex {
         return nil
     }
 
-    /// Who treats a patient at a moment or later, with the end of that and the record that says so.
-    /// By a prescription nobody does elsewhere: a pharmacy gets that, and needs no history.
+    /// Who treats a patient at or after a given time, with the end and the source record.
+    /// Prescriptions are excluded: a pharmacy gets the prescription and needs no history.
     package func treating(
         _ patient: Identifier, fromMs ms: Int64
     ) throws -> [(who: CareParticipant, endMs: Int64, record: Identifier)] {
@@ -137,7 +136,7 @@ extension RecordIndex {
         }
     }
 
-    /// Whether it is somebody who is named so.
+    /// Whether a participant denotes this person.
     ///
     /// - Parameter afterMs: how long a PractitionerRole counts after its end.
     package func isMeant(
@@ -152,7 +151,7 @@ extension RecordIndex {
             let organization = try place.flatMap { try current(type: "Organization", fhirID: $0) }
             return try organization.map(isHere) ?? true
         case .record(let type, let id):
-            // Another member says nothing of who works here.
+            // Another member's copy cannot say who works here.
             guard let found = try found(type: type, fhirID: id), !found.row.deleted,
                 found.data.share == nil
             else { return false }
@@ -172,8 +171,7 @@ extension RecordIndex {
         }
     }
 
-    /// Whether an organisation is a ward, or this member. Who is to carry out an order elsewhere is
-    /// nobody here.
+    /// Whether an Organization is local, such as a ward or this member, and not another member.
     private func isHere(_ organization: VersionRow) throws -> Bool {
         try self.member(behind: organization).map { $0 == member } ?? true
     }
@@ -198,15 +196,15 @@ extension RecordIndex {
         return (roles, place)
     }
 
-    /// Until when a PractitionerRole is held; `.max`: it does not say, or it is another record.
-    /// Whoever moves to another ward stays named by the role that they had.
+    /// When a PractitionerRole ends; `.max` if it has no end, or for another type. Staff who change
+    /// wards are still referenced by their old role.
     package func roleEndMs(_ row: VersionRow) throws -> Int64 {
         guard row.type == "PractitionerRole" else { return .max }
         var endMs = Int64.max
         for entry in try ask({ try $0.entries(row.record) }) {
             switch (entry.parameter, entry.value) {
             case ("date", .date(_, let highMs, _)): endMs = min(endMs, highMs)
-            // It does not say since when.
+            // Inactive since an unknown time, so use the last update.
             case ("active", .token(_, "false")): endMs = min(endMs, row.lastUpdatedMs)
             default: continue
             }
@@ -214,7 +212,7 @@ extension RecordIndex {
         return endMs
     }
 
-    /// Those behind a reference at a moment: by a role that is over nobody is meant.
+    /// The people behind a reference at a given time; none for a role that has ended.
     package func people(behind reference: String, atMs ms: Int64) throws -> [Identifier] {
         guard case .relative(let type, let id, _) = ReferenceTarget(reference),
             let row = try current(type: type, fhirID: id), try roleEndMs(row) >= ms
@@ -222,8 +220,8 @@ extension RecordIndex {
         return try people(behind: reference)
     }
 
-    /// The people on the ledger that a Practitioner is, or whose a PractitionerRole is: one, where
-    /// it says so at all. Of another member's copy nobody: it could name anybody who works here.
+    /// The people on the ledger behind a Practitioner or PractitionerRole, normally at most one.
+    /// None for another member's copy, which could name anybody who works here.
     package func people(behind reference: String) throws -> [Identifier] {
         guard case .relative(let type, let id, _) = ReferenceTarget(reference),
             ["Practitioner", "PractitionerRole"].contains(type),

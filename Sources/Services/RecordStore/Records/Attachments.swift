@@ -1,9 +1,9 @@
 package import FHIR
 import LedgerCore
 
-/// Files that a resource names by URL, wherever it does.
+/// Finds the files that a resource references by URL, in any element.
 package enum Attachments {
-    /// The ids of all `Binary` resources that stand under a key `url`, sorted.
+    /// The ids of all `Binary` resources referenced in a `url` element, sorted.
     package static func ids(in resource: JSONView) -> [String] {
         // Most resources name none, and need not be walked.
         guard hasWord(resource.rawBytes) else { return [] }
@@ -12,8 +12,8 @@ package enum Attachments {
         return names.sorted()
     }
 
-    /// The file of this server that a URL names, and its version where it names one, as the
-    /// `Location` does under which a file was kept.
+    /// The id and optional version of the local file that a URL names, such as an upload's
+    /// `Location`.
     package static func file(at url: String) -> (id: String, version: String?)? {
         var parts = url.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
             .map { String(decoding: $0, as: UTF8.self) }
@@ -25,8 +25,8 @@ package enum Attachments {
         }
         guard parts.count >= 2, parts[parts.count - 2] == "Binary" else { return nil }
         let id = parts[parts.count - 1]
-        // Others have files under the same ids, but for random ones. Those are this server's under
-        // whatever address it had: 0.3.0 kept that as it came.
+        // An absolute URL may mean another server's file with the same id, unless the id is random.
+        // Release 0.3.0 stored local URLs as sent, under any host name.
         guard !isWhole || isRandom(id) else { return nil }
         return (id, version)
     }

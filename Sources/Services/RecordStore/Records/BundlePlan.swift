@@ -2,15 +2,15 @@ import FHIR
 import LedgerCore
 import NodeSupport
 
-/// The writes of a transaction: their records first, so that references between entries resolve,
-/// then their content.
+/// The writes of a transaction bundle. Targets are chosen before content is planned, so that
+/// references between entries resolve.
 struct BundlePlan {
     /// In the bundle's order.
     private(set) var writes: [PlannedWrite] = []
     /// The position among the writes of each entry that writes, by the entry's index.
     private(set) var position: [Int: Int] = [:]
 
-    /// An entry with the record that it is about. That of a patch has the patched resource.
+    /// An entry with its target record. For a patch, the entry holds the patched resource.
     private struct Step {
         let entry: BundleEntry
         var target: Planner.Target
@@ -25,7 +25,7 @@ struct BundlePlan {
     init(
         _ bundle: BundleReader, files: [String: [UInt8]], records: Records, _ request: WriteRequest
     ) async throws {
-        // All that its patches read is in memory at once.
+        // All resources that its patches read share one memory budget.
         var planner = try records.planner(request.together())
         let resolver = ReferenceResolver(
             index: records.index, request, isTransaction: true)
@@ -84,7 +84,7 @@ struct BundlePlan {
     }
 
     /// `Type/id` of what a transaction deletes. Deletions come first
-    /// (http://hl7.org/fhir/R4/http.html#trules): what goes meets nobody's condition.
+    /// (http://hl7.org/fhir/R4/http.html#trules), so a deleted resource matches no condition.
     private static func deleted(by bundle: BundleReader, _ planner: Planner) throws -> Set<String> {
         Set(
             try bundle.entries.compactMap { entry -> String? in
@@ -103,7 +103,7 @@ struct BundlePlan {
             hint: "a transaction may change each resource once, by its id or by a condition")
     }
 
-    /// What an entry is about; `nil` where it writes nothing.
+    /// Chooses an entry's target; `nil` if it writes nothing.
     private static func step(
         _ entry: BundleEntry, _ position: Int, _ deleted: Set<String>, _ planner: Planner,
         _ records: Records
@@ -146,7 +146,7 @@ struct BundlePlan {
             locator: target.record)
     }
 
-    /// The write of one entry that stands alone.
+    /// Plans the write of one batch entry.
     static func write(
         _ entry: BundleEntry, position: Int, planner: Planner, resolver: ReferenceResolver,
         records: Records
@@ -189,13 +189,13 @@ extension Interaction {
     }
 }
 
-/// The writes of a batch: which entries write, and the stamps of a stamped one, whose one signature
-/// covers the intents of all.
+/// The writes of a batch: which entries write and, if the author signed it, their e-stamps. One
+/// signature covers all intents.
 struct BatchPlan: Sendable {
     /// By the entry's index.
     private(set) var position: [Int: Int] = [:]
     private var stampsByPosition: [[EStamp]] = []
-    /// What a stamped batch committed to, by position.
+    /// The commitments of a signed batch, by position.
     private(set) var commitments: [Commitment] = []
 
     init(_ bundle: BundleReader, records: Records, _ request: WriteRequest) throws {
@@ -225,7 +225,7 @@ struct BatchPlan: Sendable {
         }
     }
 
-    /// The author's stamps of one write; none where the node stamps on behalf.
+    /// The author's signatures for one write; none if the node signs on their behalf.
     func stamps(_ position: Int) -> [EStamp] {
         position < stampsByPosition.count ? stampsByPosition[position] : []
     }

@@ -4,17 +4,16 @@ import LedgerRuntime
 import NodeSupport
 import Vault
 
-/// A submitted intent with what it writes, checked and planned. One reference, for it passes
-/// through many hands.
+/// A submitted intent with its checked and planned writes. A class, to avoid copying.
 final class PreparedWrites: Sendable {
     let intent: ReceivedIntent
-    /// The author's; empty: the node stamps on the author's behalf.
+    /// The author's signatures; empty if the node signs on their behalf.
     let stamps: [EStamp]
     /// Empty for contracts that keep no content.
     let writes: [PlannedWrite]
-    /// What decides about the versions; `nil` where there are none.
+    /// The transaction that the stored versions depend on; `nil` if there are none.
     let naming: PendingCommit?
-    /// The claim that makes a repetition find this transaction.
+    /// The reservation by which a retry finds this transaction.
     let idempotency: IdempotencyReservation?
 
     init(
@@ -30,11 +29,11 @@ final class PreparedWrites: Sendable {
 }
 
 extension Committer {
-    /// Commits several intents; each is all or none, and stands alone. Their versions are sealed
-    /// in one step and their transactions handed in together, so that they share what a step costs.
+    /// Commits several independent intents, each atomically. Their versions are stored and their
+    /// transactions submitted together, to share the cost.
     ///
-    /// - Returns: for each, in order: its decision, also a refusal by a contract; or why there is
-    ///   none. Where the vault fails, that is the answer for all of them.
+    /// - Returns: for each intent, in order, its decision (possibly a refusal) or an error. A vault
+    ///   failure fails them all.
     func commit(
         _ items: [PreparedWrites], caller: Caller
     ) async -> [Result<CommittedTransaction, any Error>] {
@@ -68,7 +67,7 @@ extension Committer {
 
     /// An item's versions.
     ///
-    /// - Throws: `NodeError` where one could not be sealed, so that it keeps no other back.
+    /// - Throws: `NodeError` if one cannot be stored, so that only this item fails.
     private func sealable(_ item: PreparedWrites) throws -> [VersionToSeal] {
         let versions = try versions(item.writes, item.naming)
         guard versions.allSatisfy({ $0.sidecar.count <= Limits.sidecarBytes }) else {
@@ -79,7 +78,7 @@ extension Committer {
         return versions
     }
 
-    /// Hands sealed writes in and waits for their blocks.
+    /// Submits stored writes and waits for their blocks.
     private func submit(
         _ items: [PreparedWrites], _ sizes: [Identifier: UInt64], _ caller: Caller
     ) async -> [Result<CommittedTransaction, any Error>] {

@@ -6,7 +6,7 @@ package import NodeSupport
 package import Replication
 package import Vault
 
-/// Seals planned writes, puts them into one transaction and sees it through to its block.
+/// Stores planned writes in the vault, submits their transaction and waits for its block.
 package struct Committer: Sendable {
     package let network: Digest
     package let channel: String
@@ -73,7 +73,7 @@ package struct Committer: Sendable {
                 conditional: $0.conditional)
         }
         var random = SystemRandomNumberGenerator()
-        // No block is older than the one before, also where that one's clock was hours ahead.
+        // Block times never decrease, even if the last block's clock was hours ahead.
         let now = max(clock(), engine.head.tip.timeMs)
         return Intent(
             network: network, channel: channel, author: request.caller.person,
@@ -84,12 +84,12 @@ package struct Committer: Sendable {
         ).bytes
     }
 
-    /// Commits writes under one intent: all or none.
+    /// Commits writes atomically under one intent.
     ///
     /// - Parameters:
-    ///   - stamps: the author's; empty: the node stamps on the author's behalf.
-    ///   - idempotency: the claim that makes a repetition find this transaction.
-    /// - Throws: `LedgerRefusal` where a contract refused, or would; `NodeError` otherwise.
+    ///   - stamps: the author's signatures; empty if the node signs on their behalf.
+    ///   - idempotency: the reservation by which a retry finds this transaction.
+    /// - Throws: `LedgerRefusal` if a contract refused, or would; `NodeError` otherwise.
     package func commit(
         _ writes: [PlannedWrite], intentBytes: [UInt8], stamps: [EStamp], caller: Caller,
         idempotency: IdempotencyReservation?
@@ -106,7 +106,7 @@ package struct Committer: Sendable {
         }
     }
 
-    /// Hands writes in that are sealed, and waits for their block.
+    /// Submits stored writes and waits for their block.
     private func submit(
         _ writes: [PlannedWrite], _ sizes: [UInt64], intent: ReceivedIntent, stamps: [EStamp],
         caller: Caller, idempotency: IdempotencyReservation?
@@ -136,8 +136,8 @@ package struct Committer: Sendable {
         return committed
     }
 
-    /// A transaction under the author's stamps; where there are none, the node's on the author's
-    /// behalf, which is made here unless it is given.
+    /// Builds a transaction with the author's signatures or, if there are none, the node's on their
+    /// behalf, which is made here unless given.
     func transaction(
         _ intent: ReceivedIntent, stamps: [EStamp], onBehalf: EStamp? = nil, attachment: Attachment,
         caller: Caller
@@ -146,8 +146,8 @@ package struct Committer: Sendable {
             return try UnverifiedTransaction(intent, stamps: stamps, attachment: attachment)
         }
         var attachment = attachment
-        // An application may have its token for one patient alone. With the intent's id, nothing
-        // tells what came with the same one.
+        // A token may be for one patient. Hashing it with the intent id keeps writes made with the
+        // same token unlinkable.
         attachment.onBehalf = Attachment.OnBehalf(
             evidence: .sha256(caller.evidence.bytes + intent.id.bytes),
             tier: UInt32(caller.tier.rawValue))
@@ -158,10 +158,10 @@ package struct Committer: Sendable {
         return try UnverifiedTransaction(intent, stamps: [stamp], attachment: attachment)
     }
 
-    /// What decides about the versions that an intent writes.
+    /// The pending commit that decides whether an intent's versions are kept.
     ///
-    /// - Throws: `LedgerRefusal` for a window that ends so late that its orphans would have to be
-    ///   kept for longer than two of the longest windows: it is too long, or has not begun.
+    /// - Throws: `LedgerRefusal` if the window ends more than two maximum windows from now, since
+    ///   its orphans would have to be kept that long.
     func naming(_ received: ReceivedIntent) throws -> PendingCommit {
         let intent = received.intent
         let nowMs = max(clock(), engine.head.tip.timeMs)
@@ -173,18 +173,18 @@ package struct Committer: Sendable {
         return PendingCommit(transaction: received.id, endMs: intent.notAfterMs)
     }
 
-    /// The sealed size of each write, in order; 0 where nothing was written.
+    /// Stores the writes and returns their padded sizes, in order; 0 if nothing was written.
     private func seal(_ writes: [PlannedWrite], _ naming: PendingCommit) async throws -> [UInt64] {
         let sizes = try await put(try versions(writes, naming))
         return writes.map { sealedSize($0, sizes) }
     }
 
-    /// The sealed size of a write, of those that `put` gave; 0 where nothing was written.
+    /// A write's padded size, given the result of `put`; 0 if nothing was written.
     func sealedSize(_ write: PlannedWrite, _ sizes: [Identifier: UInt64]) -> UInt64 {
         write.uploaded.map { UInt64($0.paddedSizeBytes) } ?? sizes[write.locator] ?? 0
     }
 
-    /// What of the writes is still to be sealed.
+    /// The versions that are not yet in the vault.
     func versions(_ writes: [PlannedWrite], _ naming: PendingCommit?) throws -> [VersionToSeal] {
         do {
             return try writes.filter { $0.satisfiedBy == nil && $0.uploaded == nil }.map { write in
@@ -202,7 +202,7 @@ package struct Committer: Sendable {
         }
     }
 
-    /// Makes versions durable: their sealed sizes by locator.
+    /// Stores versions durably and returns their padded sizes by locator.
     func put(_ versions: [VersionToSeal]) async throws -> [Identifier: UInt64] {
         do {
             let sealed = try await vault.put(versions)
@@ -228,7 +228,7 @@ package struct Committer: Sendable {
             }
             attachment.released += write.released
         }
-        // The wire takes no more: after a change of keys the fullest intent claims under one alone.
+        // The wire limit: after a key rotation, a full intent reserves under one key only.
         for id in idempotency?.taken ?? []
         where attachment.claims.count <= 2 * WireLimit.writesPerIntent {
             attachment.claims.append(
@@ -240,7 +240,7 @@ package struct Committer: Sendable {
     }
 }
 
-/// What the vault reports, as callers read it.
+/// Translates vault errors into API errors.
 package enum VaultProblem {
     package static func error(_ error: any Error) -> any Error {
         guard let error = error as? VaultError else { return error }

@@ -1,12 +1,12 @@
 import NodeSupport
 
-/// The order of a commit: what the ledger is told of lies in the vault, durably, before.
+/// The order of a commit: content is durable in the vault before the ledger names it.
 package enum ContentFirst {
-    /// Seals, and submits what was sealed.
+    /// Stores the content, then submits its transaction.
     ///
     /// - Parameters:
-    ///   - seal: returns once the content is durable; where it throws, nothing is submitted.
-    ///   - submit: hands the transaction in.
+    ///   - seal: returns once the content is durable; if it throws, nothing is submitted.
+    ///   - submit: submits the transaction.
     package static func commit<Sealed, Outcome>(
         seal: () async throws -> Sealed, submit: (Sealed) async throws -> Outcome
     ) async throws -> Outcome {

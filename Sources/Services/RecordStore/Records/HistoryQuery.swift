@@ -2,9 +2,9 @@ import FHIR
 import FHIRSearch
 import NodeSupport
 
-/// What is asked of the history of a resource, a type or the system.
+/// The parameters of a resource, type or system `_history` request.
 package struct HistoryQuery: Sendable {
-    /// The most versions of the page.
+    /// The page size.
     package private(set) var count = SearchQuery.countDefault
     /// Only versions written at or after this time, in ms since 1970.
     package private(set) var sinceMs: Int64?
@@ -33,7 +33,7 @@ package struct HistoryQuery: Sendable {
         }
     }
 
-    /// The query of a URL, as written.
+    /// Parses a URL's raw query.
     init(query: String?) throws {
         do {
             try self.init(try QueryString.pairs(query ?? ""))

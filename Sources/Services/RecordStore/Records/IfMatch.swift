@@ -1,7 +1,7 @@
 import NodeSupport
 
-/// What an `If-Match` asks for (RFC 9110 section 13.1.1): any version, or one of some. FHIR's tags
-/// are weak (`W/"3"`); strong ones of the same version are taken, too.
+/// An `If-Match` condition (RFC 9110 section 13.1.1): any version, or one of a list. FHIR's tags
+/// are weak (`W/"3"`); strong ones are accepted too.
 struct IfMatch {
     /// `*`: whatever version there is.
     let isAny: Bool
@@ -48,8 +48,8 @@ struct IfMatch {
 }
 
 extension Planner {
-    /// Refuses a write whose `If-Match` is not met. Whoever is refused for what is there learns
-    /// that it is, and leaves a receipt of that.
+    /// Refuses a write whose `If-Match` is not met. The refusal reveals that the record exists, so
+    /// it is audited.
     func check(_ ifMatch: String?, against current: VersionRow?, type: String) throws {
         guard let ifMatch else { return }
         let condition = try IfMatch(ifMatch)

@@ -4,8 +4,8 @@ import Synchronization
 import Vault
 
 extension Indexer {
-    /// Where a new version says that a record is more, or less, sensitive than before, the keys of
-    /// the earlier ones go over to the compartment of its class. Done again after a crash.
+    /// Moves earlier versions' keys to the matching key scope when a new version changes the
+    /// record's sensitivity. Repeated after a crash.
     func moveKeys(before version: IndexedVersion) throws {
         let (row, label) = (version.row, version.access)
         guard row.version > 1, let former = try index.found(record: row.record)?.data else {
@@ -33,18 +33,18 @@ extension Indexer {
         _ row: VersionRow, _ patient: Identifier?, _ label: AccessedData
     ) throws {
         do {
-            // One that was filed with somebody else stays there.
+            // A version filed under another patient stays in that key scope.
             guard let place = try vault.keystore.slot(row.locator)?.compartment,
                 place.patient == patient
             else { return }
-            // What a version was itself, it stays until an officer judges the record.
+            // A version keeps its own classes until an officer relabels the record.
             let own = row.version < label.judgedIn ? 0 : place.sensitivityClass
             let compartment = try vault.keystore.compartment(
                 patient: patient, sensitivityClass: own | label.sensitivity.bits)
             guard compartment.handle != place.handle else { return }
             try vault.keystore.move(row.locator, to: compartment)
         } catch let error as VaultError {
-            // What was erased meanwhile, or is damaged, holds up no new version.
+            // An erased or damaged version must not block the new one.
             if case .full = error { throw error }
         }
     }

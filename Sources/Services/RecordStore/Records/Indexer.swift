@@ -5,8 +5,8 @@ package import NodeSupport
 package import Synchronization
 package import Vault
 
-/// Takes published blocks over into the query index: from memory where this node wrote the version
-/// a moment ago, else from the vault.
+/// Adds published blocks to the search index: from memory if this node just wrote the version,
+/// otherwise from the vault.
 package final class Indexer: Sendable {
     package let index: RecordIndex
     package let vault: Vault
@@ -31,7 +31,7 @@ package final class Indexer: Sendable {
         erased.withLock { $0.restored = restored }
     }
 
-    /// Versions that are handed in and will be published soon.
+    /// Caches versions that were submitted and will be published soon.
     func expect(_ versions: [IndexedVersion]) {
         expected.withLock { expected in
             for version in versions { expected[version.row.locator] = version }
@@ -55,9 +55,9 @@ package final class Indexer: Sendable {
             }
             batch.append(PublishedBlock(height: block.tip.height, versions: versions))
         }
-        // Whoever acts for a patient from now on may have acted for another one before.
+        // A changed RelatedPerson may have been another patient's guardian before.
         var wards = [Identifier]()
-        // Who has a record of a patient hears that it is about another one.
+        // A refiled record is a change for its former patient too.
         var left = Set<Identifier>()
         for version in batch.flatMap(\.versions).map(\.version) where version.row.version > 1 {
             guard let former = try index.subject(of: version.row.record) else { continue }
@@ -90,13 +90,13 @@ package final class Indexer: Sendable {
         return versions
     }
 
-    /// Whether this member is the custodian of what a transaction wrote: each member's records stay
-    /// its own. The contract has compared the author's member with the node's that handed it in.
+    /// Whether this member is the custodian of a transaction's records. The contract has checked
+    /// that the author and the submitting node belong to the same member.
     private func isOwn(_ transaction: UnverifiedTransaction) throws -> Bool {
         try state.authorsMember(transaction.intent.author) == member
     }
 
-    /// `nil` for a version that is lost: neither a start nor any later block waits for it.
+    /// Reads a version; `nil` if it is lost, so that it blocks neither startup nor later blocks.
     private func find(
         _ locator: Identifier, of transaction: UnverifiedTransaction
     ) async throws -> IndexedVersion? {
@@ -114,7 +114,7 @@ package final class Indexer: Sendable {
         }
     }
 
-    /// Somebody started a copy of the folder beside it, or put an older one in its place.
+    /// A copy of the data directory was run in parallel, or an older copy replaced it.
     private static let writtenElsewhere = NodeError(
         .damaged, "this node wrote a record whose keys are not in this data directory",
         hint: "if a copy of this directory is also running, stop it permanently; then, or if this "
@@ -125,7 +125,7 @@ package final class Indexer: Sendable {
     /// What the index holds of a version, from the vault.
     package func read(_ locator: Identifier) async throws -> IndexedVersion {
         var sidecar = try Sidecar(bytes: try await vault.openSidecar(locator))
-        // A file can be larger than the memory, and no search looks into it.
+        // A file can be larger than memory, and its content is not searched.
         let content = sidecar.form == .fhirJSON ? try await vault.open(locator).content : []
         sidecar.patient = try patient(of: sidecar, content)
         return try IndexedVersion(

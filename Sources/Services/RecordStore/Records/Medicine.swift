@@ -3,21 +3,21 @@ package import FHIR
 package import LedgerCore
 import Synchronization
 
-/// What a medicine is called that a prescription names by a Medication. To people the id of that
-/// says nothing, and other members do not get it: it is about no patient.
+/// Resolves the name of a Medication that a prescription references. Its id means nothing to a
+/// reader, and it has no patient, so it is not shared with other members.
 package enum Medicine {
-    /// Under which the name stands among a shared version's references, where nodes of earlier
-    /// versions pass it over: they refuse fields that are new. No reference has a blank.
+    /// The key of the name among a shared version's references. Older nodes ignore it there,
+    /// whereas they would refuse a new field. No real reference contains a space.
     package static let mark = "medicine by name"
 
-    /// What a Medication says of itself.
+    /// A Medication's name and sensitivity.
     package struct Found: Sendable {
         package let record: Identifier
         package let name: String
         /// How sensitive it is to say that somebody takes it.
         package let classes: Choice<Sensitivity>
 
-        /// Letters of a name that are kept.
+        /// Longest name kept, in Unicode scalars.
         private static let nameMax = 256
 
         init(_ record: Identifier, _ name: String, _ classes: Choice<Sensitivity>) {
@@ -27,7 +27,7 @@ package enum Medicine {
         }
     }
 
-    /// The id of the Medication to which a prescription refers; `nil` where it says its name.
+    /// The id of the Medication that a prescription references; `nil` if it has a `display`.
     package static func id(in stored: StoredVersion) throws -> String? {
         guard stored.sidecar.form == .fhirJSON, stored.sidecar.type.hasPrefix("Medication"),
             let reference = try JSONDocument(parsing: stored.served()).root["medicationReference"],
@@ -37,11 +37,11 @@ package enum Medicine {
         return id
     }
 
-    /// Writes a name beside the reference.
+    /// Adds an edit that inserts the name as the reference's `display`.
     ///
     /// - Parameters:
     ///   - resource: as its author sent it.
-    ///   - edits: what else is served otherwise, in order.
+    ///   - edits: the existing edits, in order.
     package static func naming(_ name: String, in resource: JSONView, _ edits: [Edit]) -> [Edit] {
         guard let medicine = resource["medicationReference"], medicine["display"] == nil,
             let reference = medicine["reference"]
@@ -63,7 +63,7 @@ package final class KnownMedicines: Sendable {
     /// `nil` for one that was not looked up yet.
     package subscript(id: String) -> Medicine.Found?? { known.withLock { $0[id] } }
 
-    /// Gives whether nobody else has looked it up meanwhile.
+    /// Caches a result, and returns whether it is the first for this id.
     package func keep(_ found: Medicine.Found?, _ id: String) -> Bool {
         known.withLock { $0.updateValue(found, forKey: id) == nil }
     }
@@ -97,7 +97,7 @@ extension Records {
     /// sensitive.
     package func medicine(_ id: String) async throws -> Medicine.Found? {
         guard let row = try index.current(type: "Medication", fhirID: id), !row.deleted,
-            // One that is damaged keeps no prescription back.
+            // A damaged Medication must not block the prescription.
             let found = try? await open(row, isDecided: true)
         else { return nil }
         let medicine = try JSONDocument(parsing: found.served()).root

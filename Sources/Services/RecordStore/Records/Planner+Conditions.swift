@@ -69,10 +69,10 @@ extension Planner {
         return target
     }
 
-    /// The one resource that a conditional patch or delete is about, among those that its author
-    /// may see; `nil` where none matches.
+    /// The one resource that a conditional patch or delete matches, among those that its author may
+    /// see; `nil` if none.
     ///
-    /// - Throws: `preconditionFailed` where several do.
+    /// - Throws: `preconditionFailed` if several match.
     func match(type: String, criteria: String) throws -> VersionRow? {
         try requireRecordType(type)
         try request.reader?.requireSearchScope(type)
@@ -84,10 +84,10 @@ extension Planner {
         return rows.first
     }
 
-    /// A resource that does not meet its own condition is created once. No search finds it, so each
-    /// repetition would duplicate it; and it cannot answer for one, which may mean somebody else.
+    /// Refuses to repeat a create whose resource does not meet its own condition. No search finds
+    /// the first, so each repeat would duplicate it; returning it could give the wrong patient.
     ///
-    /// - Parameter holders: what was created under the same condition. Hidden ones do not count.
+    /// - Parameter holders: records created under the same condition. Hidden ones do not count.
     func refuseRepetition(after holders: [VersionRow]) throws {
         let scope = request.reader?.scope ?? RecordIndex.everything
         for holder in holders {
@@ -112,12 +112,12 @@ extension Planner {
         return try deleteTarget(after: current, type: type, ifMatch: ifMatch, position: position)
     }
 
-    /// The search of a condition.
+    /// Parses a condition into a search.
     ///
     /// - Parameters:
-    ///   - resource: what is created if nothing matches. It decides between the readings of a value
-    ///     that was not escaped: by one that it does not meet, a repetition is refused.
-    ///   - id: asks whether that one resource matches.
+    ///   - resource: what is created if nothing matches. An unescaped, ambiguous value is parsed so
+    ///     that this resource matches, or a retry would be refused.
+    ///   - id: restricts the search to this resource.
     func condition(
         type: String, _ text: String, for resource: JSONView? = nil, id: String? = nil
     ) throws -> SearchQuery {

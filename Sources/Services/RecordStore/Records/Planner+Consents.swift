@@ -2,11 +2,10 @@ import FHIR
 import NodeSupport
 
 extension Planner {
-    /// Consents about something else than who sees what, such as not being resuscitated.
+    /// Consent scopes that are not about access, such as do-not-resuscitate orders.
     private static let otherScopes: Set<String> = ["adr", "treatment"]
 
-    /// Refuses a Consent by which somebody would believe that they keep others out: a record hides
-    /// nothing.
+    /// Refuses a Consent that appears to deny access, since a stored resource enforces nothing.
     func requireHarmless(_ consent: JSONView) throws {
         let scopes = consent["scope"]?["coding"]?.elements.compactMap { $0["code"]?.string } ?? []
         guard consent["status"]?.string == "active",
@@ -20,7 +19,7 @@ extension Planner {
         )
     }
 
-    /// Whether its rule alone keeps all out, and no provision says more than for how long.
+    /// Whether its policy rule denies everybody, and its provision has at most a period.
     private static func optsOut(_ consent: JSONView) -> Bool {
         guard let rule = consent["policyRule"], ConsentPolicyRule.closes(rule) else { return false }
         return consent["provision"]?.members.allSatisfy { key, _ in key.string == "period" } ?? true

@@ -5,17 +5,17 @@ import LedgerCore
 import LedgerRuntime
 
 extension Planner {
-    /// Says how sensitive a resource is: by its codes, its author, and what it is derived from.
-    /// What no rule can judge is what the member takes such data for.
+    /// Labels a resource from its codes, its author's labels and its source records. If no rule can
+    /// classify it, the member's policy for unknown data applies.
     ///
-    /// - Parameter before: of the version that it follows.
+    /// - Parameter before: the previous version's sidecar.
     func label(_ write: inout PlannedWrite, _ resource: JSONView, before: Sidecar?) throws {
         let patient = write.sidecar.patient
         if write.sidecar.type == "Medication" {
             let label = SensitivityLabel(of: resource, by: sensitivity)
             write.medicine = Choice(names: label.codes)
         }
-        // What is about nobody gives nobody away.
+        // A non-clinical record without a patient needs no label.
         guard
             patient != nil || !write.related.isEmpty
                 || SensitivityLabel.isClinical(write.sidecar.type)
@@ -36,7 +36,7 @@ extension Planner {
                 continue
             }
             guard found.data.subject == patient else { continue }
-            // Nobody learns from a label of their own what is hidden from them, nor ends it.
+            // A source hidden from the author adds no class, which would leak, and drops none.
             let isKnown = try request.reader?.knows(found) ?? true
             classes.bits |= found.data.sensitivity.bits & (isKnown ? UInt32.max : former)
         }
@@ -47,7 +47,7 @@ extension Planner {
 }
 
 extension Records {
-    /// Finishes a write with what is kept beside the version that it follows.
+    /// Completes a write from the previous version's sidecar.
     ///
     /// - Parameter keepsLabel: `false` for a relabelling, which sets the label itself.
     package func finish(
@@ -63,8 +63,8 @@ extension Records {
         if keepsLabel, let before { try await keepLabel(of: before, in: &write) }
     }
 
-    /// The classes that a version belongs to, by the rules, though a mark declassifies it: the mark
-    /// came along from the version before, and speaks of what that one said. Of a new mark, none.
+    /// The classes that apply despite a declassification mark carried over from the previous
+    /// version, which covers only that version's content. None if the mark is new.
     private func added(
         _ judged: Choice<Sensitivity>, to record: Identifier
     ) async throws -> Choice<Sensitivity> {
@@ -86,8 +86,8 @@ extension Choice<Sensitivity> {
 }
 
 extension [PlannedWrite] {
-    /// Lets the writes of one transaction be about whom, and as sensitive as, those are that they
-    /// name, whichever comes first.
+    /// Propagates patients and sensitivity along references between the writes of one transaction,
+    /// in any order.
     mutating func inherit() {
         let mayInherit = contains {
             !$0.related.isEmpty || !$0.sidecar.awaited.isEmpty || !$0.sidecar.sensitivity.isEmpty

@@ -4,20 +4,18 @@ import SearchIndex
 import Synchronization
 import Vault
 
-/// Whom resources are about.
+/// Determines a resource's patient.
 extension Planner {
-    /// Says whom a resource is about: the Patient whom it names by a reference, or by an identifier
-    /// that one Patient alone has, or one alone of those that no other replaced; else whoever the
-    /// records are about that it names.
+    /// Sets a resource's patient: by reference, else by an identifier unique to one Patient (or to
+    /// one that is not replaced), else from the records that it references.
     ///
-    /// Also where a Patient whom it refers to is not there yet: files that are loaded side by side
-    /// come in any order.
+    /// The referenced Patient need not exist yet, since parallel loads arrive in any order.
     ///
-    /// - Parameter before: of the version that it follows.
+    /// - Parameter before: the previous version's sidecar.
     func findPatient(_ write: inout PlannedWrite, _ resource: JSONView, before: Sidecar?) throws {
         if PatientCompartment.isPatient(resource) {
-            // Authors choose the ids of what they stamp. By another Patient's they would get at
-            // that one's records.
+            // Authors choose the ids of signed writes. Reusing another Patient's id would give
+            // access to that patient's records.
             if let other = try index.current(type: "Patient", fhirID: write.sidecar.fhirID),
                 other.record != write.record
             {
@@ -35,8 +33,8 @@ extension Planner {
         }
     }
 
-    /// Whose a record was that goes on naming a Patient who is not there. Where that one alone was
-    /// erased, the name means nobody any more, and what the patient said holds for the record.
+    /// The previous patient of a record that still references a missing Patient. If only the
+    /// Patient was erased, the record stays under that patient's consent rules.
     private func former(
         _ id: String, of record: Identifier, _ before: Sidecar?
     ) throws -> Identifier? {
@@ -56,7 +54,7 @@ extension Planner {
             let identifier: TokenMatch =
                 system.map { .exact(system: $0, code: value) } ?? .noSystem(code: value)
             let named = IndexClause.token(parameter: "identifier", anyOf: [identifier])
-            // Of somebody who was registered twice, the one that goes on is meant.
+            // Among merged duplicates, prefer the surviving Patient.
             for more in [[ReplacedMark.absent], []] {
                 let query = IndexQuery(
                     type: "Patient", clauses: [named, CopyMark.absent] + more, limit: 2)
@@ -71,7 +69,7 @@ extension Planner {
         _ write: inout PlannedWrite, _ related: [(type: String, id: String)]
     ) throws {
         for (type, id) in related {
-            // Nobody learns from where their own is filed what is hidden from them.
+            // Skip hidden records, or the filing would reveal their patient.
             guard let found = try index.found(type: type, fhirID: id),
                 let patient = found.data.subject, try request.reader?.knows(found) ?? true
             else { continue }
@@ -98,7 +96,7 @@ final class KnownPatients: Sendable {
 }
 
 extension Indexer {
-    /// The patient in whose compartments the records of a Patient's FHIR id are kept.
+    /// The key scope's patient id for a Patient's FHIR id.
     func patient(named id: String) throws -> Identifier {
         do {
             return try vault.keystore.patient(named: id) { [index] in
@@ -111,7 +109,7 @@ extension Indexer {
         }
     }
 
-    /// Whom a version is about, by what the program knows now.
+    /// A version's patient, by this release's rules.
     func patient(of sidecar: Sidecar, _ content: [UInt8]) throws -> Identifier? {
         guard let id = try sidecar.overlookedPatient(in: content) else { return sidecar.patient }
         return try patient(named: id)
@@ -119,8 +117,8 @@ extension Indexer {
 }
 
 extension Sidecar {
-    /// The id of a Patient whom a resource names that an earlier version of the program took to be
-    /// about nobody; `nil` for every other one.
+    /// The id of the referenced Patient, if an earlier release filed the resource under no patient;
+    /// otherwise `nil`.
     package func overlookedPatient(in content: [UInt8]) throws -> String? {
         guard patient == nil, form == .fhirJSON else { return nil }
         let resource = try JSONDocument(parsing: try served(content)).root

@@ -7,7 +7,7 @@ import NodeSupport
 package import struct LedgerCore.Digest
 
 extension Planner {
-    /// What a write is about, before its references are resolved.
+    /// The record that a write targets, before its references are resolved.
     package struct Target {
         package var record: Identifier
         package var previous: UInt32

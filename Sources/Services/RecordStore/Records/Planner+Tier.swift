@@ -4,8 +4,8 @@ import LedgerRuntime
 import NodeSupport
 
 extension Planner {
-    /// Refuses to write by a weaker proof of who asks than their member wants for it. By their own
-    /// key everybody may.
+    /// Refuses a write authenticated more weakly than the member's policy requires. The caller's
+    /// own key always suffices.
     ///
     /// - Throws: `NodeError`: `forbidden`.
     func requireTier() throws {

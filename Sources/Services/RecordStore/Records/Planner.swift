@@ -7,8 +7,8 @@ import LedgerRuntime
 import NodeSupport
 import struct LedgerCore.Digest
 
-/// Decides what a write is, against the state and index of this moment: which record, which
-/// version, which claims. The contracts have the last word.
+/// Chooses a write's record, version and reservations from the current state and index. The
+/// contracts remain authoritative.
 package struct Planner {
     let index: RecordIndex
     let state: LedgerState
@@ -17,12 +17,12 @@ package struct Planner {
     let nowMs: UInt64
     /// The weakest `Tier` of authentication that may write; 0 where the author signs.
     let leastTier: UInt32
-    /// Whether resources are committed to by their elements: as the author did, else wherever the
-    /// ledger takes it.
+    /// Whether commitments cover individual elements: the author's choice, or else whenever the
+    /// ledger supports it.
     let byElements: Bool
     /// Commitments that were made already, by position.
     var commitments: [Commitment] = []
-    /// The patient in whose compartments the records of a Patient's FHIR id are kept.
+    /// The key scope's patient id for a Patient's FHIR id.
     let patient: @Sendable (_ fhirID: String) throws -> Identifier
     let sensitivity: SensitivityTable
     let validator = ResourceValidator()
@@ -34,7 +34,7 @@ package struct Planner {
         let type: String
         let resource: JSONView
         let ifNoneExist: String?
-        /// Which of the request's writes it is; seeds the stamped ids.
+        /// Its index among the request's writes, from which a `Cairn-Stamp` derives ids.
         let position: Int
     }
 
@@ -54,18 +54,17 @@ package struct Planner {
         let query = try condition(type: type, ifNoneExist, for: resource)
         let criteria = query.canonicalCriteria
         target.conditional = true
-        // What an identifier names must not be there twice. By anything else somebody could ask
-        // what a hidden record says, so to that it is not there.
+        // Identifiers must be unique, so they also match hidden records. Other criteria must not,
+        // or they could probe a hidden record's content.
         let isNamed = query.criteria.count == 1 && query.criteria.allSatisfy(\.isIdentifier)
         let known = request.reader?.scope ?? RecordIndex.everything
         let scope = isNamed ? RecordIndex.everything : known
         var claims = reservationKeys.condition(type: type, criteria: criteria)
         var passed: [VersionRow] = []
-        // A claim whose row is not in the index yet belongs to a block that is being published.
+        // A reservation whose record is not indexed yet belongs to a block being published.
         while let holder = try holder(of: claims), let row = try index.current(record: holder) {
             let ofHolder = try condition(type: type, ifNoneExist, for: resource, id: row.fhirID)
-            // What is sent under the number of somebody who was registered twice is for the Patient
-            // that goes on.
+            // A replaced Patient does not satisfy the condition: the surviving one should.
             if try !row.deleted && !index.isReplaced(row)
                 && !index.matches(ofHolder, atMost: 1, in: scope).isEmpty
             {
@@ -73,10 +72,10 @@ package struct Planner {
                 target.satisfiedBy = row
                 break
             }
-            // It may have been let go since: the state is ahead of the index.
+            // The reservation may have been released: the state is ahead of the index.
             guard try self.holder(of: claims) == holder else { break }
-            // Its holder is hidden from the author, or does not meet it. Another claim stands in
-            // for it: without any, two equal creates would tell of a hidden record.
+            // The holder is hidden from the author, or does not match. Take a derived reservation:
+            // without one, two equal creates would reveal the hidden record.
             passed.append(row)
             let next = "\(criteria)&\(holder)"
             claims = passed.count < 16 ? reservationKeys.condition(type: type, criteria: next) : []
@@ -96,7 +95,7 @@ package struct Planner {
         return target
     }
 
-    /// The record that holds a conditional create's claims.
+    /// The record that holds a conditional create's reservations.
     private func holder(of claims: [Digest]) throws -> Identifier? {
         for claim in claims {
             let held = try state.claim(claim, of: request.caller.member, nowMs: nowMs)
@@ -114,7 +113,7 @@ package struct Planner {
             position: position)
     }
 
-    /// The same after the version that was found. If another one came since, the ledger refuses.
+    /// The target that follows `current`. The ledger refuses it if a newer version exists.
     func updateTarget(
         after current: VersionRow?, type: String, id: String, ifMatch: String?, position: Int
     ) throws -> Target {
@@ -125,7 +124,7 @@ package struct Planner {
                 .forbidden, "another \(type) has this id, and you may not see it",
                 hint: "let the server choose an id: POST it")
         }
-        // Before a condition is compared: a copy's version says nothing to whoever wants to write.
+        // Before `If-Match`: a copy cannot be written, whatever its version.
         if let record = current?.record ?? Identifier(hex: id) {
             try state.requireOwn(record, request.caller.member)
         }
@@ -137,7 +136,7 @@ package struct Planner {
                 position: position,
                 lastUpdatedMs: max(Int64(clamping: nowMs), current.lastUpdatedMs + 1))
         }
-        // Under the id of an erased record nothing else may be meant.
+        // An erased record's id must not be reused.
         if let record = Identifier(hex: id), let erasure = try state.erasure(of: record) {
             throw NodeError(erased: erasure)
         }
@@ -290,8 +289,8 @@ package struct Planner {
         return SymmetricKey(size: .bits256).withUnsafeBytes { Digest($0) } ?? .zero
     }
 
-    /// Gives the write its compartment, and ends or carries on the claims that its record holds.
-    /// `before`: of the version that it follows.
+    /// Sets the write's patient and label, and releases or keeps its record's reservations.
+    /// `before` is the previous version's sidecar.
     func finish(_ write: inout PlannedWrite, before: Sidecar?) throws {
         guard write.satisfiedBy == nil else { return }
         try requireTier()
@@ -304,11 +303,11 @@ package struct Planner {
             try request.reader?.requireFiles(namedIn: served)
             try request.reader?.requireOthersWord(on: write, served)
             try findPatient(&write, served, before: before)
-            // What it names may have been erased since: it is not for everybody then.
+            // Its referenced records may have been erased; it must keep its patient.
             if write.sidecar.patient == nil, !write.related.isEmpty {
                 write.sidecar.patient = before?.patient
             }
-            // A client's own id is one that it updates, also where nothing is there yet.
+            // A PUT under a client's id counts as an update, even if it creates the record.
             let isCreation =
                 write.previous == 0 && write.sidecar.fhirID == write.record.description
             try request.reader?.requireScope(
@@ -348,7 +347,7 @@ package struct Planner {
     private func matches(
         _ resource: JSONView, type: String, id: String, timeMs: Int64, criteria: String
     ) -> Bool {
-        // Claims are kept under canonical criteria, which parse as the query they came from did.
+        // Reservations store canonical criteria, which parse like the original query.
         guard let query = try? index.condition(type: type, QueryString.pairs(criteria), base: nil)
         else { return false }
         return query.matches(
@@ -358,8 +357,8 @@ package struct Planner {
 }
 
 extension SearchCriterion {
-    /// Whether it names something by whole identifiers. A system alone says what sort of thing it
-    /// is, and several at once what else it is called.
+    /// Whether it matches on complete identifier values. A system alone would reveal a record's
+    /// kind, and several criteria its other identifiers.
     fileprivate var isIdentifier: Bool { code == "identifier" && codes != nil }
 }
 

@@ -16,7 +16,7 @@ extension RecordIndex {
         }
     }
 
-    /// Whether a version brings a resource into being: its first, or the first after a deletion.
+    /// Whether a version creates its resource: the first, or the first after a deletion.
     func isCreation(_ row: VersionRow) throws -> Bool {
         guard !row.deleted else { return false }
         return try row.version == 1 || version(record: row.record, row.version - 1)?.deleted == true
@@ -24,7 +24,7 @@ extension RecordIndex {
 }
 
 extension Records {
-    /// A version as a line of a history, once it is decided that it may be read.
+    /// A history entry for a version that the caller may read.
     package func historyEntry(
         _ row: VersionRow, isDecided: Bool, room: ResponseMemoryBudget?
     ) async throws -> HistoryEntry {

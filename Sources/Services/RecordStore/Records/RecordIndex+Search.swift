@@ -5,10 +5,10 @@ package import SearchIndex
 
 /// FHIR searches as queries of the index.
 extension RecordIndex {
-    /// What one page has, and how to go on.
+    /// One page of matches and the next page's cursor.
     package struct Page: Sendable {
         package let found: [FoundRecord]
-        /// The records by which those hold their chains.
+        /// The records through which the matches satisfy chained parameters.
         package let linked: [FoundRecord]
         package let total: Int?
         package let nextCursor: String?
@@ -37,10 +37,10 @@ extension RecordIndex {
         }
     }
 
-    /// The first few matches of a query among this member's own records, whatever its page size. Of
-    /// somebody who was registered twice it is the Patient that goes on, where that one alone is.
+    /// The first few matches among this member's own records, ignoring the page size. If only one
+    /// match is not a replaced Patient, only that one is returned.
     ///
-    /// - Parameter prefersInUse: `false` gives the replaced Patients, too.
+    /// - Parameter prefersInUse: `false` returns the replaced Patients too.
     func matches(
         _ query: SearchQuery, atMost limit: Int, in scope: IndexScope, prefersInUse: Bool = true
     ) throws -> [VersionRow] {
@@ -49,7 +49,7 @@ extension RecordIndex {
         plan.limit = limit
         plan.wantsTotal = false
         plan.countOnly = false
-        // A page that ended early would say that nothing matches, or only one.
+        // Read all pages: one that ended early could miss matches.
         let found = try rows(plan, in: scope).map(\.row)
         guard found.count > 1, prefersInUse else { return found }
         plan.clauses.append(ReplacedMark.absent)
@@ -96,9 +96,9 @@ extension RecordIndex {
     }
 }
 
-/// Looks for parts of texts as searches do.
+/// Substring matching as in FHIR searches.
 package enum TextSearch {
-    /// Whether a part stands anywhere in a text, whatever the case and the accents.
+    /// Whether a text contains `part`, ignoring case and accents.
     package static func finds(_ part: String, in text: String) -> Bool {
         StringMatch.contains(part).matches(text)
     }

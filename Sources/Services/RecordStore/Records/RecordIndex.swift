@@ -11,14 +11,14 @@ package import struct LedgerCore.Digest
 package final class RecordIndex: Sendable {
     private let index: SearchIndex.Index
     let member: Identifier
-    /// For the node's own work.
+    /// The unrestricted scope, for the node's own work.
     static let everything = IndexScope.whole
-    /// What the ledger has and no index can.
+    /// Versions that are on the ledger but cannot be indexed.
     package let lost: LostVersions
     package let contributors: [any IndexContributor.Type]
     let tracker: ReindexTracker
 
-    /// What versions are indexed by, and searches may name.
+    /// The search parameters used for indexing and searching.
     package var parameters: SearchParameters { tracker.parameters }
 
     /// Opens it, made if absent.
@@ -42,7 +42,7 @@ package final class RecordIndex: Sendable {
         try RecordIndex.telling { try body(index) }
     }
 
-    /// Says what to do where the disk is full, or gave back other pages than were written.
+    /// Translates full-disk and corruption errors into `NodeError`s with hints.
     private static func telling<Result>(_ body: () throws -> Result) throws -> Result {
         do {
             return try body()
@@ -59,8 +59,8 @@ package final class RecordIndex: Sendable {
         }
     }
 
-    /// Tells the index of a stopped node that it is as far as the ledger, where no record of the
-    /// blocks between has content: what measures a ledger alone makes such blocks.
+    /// Advances a stopped node's index to the ledger's head without indexing. Only for blocks whose
+    /// records have no content, as ledger benchmarks write.
     package static func moveToHead(of directory: DataDirectory) throws {
         let state = try RocksLedgerStore(directory: directory.state, readOnly: true)
         defer { state.close() }
@@ -73,7 +73,7 @@ package final class RecordIndex: Sendable {
     /// The height up to which every block is in the index.
     package var appliedHeight: UInt64? { get throws { try ask { try $0.appliedHeight } } }
 
-    /// Gives the space of the write-ahead log back whenever writes pause, until it is cancelled.
+    /// Truncates the write-ahead log whenever writes pause, until cancelled.
     package func tend() async {
         while (try? await Task.sleep(for: .seconds(2))) != nil {
             // A long query or a full disk puts it off until the next time.
@@ -81,7 +81,7 @@ package final class RecordIndex: Sendable {
         }
     }
 
-    /// Gives the database back. Nothing is called after it.
+    /// Closes the database. No call may follow.
     package func close() throws { try index.close() }
 
     /// The newest version of a resource, deleted or not.
@@ -115,7 +115,7 @@ package final class RecordIndex: Sendable {
         try ask { try $0.version(row.record, UInt64(row.version)) }?.transaction
     }
 
-    /// The patient in whose compartment a record is: that patient's record.
+    /// The id of the patient that a record is filed under.
     package func subject(of record: Identifier) throws -> Identifier? {
         try ask { try $0.resource(record: record) }?.subject
     }
@@ -127,12 +127,12 @@ package final class RecordIndex: Sendable {
         }.sorted { $0.row.version > $1.row.version }
     }
 
-    /// Lets the key of its pages follow from another storage root key. Blocking.
+    /// Derives the page key from a new storage root key. Blocking.
     package func renew(storageRootKey: SymmetricKey) throws {
         try ask { try $0.renew(storageRootKey: storageRootKey) }
     }
 
-    /// Forgets records and everything that searches found them by.
+    /// Removes records and all their search entries.
     package func erase(_ records: [Identifier]) throws {
         try ask { try $0.erase(records) }
         try loadCustomParameters()
@@ -144,14 +144,14 @@ package final class RecordIndex: Sendable {
         try ask { try $0.records(ofSubject: subject, type: type) }.map(row)
     }
 
-    /// How many these are.
+    /// The number of a patient's records.
     package func count(ofSubject subject: Identifier) throws -> Int {
         try ask { try $0.count(ofSubject: subject) }
     }
 
-    /// All that a query finds within a scope, page by page, up to its limit.
+    /// All matches of a query within a scope, up to its limit.
     ///
-    /// - Parameter isBrief: whether a page that ended early, for it took too long, will do.
+    /// - Parameter isBrief: read only one page, even if it timed out early.
     package func rows(
         _ query: IndexQuery, in scope: IndexScope, isBrief: Bool = false
     ) throws -> [FoundRecord] {
@@ -167,15 +167,15 @@ package final class RecordIndex: Sendable {
         return rows
     }
 
-    /// Hands over all that patients are found by, and all that is said of them.
+    /// Visits every patient's identifiers and record locators.
     func forEachPatientEntry(
         _ visit: (_ patient: Identifier, _ entry: PatientEntry) throws -> Void
     ) throws { try ask { try $0.forEachPatientEntry(visit) } }
 
-    /// What keys for an index elsewhere follow from.
+    /// The root key from which token index keys are derived.
     var rootOfOtherIndices: SymmetricKey? { index.rootOfOtherIndices }
 
-    /// Takes published blocks over in one index transaction.
+    /// Adds published blocks in one index transaction.
     func apply(_ blocks: [PublishedBlock]) throws {
         guard let last = blocks.last else { return }
         var batch = IndexBatch(appliedHeight: last.height)

@@ -5,7 +5,7 @@ package import Vault
 
 /// Files of any kind under `/fhir/Binary`: streamed in and out, never held whole.
 extension Records {
-    /// Begins to take a file; `id` replaces or creates a Binary under the client's id.
+    /// Starts a file upload; `id` replaces or creates a Binary under the client's id.
     package func beginFile(
         id: String? = nil, mediaType: String, ifMatch: String? = nil, _ request: WriteRequest
     ) async throws -> FileUpload {
@@ -28,8 +28,7 @@ extension Records {
         }
     }
 
-    /// Which record a file becomes a version of, what is kept beside it, and what opens its
-    /// commitment.
+    /// Plans a file's target record, sidecar and commitment secret.
     func planFile(
         id: String?, mediaType: String, ifMatch: String?, _ request: WriteRequest
     ) throws -> (Planner.Target, Sidecar, Digest) {
@@ -76,7 +75,7 @@ extension Records {
         return try await file(current, version: version)
     }
 
-    /// The same of a record that was found.
+    /// Version and media type of a Binary that was already looked up.
     package func file(
         _ current: VersionRow, version: String?, isDecided: Bool = false
     ) async throws -> StoredFile {
@@ -149,7 +148,7 @@ package final class RepeatedFile {
         }
     }
 
-    /// The answer of the earlier upload.
+    /// The earlier upload's outcome.
     package func finish() async throws -> WriteOutcome {
         guard expected.isEmpty, try await stored.next() == nil else {
             throw RepeatedWrite.isAnother
@@ -158,7 +157,7 @@ package final class RepeatedFile {
     }
 }
 
-/// A file on its way in.
+/// A file upload in progress.
 package final class FileUpload {
     private let records: Records
     private let request: WriteRequest
@@ -181,7 +180,7 @@ package final class FileUpload {
         self.upload = upload
     }
 
-    /// Seals the next piece. Waits for the providers where they are slower than the sender.
+    /// Encrypts and stores the next piece, with backpressure from the storage backends.
     package func append(_ bytes: [UInt8]) async throws {
         sidecar.contentBytes += UInt64(bytes.count)
         try records.checkLength(sidecar.contentBytes)
@@ -193,7 +192,7 @@ package final class FileUpload {
         }
     }
 
-    /// Forgets what was taken so far.
+    /// Discards what was received so far.
     package func abandon() async { await upload.abandon() }
 
     /// Commits the file.

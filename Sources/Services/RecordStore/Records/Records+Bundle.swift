@@ -11,8 +11,8 @@ extension Records {
         package let entries: [EntryOutcome]
         /// The transaction that wrote a transaction bundle.
         package let transaction: String?
-        /// The answer of an earlier request under the same idempotency key, given again; for a
-        /// batch, of every entry that wrote something.
+        /// Whether this replays an earlier response under the same idempotency key; for a batch,
+        /// whether every entry that wrote does.
         package var isReplay = false
     }
 
@@ -145,8 +145,8 @@ extension Records {
             transaction: committed?.receipt.transaction.description)
     }
 
-    /// Answers the entries that only read before anything is written: one that cannot be answered
-    /// refuses the transaction. Whatever reads what the transaction itself writes comes later.
+    /// Runs the read entries before writing, so that a failing one refuses the transaction. Reads
+    /// of what the transaction itself writes run later.
     private func checkReads(
         _ bundle: BundleReader, _ request: WriteRequest, since start: ContinuousClock.Instant
     ) async throws {
@@ -178,7 +178,7 @@ extension Records {
         let named = Set(bundle.entries.compactMap { $0.request?.interaction.changedRecord })
         var rest = earlier[...]
         var entries = [EntryOutcome]()
-        // Those ahead that wrote something: of deletions, not all did.
+        // Remaining entries that certainly wrote; a deletion may not have.
         var ahead = repeats.count { $0?.deletes == false }
         for (entry, repeated) in zip(bundle.entries, repeats) {
             guard let repeated else {
@@ -186,7 +186,7 @@ extension Records {
                 continue
             }
             if repeated.deletes {
-                // Of one that was erased since, nobody can say what it was called.
+                // An erased record has no row to compare, so go by the count.
                 let isNext =
                     rest.first?.row.map { row in
                         row.deleted && row.type == repeated.type
@@ -200,7 +200,7 @@ extension Records {
             ahead -= 1
             guard let next = rest.popFirst() else { throw RepeatedWrite.isAnother }
             try await check(next, repeats: repeated)
-            // What made the write needless then may be hidden by now.
+            // The record that satisfied the condition may be hidden by now.
             if next.effect == .unchanged, let row = next.row {
                 try request.reader?.requireKnown(row)
             }
@@ -212,8 +212,8 @@ extension Records {
 
     // MARK: Batch
 
-    /// Entries stand alone; they are committed side by side, each under its own intent. Those with
-    /// the same target keep their order.
+    /// Commits entries concurrently, each under its own intent. Those with the same target keep
+    /// their order.
     private func batch(
         _ bundle: BundleReader, _ request: WriteRequest
     ) async throws -> BundleOutcome {
@@ -283,8 +283,8 @@ extension Records {
 }
 
 extension BundleEntry {
-    /// Refuses Subscriptions: among the records there seem to be none, and one that is deleted
-    /// there goes on.
+    /// Refuses Subscriptions, which are not records: a read would find none, and a delete would not
+    /// end one.
     fileprivate func requireRecord() throws {
         guard request?.interaction.type == "Subscription" else { return }
         throw NodeError(
@@ -293,7 +293,7 @@ extension BundleEntry {
             hint: "send it as a separate request to /fhir/Subscription")
     }
 
-    /// What a repetition of the entry must ask for; `nil` for one that writes nothing.
+    /// What a retry of the entry must match; `nil` if it writes nothing.
     fileprivate var repeated: RepeatedWrite? {
         get throws {
             guard let request, request.interaction.writes else { return nil }

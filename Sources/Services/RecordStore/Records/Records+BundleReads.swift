@@ -3,18 +3,17 @@ import FHIR
 import FHIRSearch
 import NodeSupport
 
-/// What bundles ask for and do not write, and how entries come about side by side.
+/// Read entries of bundles, and concurrent processing of entries.
 extension Records {
     /// Entries of one bundle under way at once.
     private static let width = 128
 
-    /// What became of entries that stand alone, in their order.
+    /// Runs independent entries concurrently and returns their outcomes in order.
     ///
-    /// Each could tell of something hidden by how long it takes, and a thousand questions about one
-    /// record would add that up. So each waits for a full step of time, unless it names its record.
-    /// They wait together.
+    /// An entry's duration could reveal a hidden record, and many entries would amplify that. So
+    /// each waits for the next response time quantum, unless its outcome names its record.
     ///
-    /// - Parameter start: when the bundle was there.
+    /// - Parameter start: when the bundle was received.
     func sideBySide(
         _ entries: [BundleEntry], _ request: WriteRequest, since start: ContinuousClock.Instant,
         _ carryOut: @escaping @Sendable (BundleEntry) async -> EntryOutcome
@@ -45,7 +44,7 @@ extension Records {
         }
     }
 
-    /// The places of entries that go one after another: those that change the same target.
+    /// Groups the indices of entries that change the same target and must run in order.
     private static func sequences(_ entries: [BundleEntry]) -> [[Int]] {
         var sequences: [[Int]] = []
         var places: [String: Int] = [:]
@@ -72,7 +71,7 @@ extension Records {
         return Dictionary(uniqueKeysWithValues: zip(entries.map(\.index), outcomes))
     }
 
-    /// What became of an entry whose failure is its own.
+    /// Runs an entry, turning an error into a failed outcome.
     func outcome(of body: () async throws -> EntryOutcome) async -> EntryOutcome {
         do {
             return try await body()
@@ -183,7 +182,7 @@ extension Records {
 }
 
 extension Records.EntryOutcome {
-    /// Whether it says which record it is about: then nothing hidden had a part in it.
+    /// Whether it identifies its record, in which case nothing hidden affected it.
     fileprivate var namesRecord: Bool {
         switch self {
         case .read: true

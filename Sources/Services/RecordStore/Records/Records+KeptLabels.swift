@@ -4,15 +4,15 @@ import LedgerCore
 
 /// A write never lowers a record's label; only a privacy officer's relabelling does.
 extension Records {
-    /// Gives a version the classes that it would lose. They are served in its `meta.security`, so
-    /// they also hold when the rules are applied again.
+    /// Restores the classes that a new version would lose. They are served in its `meta.security`,
+    /// so they also hold when the rules are applied again.
     ///
-    /// - Parameter before: of the version that it follows.
+    /// - Parameter before: the previous version's sidecar.
     func keepLabel(of before: Sidecar, in write: inout PlannedWrite) async throws {
         var lost = before.sensitivity.bits & ~write.sidecar.sensitivity.bits
         guard lost != 0, write.sidecar.form == .fhirJSON else { return }
         if let former = before.patient, let patient = write.sidecar.patient, former != patient {
-            // What it inherited tells of the former patient's other records.
+            // Inherited classes would reveal the former patient's other records.
             lost &= try await ownClasses(of: write.record).bits
             guard lost != 0 else { return }
         }

@@ -12,7 +12,7 @@ extension Records {
         let settled: Set<String>
     }
 
-    /// Patches the newest version of a resource; again, where another write came between.
+    /// Patches the newest version of a resource, retrying after a concurrent write.
     package func patch(
         type: String, _ selector: ResourceSelector, with patch: ResourcePatch,
         ifMatch: String? = nil, _ request: WriteRequest

@@ -1,19 +1,19 @@
 package import LedgerCore
 import SearchIndex
 
-/// Records of people on the ledger, and where versions stand there.
+/// Links between records and people on the ledger, and versions' ledger positions.
 extension Records {
     /// The system of the identifier by which a Patient names the person on the ledger whose own
     /// record it is; its value is that person's id.
     package static let personSystem = "urn:cairn:person"
 
-    /// The patients that are a person's own record at this member: several, where one was
-    /// registered twice. What another one replaced comes last.
+    /// A person's own Patient records at this member: several if registered twice, with the
+    /// replaced ones last.
     package func patients(ofPerson person: Identifier) throws -> [VersionRow] {
         try resources("Patient", ofPerson: person)
     }
 
-    /// The resources of a type that say of themselves that they are this person.
+    /// The resources of a type that carry this person's identifier.
     package func resources(_ type: String, ofPerson person: Identifier) throws -> [VersionRow] {
         let own = IndexClause.token(
             parameter: "identifier",
@@ -25,8 +25,8 @@ extension Records {
         return rows.filter { !replaced.contains($0) } + replaced
     }
 
-    /// What the first resource of a type says that is this person, for greeting them: whoever sees
-    /// their own name leaves no note.
+    /// A person's own first resource of a type, for greeting them by name. This read is not
+    /// audited.
     package func introduction(
         _ type: String, of person: Identifier
     ) async throws -> StoredVersion? {
@@ -39,7 +39,7 @@ extension Records {
         try index.places(of: record)
     }
 
-    /// Where a version stands on the ledger.
+    /// A version's transaction and block height.
     package struct Place: Sendable {
         package let transaction: Digest
         package let height: UInt64

@@ -56,9 +56,8 @@ extension Records {
         return write.row
     }
 
-    /// On whose behalf the node writes until the members activate version 4 of the records
-    /// contract: one member of staff, whoever the record is about. An administrator, if they may
-    /// write.
+    /// The staff member on whose behalf the node writes until version 4 of the records contract is
+    /// active, whatever the patient. An administrator, if they may write.
     private func standIn() throws -> Identifier {
         let administratorsWrite = try ContractVersions.isActive(
             Contracts.Name.records.rawValue, ContractVersions.officersVersion, state.overlay)

@@ -5,12 +5,12 @@ import NodeSupport
 
 /// Answers to repeated requests: an idempotency key that was used before leads to its transaction.
 extension Records {
-    /// What the transaction under an idempotency claim wrote, one outcome per write; empty where
-    /// the claim is not held.
+    /// The outcomes of the transaction under an idempotency reservation, one per write; empty if
+    /// the reservation is not held.
     ///
-    /// The ledger knows of a transaction a moment before the index does: waits until both do.
+    /// Waits for the index, which lags slightly behind the ledger.
     ///
-    /// - Throws: `busy` where the index stays behind.
+    /// - Throws: `busy` if the index stays behind.
     func replay(_ claim: IdempotencyReservation) async throws -> [WriteOutcome] {
         for _ in 0..<Self.indexLooks {
             if let earlier = try indexed(claim) { return earlier }
@@ -24,7 +24,7 @@ extension Records {
     private static var indexLooks: Int { 500 }
     private static var indexLookMs: Int { 10 }
 
-    /// The outcomes under a claim; `nil` while its block is on its way into the index.
+    /// The outcomes under a reservation; `nil` until its block is indexed.
     private func indexed(_ claim: IdempotencyReservation) throws -> [WriteOutcome]? {
         guard let id = try transaction(under: claim), let found = try reader.transaction(id) else {
             return []
@@ -37,7 +37,7 @@ extension Records {
                 outcomes.append(WriteOutcome(effect: .unchanged, row: row, receipt: nil))
                 continue
             }
-            // What was erased since has no version, however long somebody waits.
+            // An erased record's version will never appear in the index.
             if try state.erasure(of: write.record) != nil {
                 outcomes.append(
                     WriteOutcome(effect: .unchanged, row: nil, receipt: nil, isReplay: true))
@@ -85,7 +85,7 @@ extension Records {
         guard isSame else { throw RepeatedWrite.isAnother }
     }
 
-    /// Whether a patch makes this version of the one before it.
+    /// Whether patching the previous version yields this one.
     private func isResult(_ row: VersionRow, of patch: ResourcePatch) async throws -> Bool {
         let earlier = try index.history(record: row.record).first { $0.version < row.version }
         guard let earlier, !earlier.deleted else { return false }
@@ -95,7 +95,7 @@ extension Records {
     }
 }
 
-/// What a write asks for, as far as a repetition of it must ask for the same.
+/// The parts of a write that a retry must repeat exactly.
 struct RepeatedWrite {
     var type: String
     /// `nil` where the server gives the id.

@@ -14,12 +14,11 @@ extension Records {
     package typealias Validation = @Sendable (Intent, [EStamp]) async throws -> Void
     private typealias Outcome = Result<SubmittedOutcome, NodeError>
 
-    /// Commits items; each stands alone. Those that come together are sealed, stamped and ordered
-    /// together.
+    /// Commits independent items, which are stored, signed and ordered in groups.
     ///
     /// - Parameters:
-    ///   - reader: what the caller may know of records that are there; `nil` hides nothing.
-    ///   - validate: refuses intents of other contracts by what only this node knows.
+    ///   - reader: the caller's access to existing records; `nil` hides nothing.
+    ///   - validate: checks intents of other contracts against this node's local data.
     package func submit(
         _ items: [SubmittedItem], caller: Caller, reader: (any WriteAuthorizer)?,
         validate: @escaping Validation
@@ -60,7 +59,7 @@ extension Records {
         return outcomes.map { $0 ?? .failure(NodeError(.damaged, "the item was not committed")) }
     }
 
-    /// What a caller reads of a failure.
+    /// Translates a failure into an API error.
     private static func problem(_ error: any Error) -> NodeError {
         switch error {
         case let error as NodeError: error
@@ -132,7 +131,7 @@ extension Records {
             throw NodeError(.badRequest, "a media type is too long")
         }
         let current = try current(write)
-        // Nothing follows what its author may not know of, as nothing follows what is not there.
+        // A hidden record gives the same conflict as an absent one.
         let isHidden =
             try current.map { try planner.request.reader?.hides($0, for: .update) ?? false }
             ?? false
@@ -164,8 +163,8 @@ extension Records {
         return planned
     }
 
-    /// The version that a write follows. The ledger knows of a record before the index does: what
-    /// it has not, needs no look into the index.
+    /// The version that a write follows. The ledger is ahead of the index, so a record that it
+    /// lacks needs no index lookup.
     private func current(_ write: RecordsCommand.Write) throws -> VersionRow? {
         if write.previous == 0, try state.overlay.value(.record(write.record)) == nil { return nil }
         return try index.current(record: write.record)

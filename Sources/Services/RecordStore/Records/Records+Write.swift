@@ -62,7 +62,7 @@ extension Records {
         try await delete(type: type, .id(id), ifMatch: ifMatch, request)
     }
 
-    /// The same of a resource that is named by its id, or by criteria that it alone matches.
+    /// Deletes a resource by id, or by criteria that only it matches.
     package func delete(
         type: String, _ selector: ResourceSelector, ifMatch: String? = nil, _ request: WriteRequest
     ) async throws -> WriteOutcome {
@@ -116,8 +116,8 @@ extension Records {
         }
     }
 
-    /// - Parameter isCommitted: whether the author has committed to the content, so that nothing
-    ///   has to be asked about how this is done.
+    /// - Parameter isCommitted: whether the author has already committed to the content, so the
+    ///   write tier and commitment format need no lookup.
     package func planner(_ request: WriteRequest, isCommitted: Bool = false) throws -> Planner {
         let isStamped = isCommitted || request.stamp != nil || request.caller.tier == .ownKey
         let patients = KnownPatients(committer.indexer)
@@ -130,8 +130,8 @@ extension Records {
             sensitivity: sensitivity)
     }
 
-    /// Plans and commits one write; plans anew where another one came between and the caller set no
-    /// condition that this would break.
+    /// Plans and commits one write, replanning after a concurrent write unless that breaks the
+    /// caller's condition.
     func single(
         _ request: WriteRequest, _ repeated: RepeatedWrite, on selector: ResourceSelector? = nil,
         _ plan: (Planner) async throws -> PlannedWrite?
@@ -184,7 +184,7 @@ extension Records {
         row.deleted ? .deleted : (try? index.isCreation(row)) == true ? .created : .updated
     }
 
-    /// Whether planning anew may help; else the refusal as the caller reads it.
+    /// Returns if replanning may help; otherwise throws the refusal as an API error.
     package func retry(_ refusal: LedgerRefusal, attempt: inout Int) throws {
         let again = ["version-conflict", "claim-held", "record-exists"].contains(refusal.reason)
         attempt += 1
@@ -193,7 +193,7 @@ extension Records {
         }
     }
 
-    /// The claim of the request's idempotency key.
+    /// The reservation for the request's idempotency key.
     func idempotencyReservation(_ request: WriteRequest, entry: Int) throws
         -> IdempotencyReservation?
     {
@@ -209,7 +209,7 @@ extension Records {
     }
 }
 
-/// A contract's refusal as callers read it.
+/// Translates a contract's refusal into an API error.
 package enum LedgerProblem {
     package static func error(_ reason: String) -> NodeError {
         switch reason {

@@ -6,8 +6,8 @@ package import NodeSupport
 package import Replication
 package import Vault
 
-/// FHIR's interactions over sealed records: what a request becomes before it is a transaction, and
-/// how it is read back.
+/// FHIR interactions on encrypted records: turns requests into transactions, and reads records
+/// back.
 ///
 /// Writes return when they are durable in chain and vault and visible in state and index. Every
 /// failure is a `NodeError`.
@@ -21,7 +21,7 @@ package final class Records: Sendable {
     package let clock: @Sendable () -> UInt64
     package let hearing: QuorumLease
 
-    /// Bounds of files.
+    /// File size limits.
     package let files: FileLimits
     let uploads: UploadTable
 
@@ -31,8 +31,8 @@ package final class Records: Sendable {
     /// Writes of one resource go one after another.
     package let turns = KeyedMutex()
 
-    /// How often a write is planned anew when another one came between. Those of the same resource
-    /// wait for each other; what is left are claims, files and intents that authors built.
+    /// Most planning attempts for a write. Writes to one resource are serialised, so conflicts come
+    /// only from reservations, files and author-built intents.
     static let attemptsMax = 16
 
     package init(
@@ -90,7 +90,7 @@ package final class Records: Sendable {
         return try await history(of: current, count: count, before: before, sinceMs: sinceMs)
     }
 
-    /// The same of a record that was found.
+    /// The history of a record that was already looked up.
     package func history(
         of current: VersionRow, count: Int, before: UInt32?, sinceMs: Int64? = nil,
         isDecided: Bool = false, room: ResponseMemoryBudget? = nil
@@ -143,8 +143,8 @@ package final class Records: Sendable {
         return row
     }
 
-    /// Fetches side by side what is not on this machine of versions that will be opened. That is
-    /// quicker than one after the other; a failure shows when they are opened.
+    /// Prefetches the remote fragments of versions in parallel. Failures surface when the versions
+    /// are opened.
     package func bring(_ rows: [VersionRow]) async {
         if rows.count > 1 { await vault.bring(rows.map(\.locator)) }
     }
@@ -152,10 +152,9 @@ package final class Records: Sendable {
     /// Opens one version: sidecar, and the content unless it is a file, which is streamed.
     ///
     /// - Parameters:
-    ///   - isDecided: whether it was decided that a copy may be read, also where no other member
-    ///     was heard.
-    ///   - room: of the answer that it is for.
-    ///   - inForce: shares that were in force a moment ago.
+    ///   - isDecided: whether access was already granted, so a copy needs no quorum lease.
+    ///   - room: the response's memory budget.
+    ///   - inForce: shares just found to be in force.
     package func open(
         _ row: VersionRow, isDecided: Bool = false, room: ResponseMemoryBudget? = nil,
         inForce: Set<Digest> = []
@@ -173,13 +172,13 @@ package final class Records: Sendable {
             try requireShared(sidecar, isDecided: isDecided, inForce: inForce)
             return StoredVersion(row: row, sidecar: sidecar, content: opened.content)
         } catch {
-            // Its keys go a moment before its row.
+            // An erasure destroys the keys just before the index row.
             if let erasure = try state.erasure(of: row.record) { throw NodeError(erased: erasure) }
             throw VaultProblem.error(error)
         }
     }
 
-    /// What is large is read once there is room for it.
+    /// Reads a version, waiting for memory budget if it is large.
     private func content(of row: VersionRow, _ room: ResponseMemoryBudget?) async throws
         -> OpenedVersion
     {
@@ -196,7 +195,7 @@ package final class Records: Sendable {
         throws
     {
         try state.requireShared(sidecar, nowMs: clock(), inForce: inForce)
-        // An emergency is not kept waiting for the others.
+        // Break-glass access needs no quorum lease.
         if !isDecided, let origin = sidecar.origin, let silence = hearing.silence,
             try state.share(origin.share)?.isByEmergency != true
         {
@@ -206,7 +205,7 @@ package final class Records: Sendable {
 }
 
 extension NodeError {
-    /// A deletion has nothing to serve.
+    /// The error for reading a deleted resource.
     package init(deleted row: VersionRow) {
         self.init(
             .gone, "this \(row.type) was deleted",
@@ -241,12 +240,12 @@ package struct SearchPage: Sendable {
     package let versions: [StoredVersion]
     package let total: Int?
     package let nextCursor: String?
-    /// Why copies of others' records are missing from it; `nil` where none are.
+    /// Why copies of other members' records are withheld; `nil` if none are.
     package var withheld: NodeError?
-    /// Documents of the patients that were named whose content nobody here can read: it may match,
-    /// too. On the first page alone.
+    /// The number of the searched patients' end-to-end encrypted documents, which might also match.
+    /// First page only.
     package let sealedDocuments: Int
-    /// What matches, and cannot be read at the moment.
+    /// Matches that cannot be read at the moment.
     package var unread: [VersionRow] = []
     /// By `_include` and `_revinclude`.
     package var included: [StoredVersion] = []
@@ -283,7 +282,7 @@ package struct HistoryPage: Sendable {
     package let total: Int?
     /// The `_cursor` of the next page; for one resource, the version below which it goes on.
     package let nextCursor: String?
-    /// What ended the record for good, and all its versions with it.
+    /// The erasure that removed the record and all its versions.
     package var erasure: ErasedRecord?
 
     package init(

@@ -22,7 +22,7 @@ final class ReferenceResolver {
     private var found: [String: String] = [:]
     /// What the transaction writes and deletes.
     private var written: [(entry: BundleEntry, target: Planner.Target)] = []
-    /// The same by type, once a conditional reference asked for it.
+    /// `written` by type, built when a conditional reference needs it.
     private var changed: [String: Changes] = [:]
 
     /// What an entry's resource will be.
@@ -39,18 +39,18 @@ final class ReferenceResolver {
     private struct Change {
         /// `Type/id`.
         let reference: String
-        /// What searches will find it by; `nil` where it is deleted.
+        /// Its search entries; `nil` if it is deleted.
         let entries: [SearchEntry]?
-        /// Whether another Patient goes on in its place.
+        /// Whether it is a Patient replaced by another.
         let isReplaced: Bool
     }
 
-    /// All of one type.
+    /// The changes to resources of one type.
     private struct Changes {
         private var all: [Change] = []
         /// `Type/id` of each.
         private(set) var references: Set<String> = []
-        /// Where those stand that have a code or identifier: thousands may be asked for one by one.
+        /// Indices into `all` by token code, since there may be thousands of lookups.
         private var places: [String: [Int]] = [:]
 
         mutating func add(_ change: Change) {
@@ -68,7 +68,7 @@ final class ReferenceResolver {
             }
         }
 
-        /// Those that have a code which the search names; all where it names none.
+        /// The changes with a code that the search names; all if it names none.
         private func candidates(_ search: SearchQuery) -> [Change] {
             for criterion in search.criteria {
                 guard let codes = criterion.codes else { continue }
@@ -78,7 +78,7 @@ final class ReferenceResolver {
         }
     }
 
-    /// - Parameter request: names the server's own address, and finds what its author may know of.
+    /// - Parameter request: supplies the server's base URL and the author's access.
     init(index: RecordIndex, _ request: WriteRequest, isTransaction: Bool) {
         self.index = index
         scope = request.reader?.scope ?? .whole
@@ -106,7 +106,7 @@ final class ReferenceResolver {
     /// The replacements for one resource.
     ///
     /// - Parameters:
-    ///   - fullURL: of the entry that it stands in: relative references count from there.
+    ///   - fullURL: of its entry, the base for relative references.
     ///   - settled: references that stay as they are.
     /// - Throws: `NodeError` for a conditional reference that matches none or several, for one that
     ///   may mean several entries, and for a `urn:uuid:` reference in a transaction that no entry
@@ -114,7 +114,7 @@ final class ReferenceResolver {
     func replacements(
         in resource: JSONView, fullURL: String? = nil, settled: Set<String> = []
     ) throws -> [(occurrence: ReferenceOccurrence, replacement: String)] {
-        // A document keeps its own names: inside of a Bundle, references are its entries' affair.
+        // References between the entries of a stored Bundle are left unchanged.
         let isBundle = resource["resourceType"]?.isString("Bundle") ?? false
         let inner = isBundle ? ReferenceResolver.fullURLs(resource) : []
         let root = isBundle ? nil : fullURL.flatMap { RESTfulURL($0)?.root } ?? base?.url
@@ -128,7 +128,7 @@ final class ReferenceResolver {
                 if text != occurrence.text { result.append((occurrence, text)) }
                 continue
             }
-            // Later nobody could tell a file of this server from one elsewhere.
+            // Make it relative: later, a local file's URL could not be told from a remote one.
             if occurrence.kind == .url, !isBundle, let own = base?.resource(occurrence.text),
                 own.hasPrefix("Binary/")
             {
@@ -167,8 +167,8 @@ final class ReferenceResolver {
         }
     }
 
-    /// The same of an entry without a `fullUrl`: many clients mean it by the id that it has in the
-    /// bundle, and somebody else may have that id here.
+    /// The new text of a reference to an entry without a `fullUrl`. Many clients use its id in the
+    /// bundle, which may be another resource's id here.
     private func unnamedEntry(_ occurrence: ReferenceOccurrence) throws -> String? {
         guard occurrence.kind != .uri, let meant = unnamed[occurrence.text] else { return nil }
         guard meant.count == 1 else {
@@ -179,9 +179,8 @@ final class ReferenceResolver {
         return meant.first
     }
 
-    /// A reference to one version stays one where the entry is that version. Where it is not, the
-    /// named version is not in the bundle: of a resource that gets another id here, the resource
-    /// itself is the nearest.
+    /// Resolves a versioned reference to the written version, if the entry is that version.
+    /// Otherwise it is kept, or loses its version if the resource gets a new id.
     private func entry(_ fullURL: String, _ version: String?, text: String) -> String? {
         guard let target = targets[fullURL] else { return nil }
         guard let version else { return target.reference }
@@ -228,7 +227,7 @@ final class ReferenceResolver {
         let made = changes.found(by: search)
         let found = rows.map(\.reference) + made.map(\.reference)
         guard found.count > 1 else { return found }
-        // Of somebody who was registered twice, the one that goes on is meant.
+        // Among merged duplicates, prefer the surviving Patient.
         let inUse =
             try rows.filter { try !index.isReplaced($0) }.map(\.reference)
             + made.filter { !$0.isReplaced }.map(\.reference)

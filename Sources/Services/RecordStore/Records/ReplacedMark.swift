@@ -1,8 +1,7 @@
 import FHIR
 package import SearchIndex
 
-/// What tells in the index that somebody was registered twice, and that another Patient goes on in
-/// the place of this one: a search row that no search parameter reaches.
+/// An internal index entry on a duplicate Patient that has a `replaced-by` link.
 package enum ReplacedMark {
     private static let parameter = "cairn-replaced"
     static let type = "Patient"
@@ -19,12 +18,12 @@ package enum ReplacedMark {
         entries.contains { $0.parameter == parameter }
     }
 
-    /// Holds for all that no other one replaced.
+    /// Matches records that are not replaced.
     package static var absent: IndexClause { .missing(parameter: parameter, true) }
 }
 
 extension RecordIndex {
-    /// Whether a record is a Patient in whose place another one goes on.
+    /// Whether a record is a Patient replaced by another.
     func isReplaced(_ row: VersionRow) throws -> Bool {
         guard row.type == ReplacedMark.type else { return false }
         return ReplacedMark.isIn(try ask { try $0.entries(row.record) })

@@ -2,16 +2,16 @@ import NodeSupport
 import Synchronization
 import Vault
 
-/// What the answer to one request may hold of records in memory.
+/// Limits the memory that records take in one response.
 package final class ResponseMemoryBudget: Sendable {
-    /// Waits until there is room for all that the request holds by then, beside other answers.
+    /// Waits until the node-wide budget has room for the request's total bytes.
     package typealias Make = @Sendable (_ bytes: Int) async throws -> Void
 
-    /// Answers up to this size ask for none: the number of connections bounds them.
+    /// Responses up to this size reserve nothing: the connection limit bounds them.
     package static let smallBytes = 1 << 20
     /// Bytes of one answer, unless a single resource has more.
     package static let bytesMax = 32 << 20
-    /// What a resource takes beside its content.
+    /// Memory overhead of a resource beyond its content.
     static let resourceBytes = 1 << 10
 
     package let make: Make?
@@ -47,11 +47,10 @@ package final class ResponseMemoryBudget: Sendable {
 }
 
 extension Records {
-    /// How many of these, from the first on, fit into one answer: a page ends there, and the next
-    /// one goes on. One always does.
+    /// How many leading rows fit into one response page; at least one always does.
     package func fitting(_ rows: [VersionRow], _ room: ResponseMemoryBudget?) async throws -> Int {
         guard rows.count > 1 || room?.isShared == true else { return rows.count }
-        // Whether one is a file its sidecar says: else they would be fetched one after the other.
+        // Prefetch: `sizeBytes` reads each Binary's sidecar, one at a time.
         if rows.first?.type == "Binary" { await bring(rows.filter { !$0.deleted }) }
         var (count, bytes) = (0, 0)
         for row in rows {
@@ -64,11 +63,11 @@ extension Records {
         return count
     }
 
-    /// What a version takes in memory. One that cannot be read says so when it is opened.
+    /// A version's size in memory. Read errors surface when it is opened.
     private func sizeBytes(_ row: VersionRow) async -> Int {
         if row.type == "Binary" {
             let sidecar = try? Sidecar(bytes: try await vault.openSidecar(row.locator))
-            // The bytes of a file come by themselves.
+            // A file's content is streamed separately.
             if sidecar?.form.isFile ?? true { return ResponseMemoryBudget.resourceBytes }
         }
         return ResponseMemoryBudget.resourceBytes + ((try? vault.contentSize(row.locator)) ?? 0)

@@ -2,13 +2,13 @@ import FHIR
 import Identity
 package import SearchIndex
 
-/// What tells documents in the index whose content their author sealed: a search row that no search
-/// parameter reaches. What is in them nobody here knows, so that searches say how many there are.
+/// An internal index entry on documents with end-to-end encrypted content. The node cannot search
+/// them, so searches report their number.
 package enum SealedMark {
     private static let parameter = "cairn-sealed"
     private static let code = "content"
 
-    /// Of a DocumentReference that names a sealed file; none of any other resource.
+    /// The entry for a DocumentReference to an end-to-end encrypted file; otherwise none.
     static func entries(of resource: JSONView) -> [SearchEntry] {
         guard resource["resourceType"]?.isString("DocumentReference") ?? false,
             let contents = resource["content"]
@@ -20,7 +20,7 @@ package enum SealedMark {
             ? [SearchEntry(parameter, .token(system: nil, code: code))] : []
     }
 
-    /// Holds for those alone.
+    /// Matches only marked records.
     private static var present: IndexClause {
         .token(parameter: parameter, anyOf: [.noSystem(code: code)])
     }
@@ -34,8 +34,8 @@ package enum SealedMark {
         }
     }
 
-    /// Finds those of the patients whom a search names, for its first page; `nil` where it names
-    /// none.
+    /// A query for the marked documents of the patients that a search names; `nil` if it names
+    /// none, or is not for a first page.
     package static func query(beside search: IndexQuery) -> IndexQuery? {
         let patients = search.clauses.compactMap(patients)
         guard !patients.isEmpty, search.cursor == nil, !search.countOnly else { return nil }
@@ -44,7 +44,7 @@ package enum SealedMark {
 }
 
 extension RecordIndex {
-    /// How many sealed documents there are of the patients that a search names, for its first page.
+    /// Counts the end-to-end encrypted documents of a search's patients, on its first page.
     package func sealedDocuments(_ search: IndexQuery, in scope: IndexScope) throws -> Int {
         guard var query = SealedMark.query(beside: search) else { return 0 }
         query.countOnly = true

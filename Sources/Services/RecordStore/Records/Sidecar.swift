@@ -4,7 +4,7 @@ import Identity
 package import LedgerCore
 import NodeSupport
 
-/// What this node adds to one version's content; sealed with it.
+/// The node's metadata for one version, encrypted with its content.
 package struct Sidecar: Equatable, Sendable {
     package var record: Identifier
     package var version: UInt32
@@ -18,13 +18,13 @@ package struct Sidecar: Equatable, Sendable {
     package var patient: Identifier?
     package var claims: [HeldReservation] = []
     package var contentBytes: UInt64 = 0
-    /// Where it comes from, where another member is its custodian.
+    /// The source, if this is a copy of another member's record.
     package var origin: Origin?
     /// Classes of sensitive data that it belongs to.
     package var sensitivity = Choice<Sensitivity>.none
-    /// The version in which an officer last said by hand how sensitive the record is; 0 for none.
+    /// The version in which an officer last relabelled the record; 0 for none.
     package var judgedIn: UInt32 = 0
-    /// `Type/id` of what it is derived from, and was not there when it was written.
+    /// `Type/id` of source records that did not exist when it was written.
     package var awaited: [String] = []
     /// Who wrote the versions before it.
     package var earlierAuthors: [Identifier] = []
@@ -32,11 +32,11 @@ package struct Sidecar: Equatable, Sendable {
     /// The source of a copy.
     package struct Origin: Hashable, Sendable {
         package let custodian: Identifier
-        /// Under which it may be read here.
+        /// The share under which it may be read here.
         package let share: Digest
-        /// Wrote it there.
+        /// The custodian's transaction that wrote it.
         package let transaction: Digest
-        /// Of an order: who gets its results, where it says so.
+        /// For an order, who receives its results, if stated.
         package var requester: Identifier?
         /// `AccessQuestion.contexts`, as the source knew them.
         package var contexts: [Identifier] = []
@@ -57,10 +57,10 @@ package struct Sidecar: Equatable, Sendable {
     /// What the content is. The raw values are the wire's.
     package enum Form: Int, Sendable {
         case fhirJSON = 1, raw, tombstone
-        /// A file that its author sealed: nobody here reads what is in it.
+        /// A file that its author encrypted end to end.
         case sealed
 
-        /// Of a file that is sent under a media type.
+        /// The form of a file with this media type.
         init(mediaType: String) {
             self = Envelope.isMediaType(mediaType) ? .sealed : .raw
         }
@@ -69,7 +69,7 @@ package struct Sidecar: Equatable, Sendable {
         package var isFile: Bool { self == .raw || self == .sealed }
     }
 
-    /// A conditional create's claim, with the criteria that the record must go on to match.
+    /// A conditional create's reservation, with the criteria that the record must keep matching.
     package struct HeldReservation: Hashable, Sendable {
         package let id: Digest
         package let criteria: String

@@ -1,10 +1,10 @@
 import Contracts
 package import LedgerCore
 
-/// An intent that its author built and stamped, with the contents it commits to. One reference, for
-/// it passes through many hands.
+/// An intent built and signed by its author, with the contents it commits to. A class, to avoid
+/// copying.
 package final class SubmittedItem: Sendable {
-    /// The intent as it was read; why it could not be, else.
+    /// The decoded intent, or the decoding error.
     package let intent: Result<ReceivedIntent, MalformedBytes>
     package let stamps: [EStamp]
     package let contents: [SubmittedContent]
@@ -30,7 +30,7 @@ package final class SubmittedItem: Sendable {
 package struct SubmittedContent: Sendable {
     package let content: [UInt8]
     package let secret: Digest
-    /// Sealed by the author's device; stored unread.
+    /// Whether the author's device encrypted it; it is then stored unread.
     package let isSealed: Bool
     package let mediaType: String
 
@@ -42,7 +42,7 @@ package struct SubmittedContent: Sendable {
     }
 }
 
-/// What a submitted item came to: accepted or refused, with its receipt.
+/// The result of a submitted item, accepted or refused, with its receipt.
 package struct SubmittedOutcome: Sendable {
     package let receipt: WriteReceipt
 }
@@ -50,14 +50,14 @@ package struct SubmittedOutcome: Sendable {
 /// Items of a request that go through the vault and to the ledger together: enough to share the
 /// cost of each step, and few enough that steps of several groups run side by side.
 enum SubmittedGroup {
-    /// Items of one group; a core plans and seals so many in some milliseconds.
+    /// Most items in a group; one core plans and encrypts them in a few milliseconds.
     static let itemsMax = 128
     /// Bytes of content of one group, unless a single item has more.
     static let bytesMax = 2 * 1024 * 1024
     /// Writes of one group, unless a single item has more: below what a pack takes.
     static let writesMax = 1_024
 
-    /// Neighbours of one kind, cut at the bounds. All items, each once.
+    /// Splits items into runs of one kind within the limits, covering each item once.
     static func cut(_ items: [SubmittedItem]) -> [Range<Int>] {
         var groups = [Range<Int>]()
         var start = 0

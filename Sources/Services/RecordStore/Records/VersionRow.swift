@@ -33,16 +33,16 @@ package struct VersionRow: Hashable, Sendable {
     package var etag: String { "W/\"\(version)\"" }
 }
 
-/// A version with what searches find it by: what the index takes over when its block is published.
+/// A version with its search entries, added to the index when its block is published.
 package struct IndexedVersion: Sendable {
     package let row: VersionRow
     package let patient: Identifier?
     package let entries: [SearchEntry]
-    /// What the decision has to know of it.
+    /// Its input to the access decision.
     package var access: AccessedData
     /// `Sidecar.awaited`.
     let awaited: [String]
-    /// Those by which `entries` were made.
+    /// The parameters that produced `entries`.
     let parameters: SearchParameters
 
     /// Reads from content and sidecar what the index holds of a version; also how the index is
@@ -92,7 +92,7 @@ package struct IndexedVersion: Sendable {
         access.dataMs = IndexedVersion.timeMs(entries, served) ?? row.lastUpdatedMs
     }
 
-    /// When what a version says was so, in ms since 1970.
+    /// A version's clinical date, in ms since 1970.
     package static func dataMs(of stored: StoredVersion) throws -> Int64 {
         try IndexedVersion(
             sidecar: stored.sidecar, content: stored.content, locator: stored.row.locator,
@@ -100,8 +100,8 @@ package struct IndexedVersion: Sendable {
         ).access.dataMs
     }
 
-    /// Where resources say when what they say was so that have no search parameter `date`: a
-    /// diagnosis, a prescription, an order.
+    /// Elements with the clinical date of resources that have no `date` search parameter, such as
+    /// diagnoses, prescriptions and orders.
     private static let timeElements = [
         "authored", "authoredOn", "billablePeriod", "created", "createdDateTime", "createdPeriod",
         "dateTime", "effectiveDateTime", "effectivePeriod", "identifiedDateTime",
@@ -110,9 +110,9 @@ package struct IndexedVersion: Sendable {
         "started", "whenHandedOver", "whenPrepared",
     ]
 
-    /// When what a resource says was so, where it says when.
+    /// A resource's clinical date, if it has one.
     private static func timeMs(_ entries: [SearchEntry], _ resource: JSONView) -> Int64? {
-        // What was measured repeatedly goes by its events, though a search also takes its bounds.
+        // A Timing is dated by its events, although searches also use its bounds.
         let events = resource["effectiveTiming"]?["event"]?.elements.compactMap(\.string) ?? []
         if let first = events.compactMap({ FHIRTime.range($0)?.lowMs }).min() { return first }
         let dates = entries.compactMap { entry -> Int64? in

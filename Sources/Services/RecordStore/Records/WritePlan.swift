@@ -4,7 +4,7 @@ package import Identity
 package import LedgerCore
 import Vault
 
-/// One write on its way: decided, validated, not yet sealed.
+/// A planned and validated write that is not yet stored.
 package struct PlannedWrite: Sendable {
     package let record: Identifier
     /// The version it follows; 0 creates.
@@ -14,9 +14,9 @@ package struct PlannedWrite: Sendable {
     let commitment: Commitment
     package var sidecar: Sidecar
     let locator: Identifier
-    /// Claims that this write takes.
+    /// Reservations that this write takes.
     var claims: [(id: Digest, kind: Attachment.Claim.Kind)] = []
-    /// Claims that end with it.
+    /// Reservations that it releases.
     var released: [Digest] = []
     /// An `ifNoneExist` was given.
     var conditional = false
@@ -24,13 +24,13 @@ package struct PlannedWrite: Sendable {
     var satisfiedBy: VersionRow?
     /// `Type/id` of what it is derived from.
     var sources: [String] = []
-    /// `Type/id` of records that may say whom it is about, where it says that by nothing else.
+    /// `Type/id` of referenced records that may supply its patient, if nothing else does.
     var related: [String] = []
-    /// What the rules say of a resource that came with a mark by which it is declassified.
+    /// The classes that the rules give a resource with a declassification mark.
     var judged: Choice<Sensitivity>?
-    /// Of a Medication, how sensitive it is that somebody takes it. It is about nobody itself.
+    /// For a Medication, which has no patient, the sensitivity of taking it.
     var medicine = Choice<Sensitivity>.none
-    /// Where the content was streamed to the vault beforehand.
+    /// Set if the content was already streamed to the vault.
     var uploaded: SealedVersion?
 
     /// The row that the version will have.
@@ -45,12 +45,12 @@ package struct PlannedWrite: Sendable {
 /// Who asks for a write, and how.
 package struct WriteRequest: Sendable {
     package let caller: Caller
-    /// The author's own stamp, where the request carried one.
+    /// The author's `Cairn-Stamp`, if the request carried one.
     package let stamp: StampedRequest?
     package let idempotencyKey: String?
-    /// The server's own address, as the request names it: what tells references to its resources.
+    /// The server's base URL in this request, for recognising local references.
     package let base: ServerBase?
-    /// What the caller may know of records that are there; `nil` hides nothing.
+    /// The caller's access to existing records; `nil` hides nothing.
     package private(set) var reader: (any WriteAuthorizer)?
 
     package init(
@@ -64,7 +64,7 @@ package struct WriteRequest: Sendable {
         self.base = base
     }
 
-    /// The same for entries whose answers are in memory together.
+    /// A copy for entries whose responses share one memory budget.
     func together() -> WriteRequest {
         var request = self
         request.reader = reader?.together()
@@ -72,7 +72,7 @@ package struct WriteRequest: Sendable {
     }
 }
 
-/// What a write came to.
+/// The result of a write.
 package struct WriteOutcome: Sendable {
     /// What became of the record.
     package enum Effect: Sendable, Hashable {
@@ -85,7 +85,7 @@ package struct WriteOutcome: Sendable {
     /// `nil` where a record that never existed was deleted.
     package let row: VersionRow?
     package let receipt: WriteReceipt?
-    /// The answer of an earlier request under the same idempotency key, given again.
+    /// Whether this replays an earlier response under the same idempotency key.
     package let isReplay: Bool
     /// A small resource that was just written, so that the response need not read it back.
     package var written: StoredVersion?
@@ -100,7 +100,7 @@ package struct WriteOutcome: Sendable {
     }
 }
 
-/// The contracts refused: by its reason a caller may plan anew.
+/// A contract's refusal; the reason tells the caller whether to replan.
 package struct LedgerRefusal: Error {
     let reason: String
     let receipt: WriteReceipt?

@@ -44,10 +44,10 @@ package struct CustomParameter: Codable, Equatable, Sendable {
 }
 
 extension ReindexState {
-    /// The custom parameters by which all records are indexed.
+    /// The custom parameters that are fully indexed.
     package var indexed: [CustomParameter] { custom.filter { job(for: $0) == nil } }
 
-    /// Those of R4 and `indexed`.
+    /// The R4 parameters plus `indexed`.
     package var indexedParameters: SearchParameters {
         var state = self
         state.custom = indexed
@@ -59,7 +59,7 @@ extension ReindexState {
         var parameters = SearchParameters.standard
         parameters.isComplete = upgrade == nil
         for custom in custom {
-            // Where an upgrade refuses what was accepted before, loading the definitions says so.
+            // If an upgrade rejects a stored definition, loading the definitions reports it.
             guard let kind = SearchKind(rawValue: custom.kind),
                 let expression = try? FHIRPathExpression(custom.expression)
             else { continue }

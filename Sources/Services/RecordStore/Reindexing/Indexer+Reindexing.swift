@@ -9,7 +9,7 @@ extension Indexer {
     package func reindex(
         _ row: IndexRow, with parameters: SearchParameters
     ) async throws -> ReindexedRow {
-        // A file can be larger than the memory, and no search looks into it.
+        // A file can be larger than memory, and its content is not searched.
         var sidecar: Sidecar
         let content: [UInt8]
         if row.type == "Binary" {

@@ -18,7 +18,7 @@ package struct InactiveParameter: Equatable, Sendable {
 /// index alone, before the write that changes them returns.
 struct ParameterDefinition: Sendable {
     static let type = "SearchParameter"
-    /// Of the mark.
+    /// The mark's internal index parameter.
     static let parameter = "cairn-search-parameter"
     /// Active custom parameters of a member. Each is evaluated at every write of its types.
     static let activeMax = 100

@@ -9,7 +9,7 @@ package struct ReindexSnapshot: Sendable {
     package fileprivate(set) var state: ReindexState
     /// SearchParameter resources that have no effect.
     package fileprivate(set) var inactive: [InactiveParameter] = []
-    /// What follows from both.
+    /// The search parameters derived from `state` and `inactive`.
     package fileprivate(set) var parameters: SearchParameters
     /// Goes up whenever the active parameters change.
     fileprivate var revision = 0
@@ -17,8 +17,8 @@ package struct ReindexSnapshot: Sendable {
 
 /// Keeps a `ReindexSnapshot` in step with the index.
 final class ReindexTracker: Sendable {
-    /// Held during every write of entries, so that none passes a change of the parameters
-    /// unnoticed. It guards the definitions that were checked, by their marks.
+    /// Held during every write of entries, so that none races a parameter change. It also guards
+    /// the cache of checked definitions, keyed by mark.
     fileprivate let writing = Mutex<[String: ParameterDefinition]>([:])
     /// Changed only under `writing`; readers do not wait for the disk.
     fileprivate let current: Mutex<ReindexSnapshot>
@@ -34,8 +34,8 @@ extension RecordIndex {
     /// What is being reindexed now.
     package var reindexing: ReindexSnapshot { tracker.current.withLock { $0 } }
 
-    /// Whether it has the marks that decisions rest on, such as who has left and which
-    /// prescriptions go on. Release 0.4.0 wrote all of them, as reading 3.
+    /// Whether the index has the marks that access decisions need, such as care team departures and
+    /// active prescriptions. They exist since index reading 3 (release 0.4.0).
     package var hasAllMarks: Bool { get throws { try ask { try $0.storedReading } >= 3 } }
 
     /// The answer to a search by a parameter that is not indexed yet. It gives no number of
@@ -83,7 +83,7 @@ extension RecordIndex {
                 next.state.jobs[place].position = position
             }
             try store(next, rows)
-            // An earlier version's index had no marks of definitions.
+            // An earlier release's index had no marks for definitions.
             if rows.contains(where: { $0.row.type == ParameterDefinition.type }) {
                 try loadCustomParameters(&definitions)
             }

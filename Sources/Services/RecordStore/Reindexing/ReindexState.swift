@@ -26,7 +26,7 @@ package struct ReindexState: Codable, Equatable, Sendable {
     package internal(set) var jobs: [Job] = []
 
     static let metaKey = "reindex"
-    /// The job that brings an earlier version's entries up to this program's.
+    /// The job that upgrades an earlier release's entries.
     static var upgradeName: String { "reading-\(Index.reading)" }
 
     /// The state of an index, with a job for its upgrade where it needs one.
@@ -37,7 +37,7 @@ package struct ReindexState: Codable, Equatable, Sendable {
             self = stored
         }
         guard try !index.isCurrent, upgrade == nil else { return }
-        // An upgrade to an earlier reading that was not finished.
+        // Drop an unfinished upgrade to an earlier reading.
         jobs.removeAll { $0.types == nil }
         jobs.append(
             Job(
@@ -49,10 +49,10 @@ package struct ReindexState: Codable, Equatable, Sendable {
         get throws { (ReindexState.metaKey, [UInt8](try JSONEncoder().encode(self))) }
     }
 
-    /// The job after which the standard parameters are indexed; `nil` where they are.
+    /// The job that must finish before the standard parameters are fully indexed, if any.
     package var upgrade: Job? { jobs.first { $0.name == ReindexState.upgradeName } }
 
-    /// The job after which a custom parameter is indexed; `nil` where it is.
+    /// The job that must finish before a custom parameter is fully indexed, if any.
     package func job(for parameter: CustomParameter) -> Job? {
         jobs.first { $0.name == parameter.entryName }
     }
@@ -86,7 +86,7 @@ package enum OutdatedMark: String, Sendable, CaseIterable {
     /// Its content is gone. It holds up no job, and is tried again at each start.
     case lost
 
-    /// No search parameter reaches it.
+    /// The mark's internal index parameter.
     package static let parameter = "cairn-outdated"
 
     /// What the index holds.

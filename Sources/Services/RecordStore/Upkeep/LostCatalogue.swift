@@ -4,23 +4,22 @@ package import LedgerRuntime
 package import NodeSupport
 import Vault
 
-/// Makes the catalogue of a node anew that has lost it, from the fragments, while the node does not
-/// run.
+/// Rebuilds a stopped node's lost catalogue from the fragments.
 package struct LostCatalogue: Sendable {
     private let directory: DataDirectory
     private let peers: FragmentPeers
 
-    /// What came of it.
+    /// The result of a rebuild.
     package struct Outcome: Sendable {
         /// Packs that are in the catalogue again.
         package let packs: Int
-        /// Packs of which something is left and too little, and why.
+        /// Packs with too few fragments left, and why.
         package let lost: [String]
         /// Backends that could not be listed, and why. No pack depended on them.
         package let unlisted: [String]
     }
 
-    /// - Parameter peers: how other members' nodes are reached that keep fragments.
+    /// - Parameter peers: the transport to peer storage backends.
     package init(_ directory: DataDirectory, peers: FragmentPeers) {
         self.directory = directory
         self.peers = peers

@@ -1,21 +1,21 @@
 import Vault
 
-/// How far the look over all fragments is, what it found, and which providers are being emptied.
+/// The progress and findings of scrubs, and which backends are being drained.
 package struct ScrubReport: Sendable {
-    /// One look over everything.
+    /// One scrub of all fragments.
     package struct Round: Sendable {
         /// Milliseconds since 1970.
         package let beganMs: UInt64
         package let endedMs: UInt64?
-        /// Somebody asked for it; others are spread over days.
+        /// Whether it was requested; scheduled scrubs are spread over days.
         package let isAsked: Bool
         package let percent: Int
-        /// Whether everything lies good where it should.
+        /// Whether every fragment is intact and correctly placed.
         package let isWhole: Bool
-        /// Fragments, by what is said of them: `fragments` that were looked at, of these `missing`,
-        /// `rotten`, `misplaced`, then `mended`, and `unseen`.
+        /// Fragment counts: `fragments` checked, of these `missing`, `rotten`, `misplaced`, then
+        /// `mended`, and `unseen`.
         package let counts: [(name: String, count: Int)]
-        /// The first of what was found.
+        /// The first findings.
         package let findings: [Finding]
 
         init(_ round: ScrubState.Round) {
@@ -51,17 +51,17 @@ package struct ScrubReport: Sendable {
     }
 
     package let current: Round?
-    /// The newest that has ended.
+    /// The last completed scrub.
     package let last: Round?
-    /// Providers that fragments are leaving, how far that is, and how many have left.
+    /// The backends being drained, the progress, and the number of fragments moved.
     package let draining: (providers: [String], percent: Int, moved: Int)?
-    /// Providers that nothing is left at.
+    /// Backends that are fully drained.
     package let drained: [String]
-    /// Why it does not get on.
+    /// Why the scrub is stalled.
     package let problem: String?
-    /// Why `providers.json` cannot be taken in: what it said before holds.
+    /// Why `providers.json` was rejected; the previous configuration still applies.
     package let fileProblem: String?
-    /// How often it was taken in since the start.
+    /// How often that file was reloaded since the start.
     package let fileChanges: Int
 
     init(_ state: ScrubState, problem: String?, fileProblem: String?, fileChanges: Int) {

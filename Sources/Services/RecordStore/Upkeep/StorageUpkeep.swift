@@ -2,8 +2,8 @@ package import NodeSupport
 import Synchronization
 package import Vault
 
-/// Looks after what lies at a node's providers: has all fragments looked over and moved where that
-/// is wanted, and takes `DIR/providers.json` in when somebody has changed it.
+/// Maintains a node's storage backends: scrubs and moves fragments, and reloads
+/// `DIR/providers.json` when it changes.
 package final class StorageUpkeep: Sendable {
     private let vault: Vault
     private let ties: ProviderTies
@@ -11,7 +11,7 @@ package final class StorageUpkeep: Sendable {
     private let scrubber: Scrubber
 
     private struct File {
-        /// What the file said last; `nil` where there was none.
+        /// The file's last content; `nil` if it did not exist.
         var text: [UInt8]?
         var problem: String?
         var changes = 0
@@ -19,7 +19,7 @@ package final class StorageUpkeep: Sendable {
 
     private let file: Mutex<File>
     private static let pauseMilliseconds = 1_000
-    /// Pause before it is tried again to remove something while a backup copies it.
+    /// Delay before retrying a deletion that a backup is blocking.
     private static let retryMilliseconds = 100
 
     /// - Parameter clock: milliseconds since 1970.
@@ -52,10 +52,10 @@ package final class StorageUpkeep: Sendable {
         }
     }
 
-    /// Has all fragments looked over now. Returns when that began, milliseconds since 1970.
+    /// Starts a scrub now. Returns its start time, in milliseconds since 1970.
     package func scrub() -> UInt64 { scrubber.ask() }
 
-    /// How far it is.
+    /// The current scrub status.
     package var report: ScrubReport {
         let (problem, changes) = file.withLock { ($0.problem, $0.changes) }
         return ScrubReport(
@@ -69,9 +69,9 @@ package final class StorageUpkeep: Sendable {
         }
     }
 
-    /// Goes on as the file says, where it has changed and can be used.
+    /// Applies the file if it has changed and is valid.
     private func takeFile() {
-        // One that is gone says nothing: a node does not leave its providers for that.
+        // A missing file is ignored: it must not remove the node's backends.
         guard let text = StorageUpkeep.read(directory), text != file.withLock({ $0.text }) else {
             return
         }

@@ -6,11 +6,11 @@ import NodeSupport
 import Ordering
 import Vault
 
-/// The end of an upload: its content becomes a version of a Binary.
+/// Completes an upload by committing its content as a version of a Binary.
 ///
-/// The transaction carries a claim that the upload's id makes, as an idempotency key does. So a
-/// client that did not get the answer gets it again, and after a crash the ledger says how it went.
-/// The intent is kept before it is handed in: as long as a block may accept it, no other is made.
+/// The transaction carries an idempotency reservation derived from the upload id, so a client can
+/// repeat the last request, and after a crash the ledger has the outcome. The intent is saved
+/// before submission, and no other is built while a block may still accept it.
 extension Records {
     /// After an intent's window has ended, clocks of nodes may still differ by this much.
     private static var driftMs: UInt64 { 60_000 }
@@ -37,15 +37,15 @@ extension Records {
                     .unavailable, "the current time is outside the transaction's validity window",
                     hint: "send the last part again in a minute or two")
             }
-            // What a block refused stays so.
+            // A refusal in a block is final.
             if refusal.receipt != nil { try await end(&draft) }
             throw LedgerProblem.error(refusal.reason)
         }
     }
 
-    /// What a finished upload came to.
+    /// The outcome of a finished upload.
     ///
-    /// - Throws: `notFound` where the person finished none of this id.
+    /// - Throws: `notFound` if the caller finished no upload with this id.
     func finished(_ id: Identifier, _ request: WriteRequest) async throws -> WriteOutcome {
         guard let earlier = try await replay(uploadReservation(id, request)).first else {
             throw Self.noUpload
@@ -63,13 +63,13 @@ extension Records {
         _ draft: inout UploadDraft, _ outcome: WriteOutcome
     ) async throws -> WriteOutcome {
         draft.hasEnded = true
-        // What stays of its folder after a crash here goes when somebody asks, or by age.
+        // After a crash here, its directory is removed on the next request or by age.
         try? await draft.upload.release()
         return outcome
     }
 
-    /// The last request may bring a fresh stamp: the first one's window is shorter than an upload.
-    /// Record and commitment secret come from the seed, so that must be the same.
+    /// Accepts a fresh `Cairn-Stamp` on the last request, since the first may expire during the
+    /// upload. The seed must be the same: the record id and commitment secret derive from it.
     private func takeStamp(_ draft: inout UploadDraft, _ request: WriteRequest) async throws {
         if let stamp = request.stamp {
             guard let first = draft.stamp, stamp.seed == first.seed, stamp.follows == first.follows
@@ -93,7 +93,7 @@ extension Records {
             hint: "send the last part again with a new Cairn-Stamp that has the same seed")
     }
 
-    /// The write and its intent: those that were handed in before, as long as they may be accepted.
+    /// The write and its intent, reusing the earlier submission while it may still be accepted.
     private func named(
         _ draft: inout UploadDraft, _ request: WriteRequest
     ) async throws -> (PlannedWrite, ReceivedIntent) {
@@ -104,7 +104,7 @@ extension Records {
         let sidecar = try Sidecar(bytes: try await vault.openSidecar(draft.upload.locator))
         let write = write(draft, sidecar, draft.upload.sealed(commitment))
         guard try isOver(earlier) else {
-            // A crash may have come before the version was named by it.
+            // A crash may have come before the version was tied to this intent.
             try await draft.upload.finish(naming: try committer.naming(earlier))
             return (write, earlier)
         }
@@ -120,8 +120,8 @@ extension Records {
         return (write, intent)
     }
 
-    /// Whether no block has accepted an intent, and none will: the collector judges a version by
-    /// one transaction, so that another takes its place only then.
+    /// Whether no block has accepted an intent, and none will. Only then may another replace it,
+    /// since the orphan collector ties a version to one transaction.
     private func isOver(_ earlier: ReceivedIntent) throws -> Bool {
         let (endMs, engine) = (earlier.intent.notAfterMs, committer.engine)
         // Where another node orders, the block that accepted it may still be on its way here.

@@ -3,10 +3,10 @@ package import LedgerCore
 package import NodeSupport
 import Vault
 
-/// Files that come in several requests, or that go on after a connection or this process broke off.
+/// Resumable uploads: files sent in several requests, or continued after a disconnect or restart.
 ///
-/// What an answer acknowledged is durable. A part whose bytes a signature covers counts when it was
-/// whole; of others counts what came.
+/// Acknowledged bytes are durable. A signed part counts only when complete; of an unsigned one,
+/// whatever arrived counts.
 extension Records {
     /// Begins an upload; `id` replaces or creates a Binary under the client's id.
     package func beginUpload(
@@ -38,11 +38,10 @@ extension Records {
         }
     }
 
-    /// How an upload stands. One that was finished is complete for as long as its answer may be
-    /// asked for again.
+    /// An upload's status. A finished one reads as complete while its outcome can be replayed.
     ///
     /// - Parameter interrupt: ends the request if another one comes for the same upload.
-    /// - Throws: `notFound` also for other people's.
+    /// - Throws: `notFound`, also for other people's uploads.
     package func upload(
         _ id: Identifier, _ request: WriteRequest, interrupt: @escaping @Sendable () -> Void
     ) async throws -> UploadStatus {
@@ -56,11 +55,10 @@ extension Records {
         return UploadStatus(id: id, sizeBytes: file.sidecar.contentBytes, isComplete: true)
     }
 
-    /// Takes the next part of an upload; with the last one the file is committed.
+    /// Appends the next part of an upload; the last one commits the file.
     ///
     /// - Parameters:
-    ///   - receive: hands the part's bytes over in pieces. Returns where it was whole and as
-    ///     signed.
+    ///   - receive: delivers the part in pieces, and returns if it was complete and as signed.
     ///   - interrupt: makes `receive` fail soon.
     /// - Throws: `UploadProblem`, and what `receive` throws.
     package func append(
@@ -75,7 +73,7 @@ extension Records {
                 try await receive { try await take($0, of: part, into: &draft) }
                 try await draft.upload.keep(isFollowed: draft.sizeBytes < draft.lengthBytes ?? 0)
             } catch {
-                // What was kept stays, whatever becomes of the rest.
+                // Earlier durable bytes are kept, even if this part fails.
                 if part.isSigned { await draft.upload.revert() }
                 try? await draft.upload.keep()
                 throw problem(VaultProblem.error(error), draft)
@@ -99,7 +97,7 @@ extension Records {
         return .finished(earlier)
     }
 
-    /// Gives an upload up.
+    /// Cancels an upload.
     package func cancelUpload(
         _ id: Identifier, _ request: WriteRequest, interrupt: @escaping @Sendable () -> Void
     ) async throws {
@@ -110,7 +108,7 @@ extension Records {
         if found == nil { throw Self.noUpload }
     }
 
-    /// Gives up uploads that are unfinished for too long.
+    /// Cancels expired uploads.
     package func cancelOldUploads() async throws {
         var failure: (any Error)?
         for id in uploads.ids where !uploads.isServing(id) {
@@ -123,7 +121,7 @@ extension Records {
         if let failure { throw failure }
     }
 
-    /// Looks for these now and then, until it is cancelled.
+    /// Cancels expired uploads every minute, until its task is cancelled.
     package func tendUploads() async {
         while !Task.isCancelled {
             // What fails is tried again.
@@ -176,7 +174,7 @@ extension Records {
         let size = draft.sizeBytes + UInt64(bytes.count)
         try checkLength(size)
         guard size <= draft.lengthBytes ?? .max else {
-            // Nobody knows which bytes are the file's.
+            // It is unknown which bytes belong to the file.
             try await end(&draft)
             throw NodeError(.badRequest, "the upload is longer than its declared length")
         }
@@ -184,7 +182,7 @@ extension Records {
         try await draft.upload.append(bytes, isProvisional: part.isSigned)
     }
 
-    /// Gives up what is stored.
+    /// Discards the upload's stored bytes.
     func end(_ draft: inout UploadDraft) async throws {
         try await draft.upload.abandon()
         draft.hasEnded = true
@@ -210,24 +208,24 @@ extension Records {
     }
 }
 
-/// How an upload stands.
+/// The progress of an upload.
 package struct UploadStatus: Sendable {
     package let id: Identifier
     /// Bytes that are durable.
     package let sizeBytes: UInt64
     package let isComplete: Bool
     package var lengthBytes: UInt64?
-    /// Until it is given up.
+    /// Seconds until it expires.
     package var secondsLeft: UInt64 = 0
     /// The value of `Cairn-Stamp` that it was begun with: its author may have lost the seed.
     package var stamp: String?
 }
 
-/// What a request says of the part that it brings.
+/// The metadata of one part of an upload.
 package struct UploadPart: Sendable {
     package let offset: UInt64
     package let isLast: Bool
-    /// Of the whole file, where it is known.
+    /// The whole file's length, if known.
     package let lengthBytes: UInt64?
     /// A signature covers the part's bytes: they count all together, or not at all.
     package let isSigned: Bool
@@ -240,17 +238,17 @@ package struct UploadPart: Sendable {
     }
 }
 
-/// What came of a part.
+/// The result of appending a part.
 package enum UploadAnswer: Sendable {
     case more(UploadStatus)
     case finished(WriteOutcome)
 }
 
-/// Why a part was not taken, and how the upload stands.
+/// Why a part was rejected, and whether the upload can resume.
 package struct UploadProblem: Error {
     package let error: NodeError
-    /// It cannot be gone on with.
+    /// Whether the upload can no longer be resumed.
     package let isOver: Bool
-    /// From where it can be.
+    /// The offset to resume from.
     package let sizeBytes: UInt64?
 }

@@ -1,17 +1,17 @@
 import LedgerCore
 import Vault
 
-/// An unfinished file: what has come of it, and what the request that began it asked for. That is
-/// kept beside the upload, sealed.
+/// An unfinished upload with the parameters of its first request, which are stored encrypted beside
+/// it.
 struct UploadDraft: Sendable {
     var upload: ResumableUpload
-    /// Of the version to be, as of the beginning.
+    /// The future version's sidecar, as planned at the start.
     let sidecar: Sidecar
-    /// The author's own stamp, where the request carried one. Its window may have ended.
+    /// The author's `Cairn-Stamp`, if the request carried one. Its window may have ended.
     private(set) var stamp: StampedRequest?
-    /// Of the whole file, once it is known.
+    /// The whole file's length, once known.
     private(set) var lengthBytes: UInt64?
-    /// It needs no place among the unfinished ones any more.
+    /// Whether it is finished or abandoned, and can leave the table.
     var hasEnded = false
 
     private static let sidecarPart = "sidecar"
@@ -19,7 +19,7 @@ struct UploadDraft: Sendable {
     private static let lengthPart = "length"
     private static let intentPart = "intent"
 
-    /// Keeps what a new upload is for.
+    /// Saves a new upload's parameters.
     init(
         _ upload: ResumableUpload, sidecar: Sidecar, stamp: StampedRequest?, lengthBytes: UInt64?
     ) async throws {
@@ -27,11 +27,11 @@ struct UploadDraft: Sendable {
         self.sidecar = sidecar
         if let stamp { try await setStamp(stamp) }
         if let lengthBytes { try await setLength(lengthBytes) }
-        // Last, for an upload without it is none.
+        // Written last, since it marks the draft as valid.
         try await upload.write(Self.sidecarPart, sidecar.bytes)
     }
 
-    /// Finds one again after a start; `nil` where its beginning was cut off.
+    /// Loads a draft after a restart; `nil` if its creation was interrupted.
     init?(resuming upload: ResumableUpload) async throws {
         guard let sidecar = try await upload.read(Self.sidecarPart) else { return nil }
         self.upload = upload
@@ -61,7 +61,7 @@ struct UploadDraft: Sendable {
         lengthBytes = bytes
     }
 
-    /// The intent that was handed in for it; `nil` before that.
+    /// The intent submitted for it; `nil` before submission.
     func intent() async throws -> ReceivedIntent? {
         try await upload.read(Self.intentPart).map { try ReceivedIntent(bytes: $0) }
     }

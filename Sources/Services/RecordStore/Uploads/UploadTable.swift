@@ -3,13 +3,13 @@ import NodeSupport
 import Synchronization
 import Vault
 
-/// The unfinished uploads of this node. Each serves one request at a time; a new one ends the one
-/// before it, of which the client has heard nothing for a while.
+/// This node's unfinished uploads. Each serves one request at a time; a new request interrupts the
+/// previous one, which the client has given up on.
 final class UploadTable: Sendable {
     private struct State {
-        /// All of them; `nil` for those that nobody asked for since the start.
+        /// The value is `nil` for a draft not loaded since the start.
         var drafts: [Identifier: UploadDraft?] = [:]
-        /// What ends the request that an upload serves.
+        /// Interrupts each upload's current request.
         var interrupts: [Identifier: @Sendable () -> Void] = [:]
 
         func requireRoom(for person: Identifier) throws {
@@ -53,9 +53,9 @@ final class UploadTable: Sendable {
         }
     }
 
-    /// Runs `body` with an upload to itself; `nil` where there is no such upload.
+    /// Runs `body` with exclusive access to an upload; `nil` if there is no such upload.
     ///
-    /// - Parameter interrupt: ends `body` soon, which then leaves the upload as far as it came.
+    /// - Parameter interrupt: makes `body` end soon, keeping its progress.
     func with<Result>(
         _ id: Identifier, interrupt: @escaping @Sendable () -> Void,
         _ body: (inout UploadDraft) async throws -> Result
@@ -88,7 +88,7 @@ final class UploadTable: Sendable {
         do {
             if let draft = try await UploadDraft(resuming: upload) { return draft }
         } catch VaultError.damaged {
-            // What it was for is not known any more.
+            // Its parameters are unreadable, so abandon it.
         }
         try await upload.abandon()
         state.withLock { _ = $0.drafts.removeValue(forKey: id) }
