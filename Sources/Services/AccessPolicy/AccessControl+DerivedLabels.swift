@@ -7,8 +7,8 @@ import RecordStore
 import Synchronization
 
 extension AccessControl {
-    /// Lets the labels of what is derived follow those of its sources, for whoever wrote these.
-    /// What fails keeps nothing else back, and is tried again, but for what is damaged.
+    /// Raises derived records' labels to match their sources, on behalf of the sources' authors. A
+    /// failure blocks no other patient, and is retried unless data is damaged.
     package func followLabels() async throws {
         let grown = records.committer.indexer.grown
         while let medicine = grown.nextMedicine() { try await noteTakers(of: medicine) }
@@ -21,7 +21,7 @@ extension AccessControl {
                     access: self, patient: patient, caller: caller, mayLower: false
                 ).run()
             } catch let error as NodeError where error.code == .forbidden {
-                // They may write no more, or by their own key alone: `cairn label renew` is left.
+                // The node may not write on their behalf; `cairn label renew` is needed.
             } catch {
                 problem = problem ?? error
                 if (error as? NodeError)?.code != .damaged { failed.append((patient, record)) }
@@ -31,7 +31,7 @@ extension AccessControl {
         if let problem { throw problem }
     }
 
-    /// A medicine is about nobody. Where it tells of an illness, the prescriptions do that name it.
+    /// Queues the patients whose prescriptions reference a sensitive Medication.
     private func noteTakers(of medicine: Identifier) async throws {
         guard let row = try records.index.current(record: medicine),
             try await records.medicine(row.fhirID)?.classes.isEmpty == false
@@ -42,7 +42,7 @@ extension AccessControl {
         }
     }
 
-    /// Whoever wrote the newest version of a record, as far as they are still there.
+    /// The author of a record's newest version, if they may still write.
     private func author(ofNewest record: Identifier) throws -> Caller? {
         guard let place = try records.index.places(of: record).first?.place,
             let written = try records.reader.accepted(place.transaction)
@@ -50,9 +50,9 @@ extension AccessControl {
         return try author(written.transaction.intent.author, evidence: place.transaction)
     }
 
-    /// An author of records, for whom the node goes on; `nil` where they write none any more.
+    /// A caller for writing on an author's behalf; `nil` if they may no longer write.
     ///
-    /// - Parameter evidence: what they did.
+    /// - Parameter evidence: the transaction that prompted it.
     func author(_ person: Identifier, evidence: Digest) throws -> Caller? {
         guard let person = try PeopleDirectory(state: state).person(person),
             !person.knownRoles.isDisjoint(with: Role.recordAuthors)

@@ -10,13 +10,13 @@ import SearchIndex
 package struct Relabelled: Hashable, Sendable {
     /// `Type/id`.
     package let reference: String
-    /// Whom it is about, as `Sidecar.patient` has them; `nil` where nobody is known.
+    /// Its `Sidecar.patient`; `nil` if it has none.
     package let subject: Identifier?
     package let from: Choice<Sensitivity>
     package let to: Choice<Sensitivity>
 }
 
-/// A version that changed its record's label, or began it.
+/// A version that set or changed its record's label.
 package struct LabelChange: Hashable, Sendable {
     package let version: UInt32
     package let atMs: Int64
@@ -28,12 +28,12 @@ package struct LabelChange: Hashable, Sendable {
     package let to: Choice<Sensitivity>
 }
 
-/// How sensitive records are that are there already.
+/// Relabelling of existing records.
 extension AccessControl {
-    /// Says of a record how sensitive it is, whatever the rules say; what is derived from it
-    /// follows. Gives what changed.
+    /// Sets a record's sensitivity, overriding the rules, and relabels records derived from it.
+    /// Returns the changes.
     ///
-    /// - Throws: `NodeError`: `notFound`, or `unprocessable` for what has no label.
+    /// - Throws: `NodeError`: `notFound`, or `unprocessable` for a file or deleted record.
     package func relabel(
         type: String, id: String, as classes: Choice<Sensitivity>, by caller: Caller
     ) async throws -> [Relabelled] {
@@ -49,11 +49,11 @@ extension AccessControl {
         ).run()
     }
 
-    /// Judges the records of some patients anew: by the rules of this version, and by what the
-    /// member says now of data that no rule can judge.
+    /// Relabels the next patients' records by the current rules and the member's current policy for
+    /// unclassifiable data.
     ///
-    /// - Parameter last: the last patient of the part before.
-    /// - Returns: what changed, and the last patient; `nil` where there are no more.
+    /// - Parameter last: the last patient of the previous call.
+    /// - Returns: the changes, and the last patient; `nil` if there are no more.
     package func relabel(
         after last: Identifier?, by caller: Caller
     ) async throws -> (changed: [Relabelled], last: Identifier?) {
@@ -78,13 +78,13 @@ extension AccessControl {
         }
     }
 
-    /// Side by side, so that the ledger does not show whose records follow each other.
+    /// Relabelled concurrently, so that ledger order does not link a patient's records.
     private static let patientsAtOnce = 16
 
-    /// As long as a caller may wait for a part.
+    /// Time budget of one call.
     private static let partLasts = Duration.seconds(2)
 
-    /// Who said when how sensitive a record is, the newest first, and whom it is about.
+    /// A record's patient and label history, newest first.
     package func labels(
         type: String, id: String
     ) async throws -> (subject: Identifier?, changes: [LabelChange]) {

@@ -5,14 +5,14 @@ import NodeSupport
 import Synchronization
 
 extension AccessControl {
-    /// Of receipts, as which an act about keys or members counts: 64 at once, then one in four
-    /// minutes. One that is larger than 1 KiB counts as more.
+    /// Rate limit cost of a key or membership change, in audit events: a burst of 64, then one in
+    /// four minutes. Changes over 1 KiB cost more.
     private static let actReceipts = 256
 
-    /// Refuses whoever says more of keys and members than people do by hand: every proof that is
-    /// made in the network from then on carries it. Administrators enrol many at once.
+    /// Rate-limits key and membership changes, since every later proof in the network carries them.
+    /// Administrators are exempt, as they enrol many people at once.
     ///
-    /// - Parameter stamps: what the intent comes with; proofs carry them, too.
+    /// - Parameter stamps: the intent's signatures, which proofs also carry.
     /// - Throws: `NodeError.busy`.
     func requireRoom(for intent: Intent, _ stamps: [EStamp], by caller: Caller) throws {
         guard Contracts.Name(rawValue: intent.contract).isMembership,

@@ -6,15 +6,14 @@ import LedgerRuntime
 package import RecordStore
 
 extension AccessControl {
-    /// Gathers what one request comes to know; it leaves receipts.
+    /// A trail that collects one request's reads and stores them as audit events.
     package func trail() -> AccessTrail {
         AccessTrail { [log] request, notes in try await log.keep(request, notes) }
     }
 
-    /// Records as somebody sees them, decided by what holds at this moment.
+    /// A view of the records as one caller sees them, under the current rules.
     ///
-    /// - Parameter request: patients whom the caller is or acts for, and the one of a SMART launch,
-    ///   are looked up.
+    /// - Parameter request: its own, ward and SMART launch patients are filled in here.
     package func reader(
         _ request: AccessRequest, _ trail: AccessTrail, _ records: Records
     ) throws -> RecordReader {
@@ -63,18 +62,18 @@ extension AccessControl {
 }
 
 extension AccessControl {
-    /// Somebody as they are now, for who is told something long after they asked for it.
+    /// A reader with a person's current roles, for delivering notifications.
     ///
-    /// It does not matter whether a key of theirs is good: who has lost theirs hears of a new one.
+    /// Their keys are not checked, so that a person who lost theirs is told of a new one.
     ///
-    /// - Returns: `nil` where they have left.
+    /// - Returns: `nil` if they have left.
     package func listener(
         _ person: Identifier, _ purpose: PurposeOfUse
     ) throws -> RecordReader? {
         guard let known = try PeopleDirectory(state: state).person(person),
             known.member == member, !known.knownRoles.isEmpty
         else { return nil }
-        // They may have lost the role that went with it.
+        // They may have lost the role that allowed this purpose.
         let purposes = PurposeOfUse.own(of: known.knownRoles)
         let purpose = purposes.contains(purpose) ? purpose : purposes.first ?? purpose
         let caller = Caller(

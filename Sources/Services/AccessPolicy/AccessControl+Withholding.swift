@@ -8,12 +8,11 @@ import Vault
 import VaultSharing
 
 extension AccessControl {
-    /// What stands in the place of a read that the patient does not see, or not yet, as a code;
-    /// `nil` for all others. A law demanded it, and so the policy of this member has it, or of the
-    /// one where it was read.
+    /// The reason code for withholding an audit event from the patient; `nil` if it is shown. A
+    /// legally required read is delayed by the policy of this member or the reader's.
     ///
-    /// - Parameter classes: of data that a guardian who asks does not see, nor who read them. Which
-    ///   of both it is would tell.
+    /// - Parameter classes: the classes hidden from a guardian who asks, along with their reads.
+    ///   Both reasons then give one code, since the difference would leak.
     package func withheld(
         _ receipt: WireAccessReceipt, hiding classes: Choice<Sensitivity> = .none
     ) throws -> String? {
@@ -26,8 +25,8 @@ extension AccessControl {
         return isLater || isHidden ? Role.guardian.rawValue : nil
     }
 
-    /// When the patient sees a read, in ms since 1970. Of two members the one that waits longer
-    /// counts: neither tells what the other one must not.
+    /// When the patient sees a read, in ms since 1970. If two members are involved, the longer
+    /// delay applies, so that neither reveals what the other must not.
     package func seenMs(_ receipt: WireAccessReceipt) throws -> UInt64 {
         guard receipt.rule == AccessStep.duty.rawValue else { return receipt.atMs }
         let place = receipt.hasTold ? Identifier(receipt.member) : nil
@@ -36,14 +35,14 @@ extension AccessControl {
         for one in [member, place ?? member] {
             let policy = try state.accessPolicy(of: one)
             let own = policy.dutyDelays.first { $0.statute == statute }
-            // Of a duty that nobody has stamped yet, the ledger does not say by which law it is.
+            // The statute of an unsigned duty is unknown, so take the longest delay.
             let others = statute == nil ? policy.dutyDelays.map(\.days) : []
             days = others.reduce(max(days, own?.days ?? policy.dutyDelayDays), max)
         }
         return receipt.atMs + WireDutyDelay.ms(days)
     }
 
-    /// The longest time after which patients see what a law demanded, at whatever member.
+    /// The longest finite delay before patients see a legally required read, at any member.
     package func longestDelayMs() throws -> UInt64 {
         let days = try PeerDirectory(state: state).members().flatMap { member in
             let policy = try state.accessPolicy(of: member.id)
@@ -54,13 +53,12 @@ extension AccessControl {
 }
 
 extension WireDutyDelay {
-    /// As a time, `never` is far enough away.
+    /// Days in ms; `never` becomes a time far in the future.
     fileprivate static func ms(_ days: UInt32) -> UInt64 { UInt64(days) * 86_400_000 }
 }
 
 extension AccessControl {
-    /// The share under which another member got records, where a receipt says that; `nil` for
-    /// reads.
+    /// The share under which an audit event says records went to another member; `nil` for reads.
     package func handedOver(_ receipt: WireAccessReceipt) throws -> WireShareState? {
         guard receipt.kind == AccessNote.Kind.export.rawValue, !receipt.hasTold,
             Identifier(receipt.member) != member

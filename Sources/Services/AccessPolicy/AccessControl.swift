@@ -9,10 +9,10 @@ import Replication
 import SearchIndex
 package import Synchronization
 
-/// Decides about records at this node, by what the ledger and the terms say at that moment.
+/// Makes this node's access decisions from the current ledger state and consent terms.
 package final class AccessControl: Sendable {
     package let rules: RuleTable
-    /// What was read here.
+    /// The audit log.
     package let log: AccessLog
     /// The services of features; the node owns them.
     package unowned let services: FeatureServices
@@ -23,13 +23,13 @@ package final class AccessControl: Sendable {
     package let directory: DataDirectory
     package let shares: ShareTable
     private let treatments: Treatments
-    /// What people said lately of keys and members.
+    /// Rate limiter for key and membership changes.
     let governing = Mutex(RateLimiter())
     package let clock: @Sendable () -> UInt64
-    /// What the ledger says of this member, and as of which block.
+    /// This member's policy, cached for one block height.
     private let known = Mutex<Known?>(nil)
     private let questions = Mutex(RateLimiter())
-    /// Of receipts, as which one question or act counts: 256 at once, then one a minute.
+    /// Rate limit cost of a request, in audit events: a burst of 256, then one a minute.
     private static let questionReceipts = 64
 
     private struct Known {
@@ -60,15 +60,14 @@ package final class AccessControl: Sendable {
     package var state: LedgerState { records.state }
     package var member: Identifier { identity.member }
 
-    /// What holds for all questions of one request.
+    /// The policy environment for all decisions of one request.
     package func house() throws -> PolicyEnvironment {
         var house = try read().house
         house.isCurrent = try silence() == nil
         return house
     }
 
-    /// Why copies of other members' records are not read at the moment, or of their sensitive ones;
-    /// `nil` where they are.
+    /// Why copies (or sensitive copies) are unavailable without a quorum lease; `nil` if readable.
     func silence(isSensitive: Bool = false) throws -> NodeError? {
         records.hearing.silence(atMostMs: try read().silenceMs, isSensitive: isSensitive)
     }
@@ -76,7 +75,7 @@ package final class AccessControl: Sendable {
     /// How long a treatment counts after its end, in ms.
     package var treatmentMs: UInt64 { get throws { try read().afterMs } }
 
-    /// Reads the ledger once for each block, for every request asks.
+    /// Reads the policy once per block, since every request needs it.
     private func read() throws -> Known {
         // The state may be ahead of this height, never behind it.
         let height = records.committer.engine.heads.height
@@ -95,7 +94,7 @@ package final class AccessControl: Sendable {
         return found
     }
 
-    /// Who asks, with the attributes that the ledger has, and the roles that the network defines.
+    /// The caller with their ledger attributes and custom roles.
     package func caller(_ caller: Caller) throws -> AccessCaller {
         let person = try PeopleDirectory(state: state).person(caller.person)
         return AccessCaller(
@@ -103,9 +102,8 @@ package final class AccessControl: Sendable {
             attributes: (person?.attributes ?? []) + (person?.ownRoles.map(\.text) ?? []))
     }
 
-    /// Refuses whoever asks for too many files, or stamps too many acts. What a question leaves
-    /// here stays for a day, and who prepares a consent waits until all of it was looked through.
-    /// So does who opens an inbox, for all that the ledger has of releases.
+    /// Rate-limits release requests and signed commands. A request's terms stay for a day, and
+    /// preparing a consent scans them all, as opening an inbox scans all releases.
     ///
     /// - Throws: `NodeError.busy`.
     package func requireRoom(forQuestionOf caller: Caller) throws {
@@ -114,12 +112,12 @@ package final class AccessControl: Sendable {
         }
     }
 
-    /// Decides about one record.
+    /// Decides access to one record.
     ///
     /// - Parameters:
-    ///   - moment: as `RuleTable.rules` has it.
-    ///   - granted: what holds for this request alone, beside what holds anyway.
-    ///   - steps: those of the decision that count for who asks.
+    ///   - moment: see `RuleTable.rules`.
+    ///   - granted: extra rules for this request only.
+    ///   - steps: the decision steps that apply to the caller.
     package func decide(
         _ data: AccessedData, _ operation: AccessOperation, for request: AccessRequest,
         _ caller: AccessCaller, at house: PolicyEnvironment, since moment: Int? = nil,
@@ -150,19 +148,19 @@ package final class AccessControl: Sendable {
                 return .shareOver
             }
             question.custodian = custodian
-            // Who writes a visit has to find whom it is about.
+            // Staff must be able to find a Patient before they can record a visit.
             question.isTreating = data.type == "Patient"
-            // What was opened here says nothing of what another member lets this one read.
+            // Local consents do not extend what another member has shared.
             rules.removeAll { ![.emergency, .objection, .duty].contains($0.kind) }
             for source in ruleSources.withLock({ $0 }) {
                 rules += try source.rules(of: data, under: id, share)
             }
         }
-        // Who has lost the role by which they broke the glass sees nothing by it any more, and a
-        // clock that was ahead then opens nothing for longer.
+        // Break-glass rules lapse if the caller lost the role, or if a clock that was ahead set
+        // their end too far away.
         let latestMs = caller.mayBreakGlass ? question.timeMs + 2 * Emergencies.lastsMs : 0
         rules.removeAll { $0.kind == .emergency && $0.untilMs > latestMs }
-        // Who somebody is has no time, and a file that of the record that names it.
+        // Demographics and files have no clinical date, so date ranges do not apply.
         question.isTimeless = ["Patient", "Binary"].contains(data.type)
         if rules.contains(where: \.namesTeams) {
             question.caller.teams = try Set(rules.flatMap(\.teams)).sorted().filter {
@@ -172,7 +170,7 @@ package final class AccessControl: Sendable {
         if rules.contains(where: \.namesContexts) {
             question.contexts = try data.contexts ?? records.contexts(of: data)
         }
-        // A file is about whom the records are that name it.
+        // A file's patient is that of the records that reference it.
         question.isAboutNobody = data.subject == nil && data.type != "Binary"
         let decision = Access.decide(question, at: house, under: rules, steps: steps)
         guard decision.missing.contains(.relationship), let subject = data.subject,
@@ -183,7 +181,7 @@ package final class AccessControl: Sendable {
             question, at: house, under: data.share == nil ? rules + [rule] : rules, steps: steps)
     }
 
-    /// All rules about a patient's own records here that may speak to a caller.
+    /// All rules about a patient's local records that may apply to a caller.
     func rules(
         about subject: Identifier?, for caller: AccessCaller, since moment: Int?,
         granted: [AccessRule]
@@ -193,12 +191,12 @@ package final class AccessControl: Sendable {
             + ruleSources.withLock { $0 }.flatMap { $0.rules(of: subject, for: caller) }
     }
 
-    /// Whether a copy may still be here.
+    /// Whether a share is still in force.
     func isShared(_ share: Digest) -> Bool {
         shares.share(share).map { !$0.isOver(atMs: clock()) } ?? false
     }
 
-    /// What this member's records say of who treats whom: nobody has to open it.
+    /// The implicit rule for a treatment relationship shown by this member's records.
     func treatment(
         of subject: Identifier, by caller: AccessCaller
     ) throws -> AccessRule? {
@@ -207,7 +205,7 @@ package final class AccessControl: Sendable {
                 of: subject, by: caller, nowMs: clock(), afterMs: try read().afterMs)
         else { return nil }
         var provision = AccessRule.Provision(.people([caller.person]))
-        // What the member restricts was refused before.
+        // Classes that the member restricts were refused in an earlier step.
         provision.sensitivity = .all
         return AccessRule(.relationship, source: source, provision)
     }

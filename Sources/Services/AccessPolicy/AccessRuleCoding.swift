@@ -1,8 +1,8 @@
 import Contracts
 import LedgerCore
 
-/// How a rule lies in the query index: integers are big-endian, lists and texts begin with how many
-/// there are. The source stands beside it.
+/// A rule's encoding in the search index: integers are big-endian, and lists and texts are
+/// length-prefixed. The source is stored separately.
 extension AccessRule {
     var bytes: [UInt8] {
         var writer = RuleWriter()
@@ -17,7 +17,7 @@ extension AccessRule {
         return writer.bytes
     }
 
-    /// `nil` where the bytes are not what `bytes` gives.
+    /// Decodes a rule; `nil` if it is malformed.
     init?(source: Digest, bytes: [UInt8]) {
         var reader = RuleReader(rest: bytes[...])
         do {
@@ -40,7 +40,7 @@ extension AccessRule {
     }
 }
 
-/// What comes before the details of a `Whom`.
+/// The tag of an encoded `Whom`.
 private enum WhomTag: UInt8 { case anyone, staff, people, role, attribute, team }
 
 private struct RuleWriter {

@@ -7,9 +7,9 @@ import Synchronization
 package import struct LedgerCore.Digest
 
 extension AccessRule {
-    /// What two members' nodes know of a basis, as the decision reads it.
+    /// Builds a rule from a basis on the ledger and its off-ledger terms.
     ///
-    /// `nil` where the terms say what this program does not know: nobody may anything by them then.
+    /// `nil` if the terms contain something unknown to this release; they then permit nothing.
     package init?(_ id: Digest, _ opened: WireOpenBasis, _ terms: WireShareTerms) {
         guard let kind = Kind(rawValue: opened.kind), let grantee = Identifier(opened.grantee),
             var provision = Provision(
@@ -44,9 +44,9 @@ extension AccessRule {
 
 extension AccessRule.Provision {
     /// - Parameters:
-    ///   - member: whose staff is spoken of.
-    ///   - whom: is meant where it names nobody.
-    ///   - forbids: what it says of what it is about.
+    ///   - member: the member whose staff it refers to.
+    ///   - whom: the default if it names nobody.
+    ///   - forbids: whether it denies rather than permits.
     fileprivate init?(
         _ wire: WireTermsProvision, at member: Identifier, unless whom: AccessRule.Whom,
         forbids: Bool
@@ -70,8 +70,8 @@ extension AccessRule.Provision {
         if forbids { takeDaysAsAnywhere() }
     }
 
-    /// Whole days begin 14 hours earlier in the east than in UTC, and end 12 hours later in the
-    /// west. Nobody says where the patient was.
+    /// Widens whole UTC days to cover every time zone (UTC+14 to UTC-12), since the patient's is
+    /// unknown.
     private mutating func takeDaysAsAnywhere() {
         let hourMs: Int64 = 3_600_000
         if dataFromMs % (24 * hourMs) == 0 {
@@ -121,8 +121,8 @@ extension Choice {
 }
 
 extension Choice<PurposeOfUse> {
-    /// HL7 has emergencies under treatment. Whom a patient keeps out of that would only have to say
-    /// that it is one, and not break the glass.
+    /// Denying treatment also denies emergency treatment, which HL7 nests under it. Otherwise a
+    /// caller could just declare that purpose instead of breaking the glass.
     fileprivate init?(allUnless codes: [String], forbids: Bool) {
         self.init(allUnless: codes)
         if forbids, contains(.treat) { bits |= PurposeOfUse.etreat.bit }
@@ -130,7 +130,7 @@ extension Choice<PurposeOfUse> {
 }
 
 extension AccessRule {
-    /// What a broken glass opens: all that is said of a patient, for the one who broke it.
+    /// The break-glass rule: all of a patient's records, for the person who invoked it.
     package init(emergency id: Digest, by person: Identifier, untilMs: UInt64) {
         var provision = Provision(.people([person]))
         provision.operations = Choice([.read, .write])

@@ -2,17 +2,17 @@ package import Contracts
 package import LedgerCore
 package import RecordStore
 
-/// What tells of data that a guardian does not see: each of these is about the classes that their
-/// scope excepts, and about nothing where it excepts none.
+/// Checks for anything that would reveal data in the classes hidden from a guardian. All are false
+/// if no class is hidden.
 extension Records {
-    /// Whether a record has data of some classes, or had: of one that is erased nobody can say. A
-    /// file is as sensitive as the records that name it.
+    /// Whether a record may have data of some classes; true for an erased one. A file is as
+    /// sensitive as the records that reference it.
     package func mayHave(_ classes: Choice<Sensitivity>, _ record: Identifier) throws -> Bool {
         guard !classes.isEmpty else { return false }
         return try index.found(record: record).map { try mayHave(classes, $0) } ?? true
     }
 
-    /// The same of a record that was found.
+    /// Whether a record that was already looked up may have data of some classes.
     package func mayHave(_ classes: Choice<Sensitivity>, _ found: FoundRecord) throws -> Bool {
         guard !classes.isEmpty, found.row.type == "Binary" else {
             return found.data.sensitivity.isForbidden(by: classes)
@@ -22,8 +22,7 @@ extension Records {
             || naming.contains { $0.data.sensitivity.isForbidden(by: classes) }
     }
 
-    /// Whether what was said of a patient permits or forbids anything about some classes, or names
-    /// a record that has one.
+    /// Whether a consent or objection affects any of these classes, or names a record that has one.
     package func touches(
         _ classes: Choice<Sensitivity>, _ basis: WireOpenBasis, _ terms: WireShareTerms
     ) throws -> Bool {
@@ -38,7 +37,7 @@ extension Records {
 }
 
 extension AccessRule {
-    /// What it says of a class stops when it ends: so one that forbids all data touches all.
+    /// Whether the rule affects any of these classes. A denial of all data affects them all.
     fileprivate func touches(_ classes: Choice<Sensitivity>) -> Bool {
         guard !classes.isPermitted(by: untouched) else { return false }
         let forbidding = kind == .objection ? [provision] : exceptions

@@ -1,8 +1,8 @@
 package import Identity
 package import LedgerCore
 
-/// A service that keeps imported data with the right patient. It does so in the background, too;
-/// these calls are for acts that must not be ahead of it.
+/// A service that keeps imported data with the right patient. It also runs in the background; these
+/// calls are for operations that need it to be up to date.
 package protocol ImportFollower: Sendable {
     /// Gives a record that was just moved files that do not name its former patient.
     func refile(_ record: Identifier, by caller: Caller) async throws

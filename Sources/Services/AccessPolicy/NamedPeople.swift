@@ -1,10 +1,10 @@
 package import LedgerCore
 import Synchronization
 
-/// Whom other members name in what they let this one read, and since when this node has the terms
-/// that say so, in ms since 1970.
+/// The people named in incoming shares, and when this node received each share's terms, in ms since
+/// 1970.
 package final class NamedPeople: Sendable {
-    /// 0 stands for a time that nobody has asked for: a start does not read a million of them.
+    /// 0 means not loaded yet; there may be a million, too many to load at startup.
     private let known = Mutex<[Identifier: [Digest: UInt64]]>([:])
 
     /// Takes note of a share.
@@ -15,9 +15,9 @@ package final class NamedPeople: Sendable {
         }
     }
 
-    /// Shares that name somebody, with that time.
+    /// The shares that name a person, with the time their terms arrived.
     ///
-    /// - Parameter time: reads it; `nil` where a share is done with.
+    /// - Parameter time: loads that time; `nil` if the share is finished.
     package func shares(
         naming person: Identifier, _ time: (Digest) throws -> UInt64?
     ) rethrows -> [Digest: UInt64] {

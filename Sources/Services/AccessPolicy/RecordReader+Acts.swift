@@ -5,9 +5,8 @@ import NodeSupport
 package import RecordStore
 import Vault
 
-/// Records that somebody names for another end than reading them: to share them, to have them
-/// erased, to see where they lie, to prove them. Administrators and privacy officers do so by their
-/// office, and others with what they may know of.
+/// Naming records for purposes other than reading: sharing, erasure, locating and proofs.
+/// Administrators and privacy officers may name any; others only those they may know of.
 extension RecordReader {
     /// The record that a text names.
     ///
@@ -29,18 +28,18 @@ extension RecordReader {
         return row
     }
 
-    /// The same for an officer who looks for a law's sake: the patient sees that as late as what is
-    /// read by that law.
+    /// A reader for an officer acting under a legal duty. The patient sees the lookup with the same
+    /// delay as reads under that duty.
     ///
-    /// - Parameter duty: `nil` before it is stamped.
+    /// - Parameter duty: `nil` before it is signed.
     package func demanded(by duty: Digest? = nil) -> RecordReader {
         var reader = self
         (reader.byOffice.step, reader.byOffice.source) = (.duty, duty)
         return reader
     }
 
-    /// Refuses a share that the caller may not open any more, though it was prepared when they
-    /// might: a visit was entered in error, or the patient objects.
+    /// Refuses a prepared share that the caller may no longer open, because a visit was entered in
+    /// error or the patient objects.
     package func requireMayShare(_ intent: Intent) throws {
         guard intent.contract == Contracts.Name.sharing.rawValue,
             case .share(let share)? = try Wire.decode(
@@ -48,7 +47,7 @@ extension RecordReader {
                 limitBytes: WireLimit.intentBytes
             ).command
         else { return }
-        // Those that name who stamps them are of a consent or the like.
+        // Terms that name their signer belong to a consent or similar, not a share.
         guard let terms = try records.vault.keystore.shareTerms(share.terms),
             terms.speaker.isEmpty, let patient = Identifier(terms.patient)
         else {
@@ -78,12 +77,12 @@ extension RecordReader {
                 try await follower.fileQueue()
             }
         }
-        // Each note makes a receipt, and receipts can be counted: what is hidden leaves none.
+        // Audit events can be counted, so hidden records must leave none.
         let known = { (row: VersionRow) in try isThere(row) && self.known(row) }
         let rows = try await records.erasureScope(target, all: all)
         return try rows.filter { row in
             guard row.isPrivate, !isOfficer else { return try known(row) }
-            // Where somebody else asks, these follow in an erasure of the node's own.
+            // For other callers, the node erases private records separately.
             return isPatient(try records.index.subject(of: row.record))
         }
     }
@@ -92,8 +91,8 @@ extension RecordReader {
         !caller.roles.contains(.guardian) && subject.map(request.own.contains) == true
     }
 
-    /// Has a receipt kept, for the patients, that the caller has records erased for good.
-    /// Afterwards nobody could say whose they were: without one nothing is erased.
+    /// Stores audit events for an erasure. This must succeed first, since afterwards the records'
+    /// patients are unknown.
     package func noteErasure(of rows: [VersionRow]) async throws {
         for row in rows {
             let subject = try records.index.subject(of: row.record)
@@ -102,7 +101,7 @@ extension RecordReader {
         try await trail.settle(request)
     }
 
-    /// Whether a record is there for the caller; nobody takes note of the question.
+    /// Whether a record is visible to the caller; not audited.
     private func isThere(_ row: VersionRow) throws -> Bool {
         guard !isOfficer, !seesAll, let found = try records.index.found(record: row.record)
         else { return true }
@@ -127,8 +126,8 @@ extension RecordReader {
         return try known(found)
     }
 
-    /// Whether the caller may say who sees records by naming a care team: one that treats a single
-    /// patient is a part of that one's records.
+    /// Whether the caller may name a care team in a consent. A team for a single patient is part of
+    /// that patient's records.
     package func mayName(team: FoundRecord) throws -> Bool {
         try isOfficer || team.data.subject == nil || knows(team)
     }
@@ -146,15 +145,15 @@ extension RecordReader {
         return found.row.record
     }
 
-    /// Refuses a proof of a record that the caller may not know of, as if there were none. Auditors
-    /// have any without its content, for it shows what the ledger has.
+    /// Refuses a proof of a hidden record as if it did not exist. Auditors may prove any record
+    /// without its content, since that shows only ledger data.
     ///
-    /// - Parameter version: whose content goes along, if not the newest's.
+    /// - Parameter version: the version whose content is included, if not the newest.
     package func requireProvable(
         _ record: Identifier, isOpened: Bool, version: UInt32?
     ) async throws {
         guard isOpened || !isAuditor else { return }
-        // What is not here has no proof, which the proof's maker says.
+        // The proof builder reports a missing record.
         guard let found = try records.index.found(record: record) else { return noteAbsence() }
         guard try note(isOpened ? .export : .listing, found, isOpened ? .export : .read) else {
             throw try records.state.missing("record", "\(record)")
@@ -166,7 +165,7 @@ extension RecordReader {
                 type: row.type, id: row.fhirID, version: String(version), to: .export
             ).row
         }
-        // It is made in memory. What has no content here, or too much, the proof's maker refuses.
+        // The proof is built in memory. Its builder refuses missing or oversized content.
         let size = (try? records.vault.contentSize(row.locator)) ?? 0
         if size <= records.files.provenBytesMax { try await room?.make?(size) }
     }
@@ -176,7 +175,7 @@ extension RecordReader {
     }
 
     private func known(_ found: FoundRecord) throws -> Bool {
-        // Whom a law is about is their matter alone.
+        // Only officers may look up records under a legal duty.
         guard isOfficer else { return try byOffice.step == nil && note(.listing, found) }
         var note = byOffice
         note.subject = found.data.subject

@@ -19,9 +19,9 @@ extension RecordReader {
         let person = try combined(patient)
         var query = IndexQuery(
             type: type, clauses: [.subject(anyOf: person.subjects)], limit: limit + 1)
-        // An index that an earlier program made does not know them.
+        // An index from an earlier release lacks these marks.
         if onlyActive, try records.index.hasAllMarks { query.clauses.append(EssentialMark.present) }
-        // Copies are decided one by one, and a page has thousands: once must do for each.
+        // Decide each row only once: copies are decided singly, and a page has thousands.
         let all = try records.index.rows(query, in: .whole)
         if all.count <= limit {
             var notes: [Identifier: AccessNote] = [:]
@@ -44,7 +44,7 @@ extension RecordReader {
         return try newest(ofPatient: patient, type: type, atMost: limit).reversed()
     }
 
-    /// The same, of those that changed last.
+    /// A patient's most recently changed records of one type, newest first.
     package func newest(
         ofPatient patient: Identifier, type: String, atMost limit: Int
     ) throws -> [VersionRow] {
@@ -85,6 +85,6 @@ extension RecordReader {
         of record: Identifier
     ) throws -> [(row: VersionRow, place: Records.Place)] { try records.ledgerHistory(of: record) }
 
-    /// Fetches side by side what is not on this machine of versions that will be opened.
+    /// Prefetches the remote fragments of versions in parallel.
     package func bring(_ rows: [VersionRow]) async { await records.bring(rows) }
 }

@@ -5,12 +5,12 @@ package import LedgerCore
 package import RecordStore
 
 extension RecordReader {
-    /// Decides about a record and leaves a note; gives whether it is permitted.
+    /// Decides access to a record and audits it; returns whether it is permitted.
     package func note(
         _ kind: AccessNote.Kind, _ found: FoundRecord, _ operation: AccessOperation = .read
     ) throws -> Bool {
         let (decision, subject) = try judge(found, operation)
-        // A guardian counts the patient's receipts, and would learn that there is such a record.
+        // A guardian could count the patient's audit events and infer the hidden record.
         guard decision.isPermitted || subject.flatMap({ request.unseen[$0] }) == nil else {
             trail.add(AccessNote(.refusal, of: nil, nil))
             return false
@@ -21,25 +21,25 @@ extension RecordReader {
         return decision.isPermitted
     }
 
-    /// Whether the caller has no role but these.
+    /// Whether the caller has no role other than patient or guardian.
     var isPatientOrGuardian: Bool { caller.roles.allSatisfy { $0 == .patient || $0 == .guardian } }
 
-    /// Of a copy, the member that keeps the record: it is told of the read.
+    /// The custodian of a copy, who is told of the read; `nil` for a local record.
     package func custodian(of found: FoundRecord) -> Identifier? {
         found.data.share.flatMap(access.shares.share).flatMap { Identifier($0.custodian) }
     }
 
-    /// Takes note that something was not there, where that could also mean hidden: both leave a
-    /// receipt, which takes longer than all the rest.
+    /// Audits a failed lookup, so that absent and hidden records take equally long: storing the
+    /// audit event dominates the time.
     package func noteAbsence() {
         if !seesAll { trail.add(AccessNote(.refusal, of: nil, nil)) }
     }
 
-    /// What is decided about a record, and whom it is about.
+    /// The access decision for a record, and its patient.
     package func judge(
         _ found: FoundRecord, _ operation: AccessOperation
     ) throws -> (decision: AccessDecision, subject: Identifier?) {
-        // Only its feature gives it to anybody.
+        // Only the owning feature may reveal a private record.
         if found.row.isPrivate { return (.shareOver, nil) }
         guard found.row.type == "Binary" else {
             return (try decide(found.data, operation), found.data.subject)
@@ -48,18 +48,18 @@ extension RecordReader {
         // A credential that reaches no files reaches none through a record.
         if own.step == .scope { return (own, nil) }
         guard var naming = try records.readers(of: found.row) else {
-            // It is withheld, and no basis opens it.
+            // The file is withheld from everybody.
             var reader = self
             reader.steps = []
             return (try reader.decide(found.data, operation), nil)
         }
         if let share = found.data.share {
-            // What came under one consent may be reached by another one, as the record is.
+            // A file received under one share may be reached through another, like its record.
             guard own.isPermitted || access.isShared(share) else { return (own, nil) }
             naming.removeAll { $0.data.share == nil }
         }
         var refused: (AccessDecision, Identifier?)?
-        // Of the records that name a file, its scope says nothing: they must be within reach.
+        // The scope for files does not cover the records that reference them: check those too.
         let around = doing(request.interactions.union(.reading))
         for record in naming {
             let decision = try around.decide(record.data, operation)
@@ -67,15 +67,14 @@ extension RecordReader {
             refused = refused ?? (decision, record.data.subject)
         }
         if let refused { return refused }
-        // No record names it, any more or yet. Nobody can say whom it is about, so that where
-        // something may be hidden it is its author's alone, whomever they treat. So it is for an
-        // application that was opened for one patient.
+        // No record references the file, so its patient is unknown. If anything may be hidden, or
+        // the application was launched for one patient, only its uploader may read it.
         let isCopy = found.data.share != nil
         guard mayHide || request.only != nil || isCopy else { return (own, nil) }
         let isAuthors = try records.index.isAuthor(caller.person, of: found.row)
-        // What another member keeps was shared with the record that named it.
+        // A copy was shared only along with the record that referenced it.
         if isCopy { return (isAuthors ? own : AccessDecision.shareOver, nil) }
-        // Nor do those know it who agreed that it is handed out.
+        // Per-request grants do not apply: their approvers did not know its patient either.
         var reader = self
         reader.granted = []
         return (try reader.decide(found.data, operation, needsRelationship: !isAuthors), nil)
@@ -86,14 +85,14 @@ extension RecordReader {
     ) throws -> AccessDecision {
         var house = house
         if let needsRelationship { house.needsRelationship = needsRelationship }
-        // Consents to sensitive data are the ones that must not be read by after their end.
+        // Sensitive copies need a fresher quorum lease, in case their consent has ended.
         if sensitiveSilence != nil, data.share != nil, !data.sensitivity.isEmpty {
             house.isCurrent = false
         }
         if isForQueue, data.type == "Task", data.judgedIn == 0 {
             house.restricted.bits &= ~Sensitivity.restricted.bit
         }
-        // A guardian who works here sees no more of what is kept from them by that.
+        // A guardian's staff role must not reveal the classes hidden from them.
         if let classes = data.subject.flatMap({ request.unseen[$0] }) {
             house.restricted.bits |= classes.bits
         }
@@ -105,11 +104,11 @@ extension RecordReader {
 }
 
 extension RecordReader {
-    /// Waits for the next full step since a question was there. Who sees all does not wait: there
-    /// is nothing to be told from the time.
+    /// Delays a response to the next multiple of the response time quantum, unless nothing can be
+    /// hidden from the caller.
     package func waitForStep(since start: ContinuousClock.Instant) async {
         guard !seesAll else { return }
-        // It ends early where the client is gone or the node stops: then nobody measures.
+        // Cancelled only if the client is gone or the node stops, when nobody measures.
         try? await Task.sleep(
             until: ResponseTimeQuantizer.next(after: .now, since: start), clock: .continuous)
     }

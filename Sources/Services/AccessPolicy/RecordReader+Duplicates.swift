@@ -56,8 +56,8 @@ extension RecordReader {
         Filing(subject: found.data.subject, custodian: custodian(of: found))
     }
 
-    /// Of a person's records of one type, those that are filed twice under one business identifier,
-    /// each with the records that can stand for it. Any of them may be hidden.
+    /// A person's records of one type that are filed twice under one business identifier, each with
+    /// the records that supersede it. Any of them may be hidden.
     func duplicates(
         of type: String, about person: CombinedPatient
     ) throws -> [Identifier: [Identifier]] {
@@ -90,11 +90,11 @@ extension RecordReader {
         return duplicates
     }
 
-    /// An identifier that more records of one Patient share than a large panel has results
-    /// identifies none of them, and comparing all pairs would take long.
+    /// An identifier shared by more of a Patient's records than a large panel has is ignored: it
+    /// identifies none, and comparing all pairs would be slow.
     private static let sharersMax = 100
 
-    /// Visible records of one type and person, without those for which another of them stands.
+    /// Visible records of one type and person, without superseded duplicates.
     func withoutDuplicates(
         _ found: [FoundRecord], of person: CombinedPatient
     ) throws -> [FoundRecord] {

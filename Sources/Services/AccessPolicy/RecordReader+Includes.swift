@@ -12,7 +12,7 @@ extension RecordReader {
     /// References in one query of the index.
     private static let referencesMax = 1_000
 
-    /// What comes with the matches of a page, each once and none of those. Leaves no notes.
+    /// The resources included with a page's matches, without duplicates or matches. Not audited.
     func included(
         _ includes: [SearchInclude], with matches: [FoundRecord]
     ) async throws -> [FoundRecord] {
@@ -98,7 +98,7 @@ extension RecordReader {
         {
             let targets = byType.filter { link.leads(to: $0.key) }.flatMap(\.value)
             var names = targets.flatMap { $0.names(withCanonical: link.hasCanonicals) }
-            // A search finds one Patient of each person, and that one stands for the others.
+            // A search returns one Patient per person, so follow its linked Patients too.
             for target in targets
             where target.row.type == "Patient" && Self.personParameters.contains(link.entryName) {
                 let ids = try linked(id: target.row.fhirID)?.ids ?? []
@@ -139,7 +139,7 @@ private struct Origin {
         }
     }
 
-    /// What others may call it.
+    /// The references by which other resources may name it.
     func names(withCanonical: Bool) -> [ReferenceMatch] {
         var names = [ReferenceMatch(type: row.type, id: row.fhirID)]
         for entry in entries where withCanonical && entry.parameter == IndexLink.urlParameter {

@@ -11,9 +11,9 @@ struct SearchPlan {
     var queries: [IndexQuery] = []
     /// The linked people whom it is about.
     var people: [CombinedPatient] = []
-    /// Records for which another stands if that matches too.
+    /// Duplicates, each with the records that replace it if they match too.
     var duplicates: [Identifier: [Identifier]] = [:]
-    /// Whether the same goes for the Patients of one person.
+    /// Whether the Patients of one person are deduplicated too.
     var findsPeople = false
 }
 
@@ -45,7 +45,7 @@ extension RecordReader {
                     try duplicates(of: query.type, about: person), uniquingKeysWith: +)
             }
         }
-        // Who asks for Patients by id means those resources.
+        // A search by `_id` means those exact Patients.
         plan.findsPeople =
             searches.contains { search in
                 search.type == "Patient" && !search.criteria.contains { $0.code == "_id" }
@@ -53,11 +53,11 @@ extension RecordReader {
         return plan
     }
 
-    /// One page, in which each person and each duplicated record stands once.
+    /// One page, with each person and each duplicated record listed once.
     ///
-    /// A row is left out if one that can stand for it is visible and matches too. That depends on
-    /// no cursor, so totals and pages agree. A scope cannot run a query, so this assumes that it
-    /// holds, checks afterwards, and repeats the page if it did not.
+    /// A row is omitted if its replacement is visible and matches too. That depends on no cursor,
+    /// so totals and pages agree. A scope cannot run a query, so this assumes that the replacement
+    /// matches, checks afterwards, and repeats the page if it did not.
     func page(_ plan: SearchPlan, in scope: IndexScope) throws -> RecordIndex.Page {
         guard plan.findsPeople || !plan.duplicates.isEmpty else {
             return try records.index.page(plan.queries, in: scope)
@@ -121,8 +121,8 @@ extension RecordReader {
 
         init(reader: RecordReader) { self.reader = reader }
 
-        /// A search of a patient or guardian that names nobody is about themselves, and those for
-        /// whom they act: else it would look at every record that there is.
+        /// Restricts a patient's or guardian's search that names nobody to their own and their
+        /// wards' records, to avoid scanning everything.
         mutating func query(_ search: SearchQuery) throws -> IndexQuery {
             var query = search.indexQuery
             let isOwn = reader.isPatientOrGuardian && !query.clauses.contains(where: \.isOfFew)

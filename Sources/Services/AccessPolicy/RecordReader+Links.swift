@@ -11,20 +11,19 @@ import Synchronization
 package struct CombinedPatient: Sendable {
     /// The record of the Patient that was asked for.
     let record: Identifier
-    /// Those that the reader may read: this member's before copies, replaced ones last of each.
+    /// The readable Patients: this member's before copies, replaced ones last of each.
     package let patients: [FoundRecord]
     /// What their records are filed under. For queries only: it includes hidden Patients.
     package let subjects: [Identifier]
     /// The FHIR ids by which records refer to them. For queries only, like `subjects`.
     package let ids: [String]
-    /// All of them, if there are several.
+    /// All the linked Patients; empty if there are no links.
     let links: [ResolvedLink]
 }
 
 /// A linked Patient, and what this node has of it.
 struct ResolvedLink: Sendable {
-    /// The order in which a person's Patients stand for that person. It is the same for all
-    /// readers.
+    /// The order of preference among a person's Patients, the same for all readers.
     struct Rank: Comparable {
         let isCopy: Bool
         let isReplaced: Bool
@@ -50,7 +49,7 @@ struct ResolvedLink: Sendable {
 /// The links that one reader has looked up. Nothing in it depends on who reads.
 final class LinkCache: Sendable {
     struct State {
-        /// Those that have any links; `nil` until that was asked.
+        /// The link sources that have any links; `nil` until first asked.
         var sources: [any PatientLinkSource]?
         var links: [Identifier: [ResolvedLink]] = [:]
         /// By subject, the subjects of this member's other Patients of the same person.
@@ -89,14 +88,14 @@ extension RecordReader {
             links: all)
     }
 
-    /// The same by FHIR id; `nil` if there is no link to follow.
+    /// The combined patient for a FHIR id; `nil` if there is no link to follow.
     func linked(id: String) throws -> CombinedPatient? {
         guard linkSource != nil, let row = try records.index.current(type: "Patient", fhirID: id)
         else { return nil }
         return try linked(row.record)
     }
 
-    /// The same by `Sidecar.patient`.
+    /// The combined patient for a `Sidecar.patient`.
     func linked(subject: Identifier) throws -> CombinedPatient? {
         guard linkSource != nil else { return nil }
         let query = IndexQuery(type: "Patient", clauses: [.subject(anyOf: [subject])], limit: 1)

@@ -4,8 +4,8 @@ import RecordStore
 import Synchronization
 
 extension RecordReader {
-    /// What the medicine is called to which a prescription refers, on a page for people; `nil`
-    /// where it says so itself, or the caller may not know.
+    /// The name of the Medication that a prescription references, for display; `nil` if it has its
+    /// own `display`, or the caller may not know.
     func medicine(of stored: StoredVersion) async throws -> String? {
         guard let medicines, let id = try Medicine.id(in: stored),
             let medicine = try await lookUp(id, medicines)
@@ -13,7 +13,7 @@ extension RecordReader {
         guard !seesAll, !medicine.classes.isEmpty,
             let found = try records.index.found(record: stored.row.record)
         else { return medicine.name }
-        // It can tell of an illness, as if the prescription said the name itself.
+        // The name can reveal an illness, so decide with the Medication's classes added.
         var data = found.data
         data.sensitivity.bits |= medicine.classes.bits
         let named = FoundRecord(row: found.row, data: data)

@@ -41,14 +41,14 @@ package struct MissingMember: Sendable, Hashable {
         }
     }
 
-    /// The same for an OperationOutcome.
+    /// The same as an OperationOutcome issue.
     package var issue: Issue {
         Issue(reason == .unreachable ? .transient : .suppressed, severity: .warning, sentence)
     }
 }
 
 extension RecordReader {
-    /// People of one search about whom the other members are asked, since each takes a round trip.
+    /// Most people per search that other members are asked about; each takes a round trip.
     private static let locatedMax = 4
 
     /// The members whose records of a patient the caller lacks and may know of. It asks the other
@@ -57,7 +57,7 @@ extension RecordReader {
         try await missingMembers(of: combined(patient), asks: true)
     }
 
-    /// The same for the people of one search.
+    /// The missing members for the people of one search.
     package func missingMembers(of people: [CombinedPatient]) async throws -> [MissingMember] {
         var missing: [MissingMember] = []
         for (place, person) in people.enumerated() {

@@ -26,7 +26,7 @@ extension RecordReader {
         return try list(type, subject.map { [.subject(anyOf: [$0])] } ?? [])
     }
 
-    /// The same of one person, each record once.
+    /// One person's current records of a type, without duplicates.
     package func list(_ type: String, of person: CombinedPatient) throws -> [FoundRecord] {
         try withoutDuplicates(list(type, [.subject(anyOf: person.subjects)]), of: person)
     }

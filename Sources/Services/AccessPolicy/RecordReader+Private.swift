@@ -3,8 +3,8 @@ import Contracts
 package import RecordStore
 
 extension RecordReader {
-    /// Decides about a private record as about any other, and leaves a note. For the feature that
-    /// keeps it: every other way to a decision refuses it.
+    /// Decides access to a private record like any other, and audits it. Only for the owning
+    /// feature: every other path refuses private records.
     package func notePrivate(_ kind: AccessNote.Kind, _ found: FoundRecord) throws -> Bool {
         let decision = try decide(found.data, .read)
         var note = AccessNote(

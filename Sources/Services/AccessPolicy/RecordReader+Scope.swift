@@ -17,7 +17,7 @@ extension RecordReader {
             let found = try records.index.found(row)
             let label = LabelFilter.Key(
                 subject: row.subject, type: row.type, sensitivity: found.data.sensitivity.bits)
-            // Copies go by their shares, and files by the records that name them.
+            // Copies depend on their shares, and files on the records that reference them.
             let isLabelled = found.data.share == nil && row.type != "Binary"
             let known = isLabelled ? filter.verdicts.withLock { $0[label] } : .byRecord
             if case .all(let isPermitted) = known { return isPermitted }

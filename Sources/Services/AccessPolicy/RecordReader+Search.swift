@@ -20,7 +20,7 @@ extension RecordReader {
         try await search([query])
     }
 
-    /// The same of one search across several types.
+    /// A page of one search across several types.
     package func search(_ queries: [SearchQuery]) async throws -> SearchPage {
         guard let query = queries.first else { throw NodeError(.badRequest, "no type to search") }
         let finding = doing(.search)
@@ -96,12 +96,13 @@ extension RecordReader {
         }
     }
 
-    /// Resources come whole; patients are looked for before one of them is opened.
+    /// Audits a result: a Patient as a listing, since staff search before opening one, and anything
+    /// else as a read.
     private func noteShown(_ found: FoundRecord) throws -> Bool {
         try note(found.row.type == "Patient" ? .listing : .opening, found)
     }
 
-    /// Opens what a search found. What cannot be read keeps no other record from anybody.
+    /// Opens search results; an unreadable record does not block the others.
     private func open(
         _ rows: [VersionRow]
     ) async throws -> (versions: [StoredVersion], unread: [VersionRow]) {
@@ -122,8 +123,8 @@ extension RecordReader {
         return (versions, unread)
     }
 
-    /// Takes note of patients of whom a page tells without their records: that there are so many,
-    /// or more, says as much of each whom the search names. Gives whether there are any.
+    /// Audits the named patients that a page reveals only through its total or next link. Returns
+    /// whether there were any.
     private func noteCounted(_ queries: [IndexQuery], beside shown: [FoundRecord]) throws -> Bool {
         let all = queries.map {
             IndexQuery(type: $0.type, clauses: $0.clauses, limit: AccessNote.recordsMax)
@@ -132,7 +133,7 @@ extension RecordReader {
         for plan in all {
             for (place, clause) in plan.clauses.enumerated() {
                 let names = clause.names
-                // A single one is on the page, where there is anything.
+                // A single named patient is already audited through the page's results.
                 guard names.count > 1 || shown.isEmpty else { continue }
                 for name in names {
                     var one = plan
@@ -156,7 +157,7 @@ extension RecordReader {
         return hasNoted
     }
 
-    /// The same of a patient of whom a page tells that documents were sealed.
+    /// Audits a patient revealed only by the count of end-to-end encrypted documents.
     private func noteSealed(_ query: IndexQuery, beside shown: [FoundRecord]) throws -> Bool {
         guard var plan = SealedMark.query(beside: query) else { return false }
         plan.limit = AccessNote.recordsMax
@@ -184,7 +185,7 @@ extension IndexClause {
         }
     }
 
-    /// The same for each alone whom it may name.
+    /// Splits the clause into one clause per record or patient that it may name.
     fileprivate var names: [IndexClause] {
         switch self {
         case .fhirId(let ids): ids.map { .fhirId(anyOf: [$0]) }

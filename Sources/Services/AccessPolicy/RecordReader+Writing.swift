@@ -6,9 +6,9 @@ package import LedgerCore
 import NodeSupport
 package import RecordStore
 
-/// What a write may come to know of records that are there already.
+/// What a write may learn about existing records.
 extension RecordReader: WriteAuthorizer {
-    /// Whoever is suspended writes nothing, by FHIR or otherwise, except in another emergency.
+    /// A suspended person writes nothing through any API, except during another emergency.
     package func requireNotSuspended(_ author: Identifier) throws {
         if let hold = access.hold(on: author), !access.opens(to: author) {
             throw hold
@@ -23,8 +23,8 @@ extension RecordReader: WriteAuthorizer {
         try access.requireRoom(for: intent, stamps, by: caller)
     }
 
-    /// The version of which a write's answer tells: its own, or the one that was there and made it
-    /// needless, which the author may know of or not.
+    /// The version for a write's response: the one written, or the existing one that satisfied its
+    /// condition, if the author may read that.
     package func stored(by outcome: WriteOutcome, _ row: VersionRow) async throws -> StoredVersion {
         if let written = outcome.written, medicines == nil { return written }
         if outcome.effect == .unchanged { try require(.read, row) }
@@ -46,9 +46,8 @@ extension RecordReader: WriteAuthorizer {
             hint: "write a record of your own that refers to it")
     }
 
-    /// Whether the author of a write may know of a record that it refers to. An application writes
-    /// for its person: what that one may read counts, though the token may only write, but for
-    /// records of others than the patient for whom it was opened.
+    /// Whether the author of a write may know of a record that it refers to. For an application,
+    /// the user's access counts even with a write-only token, except outside the launch patient.
     package func knows(_ found: FoundRecord) throws -> Bool {
         var person = self
         if request.caller.scope?.patient == nil || found.data.subject == request.only {
@@ -83,8 +82,8 @@ extension RecordReader: WriteAuthorizer {
             hint: "ask the user to authorise the application again, with a scope that covers it")
     }
 
-    /// Refuses to answer a condition with a record that its author may not know of. That there is
-    /// one cannot be kept from them: another one may not be made.
+    /// Refuses to answer a condition with a record hidden from the author. Its existence cannot be
+    /// concealed, since a duplicate must not be created.
     package func requireKnown(_ row: VersionRow) throws {
         guard let found = try records.index.found(record: row.record),
             !seesAll || found.data.subject != nil, try !note(.listing, found)
@@ -94,8 +93,8 @@ extension RecordReader: WriteAuthorizer {
             hint: "ask a privacy officer of this member, who can find it")
     }
 
-    /// Takes note of what a reference by a search found: its author learns from the answer what
-    /// there is, also where nothing is written in the end.
+    /// Audits the matches of a conditional reference: the response reveals them even if nothing is
+    /// written.
     package func noteNamed(_ rows: [VersionRow]) throws {
         if rows.isEmpty { trail.add(AccessNote(.listing, of: nil, nil)) }
         for row in rows {
@@ -107,9 +106,9 @@ extension RecordReader: WriteAuthorizer {
         }
     }
 
-    /// Refuses a resource by which its author would be a patient, or act for one: what these see,
-    /// no objection keeps from them. Others write it; then the patient's record may be changed. An
-    /// application that somebody let in for some hours makes nobody one: that would stay.
+    /// Refuses a resource that links its author to a Patient or makes them a guardian, which would
+    /// bypass objections. An existing Patient link may be kept. A user-authorised application may
+    /// link nobody, since the link would outlast its token.
     package func requireOthersWord(on write: PlannedWrite, _ resource: JSONView) throws {
         let author = write.sidecar.author
         let isLetIn = request.caller.scope?.grants.contains { $0.context != "system" } ?? false
@@ -133,8 +132,8 @@ extension RecordReader: WriteAuthorizer {
         }
     }
 
-    /// Refuses to change or delete what makes its author a guardian: that may also say what is kept
-    /// from them, as staff, too.
+    /// Refuses to change or delete the record that makes its author a guardian, since it may also
+    /// restrict what they see, even as staff.
     package func requireOthersWord(toChange write: PlannedWrite) throws {
         guard write.previous > 0, write.sidecar.type == GuardianMark.type,
             try records.index.isGuardian(write.sidecar.author, by: write.record)

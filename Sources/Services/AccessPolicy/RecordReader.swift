@@ -7,10 +7,10 @@ import NodeSupport
 package import RecordStore
 package import Vault
 
-/// Records as one caller sees them: what the gateway reads through.
+/// Records as one caller sees them; all of the gateway's reads go through it.
 ///
-/// What the decision refuses is not there: it gets the answer of what never was, leaves as many
-/// notes, and nothing of it is opened. Every read leaves a note in the trail.
+/// A refused record looks absent: it gets the same response and as many audit events, and is never
+/// decrypted. Every read leaves a note in the trail.
 package struct RecordReader: Sendable {
     package private(set) var request: AccessRequest
     package let records: Records
@@ -24,41 +24,40 @@ package struct RecordReader: Sendable {
     let seesAll: Bool
     /// Whether something of this member's own may be hidden from some of its staff.
     let mayHide: Bool
-    /// Why copies of other members' records rest; `nil` where they do not, or there are none.
+    /// Why copies are unavailable without a quorum lease; `nil` if readable, or there are none.
     let silence: NodeError?
-    /// The same of their sensitive records, which rest earlier.
+    /// The same for sensitive copies, whose lease expires sooner.
     var sensitiveSilence: NodeError?
-    /// What holds for this request alone, beside what holds anyway.
+    /// Extra rules for this request only.
     package var granted: [AccessRule] = []
     /// Whether it serves the intake queue. Its items are `r` only because nothing has classified
     /// them yet, so a member that restricts `r` must not hide them from those who resolve them.
     package var isForQueue = false
-    /// Those of the decision that count for the caller.
+    /// The decision steps that apply to the caller.
     var steps = AccessStep.allCases
-    /// What officers leave who look by their office, whatever the decision says.
+    /// The audit note for officers' lookups, which bypass the decision.
     var byOffice = AccessNote(.listing, of: nil, nil)
-    /// Room for what is read; `nil` sets no bound.
+    /// The response's memory budget; `nil` sets no bound.
     package var room: ResponseMemoryBudget?
-    /// Where prescriptions say what a medicine is called that is a record of its own: those that
-    /// were looked up.
+    /// Cache of Medications; set if their names are to be inserted into prescriptions.
     private(set) var medicines: KnownMedicines?
     let linkCache = LinkCache()
 
-    /// The same for several answers that are in memory together.
+    /// A copy for responses that share one memory budget.
     package func together() -> RecordReader {
         var reader = self
         reader.room = ResponseMemoryBudget(isShared: true, room?.make)
         return reader
     }
 
-    /// The same for who looks at a page, and does not look up what records refer to.
+    /// A copy for pages shown to people, which inserts medicine names into prescriptions.
     package func forPeople() -> RecordReader {
         var reader = self
         reader.medicines = KnownMedicines()
         return reader
     }
 
-    /// The same for something that an application's scopes name by itself.
+    /// A copy that checks token scopes for these interactions.
     func doing(_ interactions: TokenScope.Interactions) -> RecordReader {
         var reader = self
         reader.request.interactions = interactions
@@ -68,8 +67,8 @@ package struct RecordReader: Sendable {
     /// The newest version of a resource, or another one.
     ///
     /// - Parameter operation: what it is opened for.
-    /// - Throws: `NodeError`: `notFound`, `gone` where it was deleted or erased, `unavailable` for
-    ///   a copy that rests.
+    /// - Throws: `NodeError`: `notFound`, `gone` if it was deleted or erased, `unavailable` for a
+    ///   copy without a quorum lease.
     package func read(
         type: String, id: String, version: String? = nil, to operation: AccessOperation = .read
     ) async throws -> StoredVersion {
@@ -143,14 +142,13 @@ package struct RecordReader: Sendable {
         return found
     }
 
-    /// Whether a copy is refused for nothing but the silence of the other members.
+    /// Whether a copy is refused only because the quorum lease has expired.
     private func rests(_ found: FoundRecord, _ operation: AccessOperation) throws -> Bool {
         guard sensitiveSilence != nil, found.data.share != nil else { return false }
         return try heard.judge(found, operation).decision.isPermitted
     }
 
-    /// The same as if the other members had been heard: while they are silent copies rest, and are
-    /// there again afterwards.
+    /// A copy that decides as if the quorum lease were valid, ignoring a temporary outage.
     package var heard: RecordReader {
         var reader = self
         reader.house.isCurrent = true
@@ -158,9 +156,9 @@ package struct RecordReader: Sendable {
         return reader
     }
 
-    /// Opens a version that this reader gave.
+    /// Opens a version that this reader returned.
     ///
-    /// - Parameter inForce: shares that the versions opened just before it came by.
+    /// - Parameter inForce: shares just found to be in force.
     package func opened(_ row: VersionRow, inForce: Set<Digest> = []) async throws -> StoredVersion
     {
         _ = try await records.fitting([row], room)
@@ -184,18 +182,18 @@ package struct RecordReader: Sendable {
         data.sensitivity = data.sensitivity(of: stored.sidecar)
         if !seesAll, stored.row.version < found.row.version, let subject = data.subject {
             let rules = try access.rules.rules(of: subject, for: caller, since: moment)
-            // It may have belonged to another visit, or been somebody else's. What another member's
-            // patients say of that does not stand in this one's rules.
+            // It may have had another visit or author. A copy's rules are not in this table, so
+            // copies are always checked.
             if data.share != nil || rules.contains(where: \.namesContexts) {
                 let contexts = try records.contexts(of: stored)
                 if try contexts != records.contexts(of: found.data) { data.contexts = contexts }
             }
-            // And it may speak of another time.
+            // It may also have another clinical date.
             if rules.contains(where: \.hasPeriod) {
                 data.dataMs = try IndexedVersion.dataMs(of: stored)
             }
         }
-        // It may state a diagnosis that was taken out since, or be somebody else's.
+        // It may state a diagnosis that was removed since, or have another author.
         if isLimitedByRole, stored.row.version < found.row.version {
             data.entries = try RoleMark.entries(of: stored)
         }

@@ -7,17 +7,16 @@ import LedgerRuntime
 import NodeSupport
 import RecordStore
 
-/// Judges all records of a patient anew, and writes the next version of those whose label changes,
-/// with the content that they have. So keys move, other members hear of it, and the ledger says who
-/// did it, as with every version. Each is a transaction of its own, so that none names two records
-/// of one patient.
+/// Recomputes the labels of a patient's records, and writes a new version with the same content for
+/// each change. Key moves, sharing and attribution then work as for any version. Each has its own
+/// transaction, so that none links two records of one patient.
 struct Relabelling {
     let access: AccessControl
-    /// As `Sidecar.patient` has them; `nil`: a record alone that is about nobody who is known.
+    /// The `Sidecar.patient`; `nil` to relabel only `said`, which has no patient.
     let patient: Identifier?
-    /// Under whom it is written.
+    /// On whose behalf the versions are written.
     let caller: Caller
-    /// What somebody says of one of the records.
+    /// A label set explicitly on one record.
     var said: (record: Identifier, classes: Choice<Sensitivity>)?
     /// Whether a privacy officer asked for it. Otherwise labels only rise.
     var mayLower = true
@@ -32,7 +31,7 @@ struct Relabelling {
         let found: FoundRecord
         var classes: Choice<Sensitivity>
         var sources: [Source] = []
-        /// Whether its content has yet to say what somebody says of it.
+        /// Whether the explicit label has yet to be written into its content.
         var isSaid = false
 
         var isChanged: Bool { isSaid || classes != found.data.sensitivity }
@@ -40,7 +39,7 @@ struct Relabelling {
 
     private var records: Records { access.records }
 
-    /// Gives what changed.
+    /// Relabels the records and returns the changes.
     func run() async throws -> [Relabelled] {
         var changed: [Relabelled] = []
         var attempt = 1
@@ -49,7 +48,7 @@ struct Relabelling {
             let turn = await records.turns.take(known)
             defer { turn.end() }
             let all = try await judge().filter(\.isChanged)
-            // What is derived first: while its source is as it was, nothing is forgotten.
+            // Derived records first, so that an interruption leaves none behind its source.
             let inOrder = all.filter { !$0.sources.isEmpty } + all.filter(\.sources.isEmpty)
             do {
                 for one in inOrder {
@@ -94,7 +93,7 @@ struct Relabelling {
                 judged.append(Judged(found: one, classes: said.classes, isSaid: isSaid))
                 continue
             }
-            // What its author added to what was said by hand was judged when it was written.
+            // Keep the classes that its author added to an explicit label.
             if label.isFixed || !mayLower { classes.bits |= one.data.sensitivity.bits }
             // Up to 0.5.0, a later write could drop what an officer had said.
             if (1..<one.row.version).contains(one.data.judgedIn),
@@ -124,20 +123,20 @@ struct Relabelling {
         return judged
     }
 
-    /// Records as an author sees them whom this patient is treated by; `nil` where they see none
-    /// any more, and learn from no label.
+    /// An author's view, assuming that they treat this patient; `nil` if they have lost their role,
+    /// so that no label can leak to them.
     private func reader(_ author: Identifier) throws -> RecordReader? {
         guard let caller = try access.author(author, evidence: .zero) else { return nil }
         var reader = try access.reader(
             AccessRequest(caller, purpose: .treat, workstation: ""), access.trail(), records)
         reader.house.needsRelationship = false
-        // Whoever is held now knew it when they wrote.
+        // Ignore a current suspension: they had access when they wrote.
         reader.steps = AccessStep.allCases
         return reader
     }
 
-    /// Lets records be as sensitive as what they are derived from. From what is hidden from its
-    /// author, a record takes nothing that it does not have already.
+    /// Propagates sensitivity to derived records. A source hidden from a record's author adds no
+    /// class that the record does not already have.
     private func inherit(_ judged: inout [Judged]) {
         var classes: [Identifier: Choice<Sensitivity>] = [:]
         for one in judged { classes[one.found.row.record] = one.classes }
@@ -164,7 +163,7 @@ struct Relabelling {
         let planner = try records.planner(request)
         let row = one.found.row
         let stored = try await records.open(row, isDecided: true)
-        // As it is served: what its references meant, they go on meaning.
+        // Use the served form, so that references stay resolved.
         var resource = try JSONDocument(parsing: try stored.served()).root
         if one.isSaid {
             resource = try JSONDocument(
@@ -176,10 +175,10 @@ struct Relabelling {
             fhirID: row.fhirID, position: 0,
             lastUpdatedMs: max(Int64(clamping: records.clock()), row.lastUpdatedMs + 1))
         var write = planner.write(target, resource: resource, references: [])
-        // Whose order it is, and whose finding, does not change.
+        // Keep the original author.
         write.sidecar.author = stored.sidecar.author
         try await records.finish(&write, planner, keepsLabel: false)
-        // Nor whose it is, though the id of an erased Patient may be somebody else's by now.
+        // Keep the patient too: an erased Patient's id may have been reused.
         if let patient { write.sidecar.patient = patient }
         write.sidecar.sensitivity = one.classes
         if one.isSaid { write.sidecar.judgedIn = write.sidecar.version }

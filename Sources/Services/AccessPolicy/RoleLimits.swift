@@ -48,8 +48,8 @@ enum RoleLimits {
         caller.isStaff && !caller.roles.contains { $0 == .practitioner || $0 == .nurse }
     }
 
-    /// Whether the limits speak of a record. A file goes by the records that name it, and a feature
-    /// says itself who reads records of its own types.
+    /// Whether role limits apply to a record. A file follows the records that reference it, and a
+    /// feature controls access to its own types.
     static func concern(_ data: AccessedData) -> Bool {
         guard data.subject != nil else { return personal.contains(data.type) }
         return data.type != "Binary" && FHIRDefinitions.shared.isResourceType(data.type)
@@ -100,20 +100,20 @@ enum RoleLimits {
 extension RecordReader {
     var isLimitedByRole: Bool { house.limitsRoles && RoleLimits.apply(to: caller) }
 
-    /// Whether the caller's roles keep a type from them, so that an empty list says nothing.
+    /// Whether the caller's roles hide a type, so that an empty list does not mean "none".
     package func rolesHide(_ type: String) -> Bool {
         isLimitedByRole && !RoleLimits.reach(type, for: caller)
     }
 
-    /// The same without least privilege, for records that the node passes on and does not show to
-    /// the caller, such as those that a claim cites. All other rules apply.
+    /// A copy without least privilege, for records that the node passes on and does not show to the
+    /// caller, such as those that a claim cites. All other rules apply.
     package func withoutRoleLimits() -> RecordReader {
         var reader = self
         reader.house.limitsRoles = false
         return reader
     }
 
-    /// The same for a page that shows the services and dates of visits and procedures, and MUST NOT
+    /// A copy for a page that shows the services and dates of visits and procedures, and MUST NOT
     /// show their reasons: a clerk also bills those that state a diagnosis.
     package func forBilling() -> RecordReader {
         var reader = self

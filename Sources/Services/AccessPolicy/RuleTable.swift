@@ -4,20 +4,19 @@ import RecordStore
 import SearchIndex
 import Synchronization
 
-/// What is in force, or will be, about each patient, as the decision reads it. Derived from the
-/// ledger, terms and records.
+/// The current and future access rules of each patient, derived from the ledger, terms and records.
 ///
-/// It lies in the query index, so that nothing is read at a start, and only what may speak to a
-/// caller is read for them. A rule is durable like the rest of the index: the newest may be gone
-/// after a loss of power, and an index that is built anew has none. Whoever knows rules puts them
-/// here before they say that they have done so, and all of them again into a new index.
+/// They are stored in the search index, so startup loads nothing and a decision reads only the
+/// caller's rules. Like the rest of the index, the newest may be lost on power failure, and a
+/// rebuilt index has none. A rule's source must store it before reporting success, and again after
+/// a rebuild.
 package final class RuleTable: Sendable {
     private struct Asked: Hashable {
         let subject: Identifier
         let caller: AccessCaller
     }
     private struct State {
-        /// What was asked for lately, and what before that.
+        /// A two-generation cache.
         var recent: [Asked: [AccessRule]] = [:]
         var former: [Asked: [AccessRule]] = [:]
         var recentRules = 0
@@ -31,7 +30,7 @@ package final class RuleTable: Sendable {
             return rules
         }
 
-        /// When it is full, what nobody asked for since the last time goes.
+        /// When `recent` is full, it replaces `former`, whose entries are dropped.
         mutating func keep(_ rules: [AccessRule], for asked: Asked) {
             if recent.count >= recentMax || recentRules >= recentRulesMax {
                 (former, recent, recentRules) = (recent, [:], 0)
@@ -46,7 +45,7 @@ package final class RuleTable: Sendable {
     private let state: Mutex<State>
     private let writing = Mutex(())
 
-    /// Answers kept in memory, and rules in them (some 250 bytes each): both of it twice.
+    /// Cache limits per generation: lookups, and rules (about 250 bytes each).
     private static let recentMax = 4_096
     private static let recentRulesMax = 32_768
 
@@ -56,11 +55,11 @@ package final class RuleTable: Sendable {
         state = Mutex(State(mayForbid: try index.ask { try $0.hasForbiddingRules }))
     }
 
-    /// The rules about a patient that may speak to a caller. Of a rule that names people, only that
-    /// person is told.
+    /// The rules about a patient that may apply to a caller. A rule that names people is returned
+    /// with only the caller in it.
     ///
-    /// - Parameter moment: `changes` from before the query began within which this is called. The
-    ///   query sees the rules of its beginning, and what is older than a change is not remembered.
+    /// - Parameter moment: `changes` from before the enclosing query began. That query sees a
+    ///   snapshot, so its result is not cached if the rules have changed since.
     package func rules(
         of subject: Identifier, for caller: AccessCaller, since moment: Int? = nil
     ) throws -> [AccessRule] {
@@ -82,7 +81,7 @@ package final class RuleTable: Sendable {
         return rules
     }
 
-    /// What a patient says against all that another member would get for some purposes.
+    /// A patient's objections to another member's staff that affect any of these purposes.
     package func objections(
         of subject: Identifier, to member: Identifier, for purposes: Choice<PurposeOfUse>
     ) throws -> [AccessRule] {
@@ -93,12 +92,12 @@ package final class RuleTable: Sendable {
         }
     }
 
-    /// Puts rules in the place of those that the same source had about a patient.
+    /// Replaces a source's rules about a patient.
     package func put(_ rules: [AccessRule], from source: Digest, about subject: Identifier) throws {
         try put([(rules, source, subject)])
     }
 
-    /// The same for many at once: all of it or nothing.
+    /// Replaces the rules of many sources atomically.
     package func put(
         _ all: [(rules: [AccessRule], source: Digest, subject: Identifier)]
     ) throws {
@@ -108,7 +107,7 @@ package final class RuleTable: Sendable {
         try change { try $0.setRules(all) }
     }
 
-    /// Where all that is here comes from.
+    /// The sources of all stored rules.
     package func sources() throws -> Set<Digest> { try index.ask { try $0.ruleSources } }
 
     /// Forgets all rules of a source.
@@ -117,7 +116,7 @@ package final class RuleTable: Sendable {
     private func change(_ body: (SearchIndex.Index) throws -> Void) throws {
         try writing.withLock { _ in
             try index.ask(body)
-            // Whoever cannot know is careful.
+            // On error, assume that some rule forbids.
             let mayForbid = (try? index.ask { try $0.hasForbiddingRules }) ?? true
             state.withLock { $0 = State(mayForbid: mayForbid, changes: $0.changes + 1) }
         }
@@ -126,13 +125,13 @@ package final class RuleTable: Sendable {
     /// Whether any rule here may hide something from somebody whom a role would let see it.
     package var mayForbid: Bool { state.withLock { $0.mayForbid } }
 
-    /// Goes up with every change: whoever keeps a decision asks whether it still holds.
+    /// A change counter, for invalidating cached decisions.
     package var changes: Int { state.withLock { $0.changes } }
 }
 
 extension AccessRule {
-    /// One row for each person that it names, else one. What is for people of this member lies
-    /// where what is for everybody lies: most who ask are among them.
+    /// One row per named person, otherwise one. Rules for this member's staff are stored with those
+    /// for everybody, since most callers are local.
     fileprivate func stored(at own: Identifier) -> [StoredRule] {
         func row(_ rule: AccessRule, for audience: Identifier?) -> StoredRule {
             StoredRule(for: audience, forbids: mayForbid, bytes: rule.bytes)

@@ -12,7 +12,7 @@ extension Records {
 
 /// Searches that limit what an application may read, as in `patient/Observation.rs?category=…`.
 extension RecordIndex {
-    /// What must hold; `nil` for what this node does not know, or what is no condition.
+    /// A scope's search as index clauses; `nil` if it has unknown or non-filter parameters.
     fileprivate func scopeClauses(_ type: String, _ text: String) -> [IndexClause]? {
         guard let pairs = try? QueryString.pairs(text), !pairs.isEmpty,
             let query = try? condition(type: type, pairs, base: nil),

@@ -6,38 +6,38 @@ package import Ordering
 import Synchronization
 package import Vault
 
-/// The shares that this member gives or has and that are not done with, kept in memory: they are
-/// looked at whenever there is a new block.
+/// This member's unfinished outgoing and incoming shares, kept in memory because every new block
+/// checks them.
 package final class ShareTable: Sendable {
     private struct State {
         var shares: [Digest: WireShareState] = [:]
-        /// Of these, which others give to this member, by who gives them.
+        /// Incoming shares, by custodian.
         var had: [Identifier: Set<Digest>] = [:]
-        /// Of these, by patients as this node names them, as far as they are known.
+        /// Incoming shares by local patient id, where known.
         var bases: [Identifier: Set<Digest>] = [:]
-        /// Shares that rest, since the patient objects to this member.
+        /// Shares suspended because the patient objects to this member.
         var withheld: Set<Digest> = []
-        /// What patients forbid this member of the others, by share.
+        /// Patients' partial objections to this member, by share.
         var forbidden: [Digest: [AccessRule]] = [:]
         /// Members with whom there ever was a share.
         var partners: Set<Identifier> = []
-        /// Terms that the ledger names and under which nothing is shared.
+        /// Digests of terms on the ledger that belong to no share.
         var terms: Set<Data> = []
-        /// By terms that were kept of a file, the first question for it.
+        /// The first release request under each terms digest.
         var questions: [Data: Digest] = [:]
-        /// What patients said, and `LostVersions` has.
+        /// Consents and objections whose terms are in `LostVersions`.
         var lost: Set<Digest> = []
-        /// When terms were last looked through, in ms since 1970.
+        /// When terms were last swept, in ms since 1970.
         var sweptMs: UInt64 = 0
     }
 
-    /// What there is to look at shares for.
+    /// The events that prompt a check of the shares.
     package struct News: Equatable, Sendable {
-        /// Up to here blocks are in the index.
+        /// The height of the last indexed block.
         package var height: UInt64 = 0
-        /// The time of the newest block of which all is noted here, in ms since 1970.
+        /// The time of the newest fully processed block, in ms since 1970.
         package var timeMs: UInt64 = 0
-        /// Goes up whenever an emergency makes others worth asking at once.
+        /// Incremented when an emergency calls for contacting other members at once.
         package var calls: UInt64 = 0
     }
 
@@ -69,7 +69,7 @@ package final class ShareTable: Sendable {
 
     private func call() { news.change { $0.calls += 1 } }
 
-    /// Takes what an emergency opened, while nobody orders what the ledger should say of it.
+    /// Adds a break-glass share provisionally, before its transaction is ordered.
     package func expect(_ share: WireShareState, _ id: Digest) {
         ledger.provisional[id] = share
         keep(share, id)
@@ -98,7 +98,7 @@ package final class ShareTable: Sendable {
         }
     }
 
-    /// A member was struck: what it had is over.
+    /// Reloads the shares granted to a removed member, which have ended.
     private func end(with member: Identifier) throws {
         for (id, _) in all({ Identifier($0.grantee) == member }) {
             if let share = try ledger.share(id) { keep(share, id) }
@@ -133,14 +133,14 @@ package final class ShareTable: Sendable {
         }
     }
 
-    /// Terms that the ledger names: what is not among them waits for a stamp, or is done with.
+    /// The terms digests in use on the ledger; any other terms are unsigned or finished.
     var terms: Set<Data> {
         // Put together without the lock, for which every request would wait.
         let (terms, shares) = state.withLock { ($0.terms, $0.shares) }
         return terms.union(shares.values.map(\.terms))
     }
 
-    /// Those of some terms that the ledger does not name any more.
+    /// Those of the given terms digests that are no longer in use.
     func unnamed(_ some: [Data]) -> Set<Data> {
         let (left, shares) = state.withLock { state in
             (Set(some.filter { !state.terms.contains($0) }), state.shares)
@@ -148,8 +148,7 @@ package final class ShareTable: Sendable {
         return left.subtracting(shares.values.lazy.map(\.terms))
     }
 
-    /// Whether it is time to look through all terms once more: where there are millions, that takes
-    /// seconds.
+    /// Whether a sweep of all terms is due; with millions, it takes seconds.
     func isSweepDue(atMs now: UInt64) -> Bool {
         state.withLock { state in
             guard now < state.sweptMs || now - state.sweptMs >= ShareTable.sweepMs else {
@@ -161,14 +160,14 @@ package final class ShareTable: Sendable {
     }
     private static let sweepMs: UInt64 = 3_600_000
 
-    /// Terms of a basis under which nothing is shared are needed, or not any more.
+    /// Sets whether the terms of a basis without a share must be kept.
     package func need(_ terms: Data, _ isNeeded: Bool) {
         state.withLock { state in
             if isNeeded { state.terms.insert(terms) } else { state.terms.remove(terms) }
         }
     }
 
-    /// Whether a question for a file is the first under its terms, which are made for one.
+    /// Whether a release request is the first under its terms, which are single-use.
     package func isFirst(_ question: Digest, under terms: Data) -> Bool {
         state.withLock { state in
             let first = state.questions[terms] ?? question
@@ -184,22 +183,21 @@ package final class ShareTable: Sendable {
         all { isMeant($0) && Identifier($0.custodian) == member }
     }
 
-    /// The same of those that others give to this member.
+    /// Shares that other members give to this one.
     package func had(
         where isMeant: (WireShareState) -> Bool = { _ in true }
     ) -> [(id: Digest, share: WireShareState)] {
         all { isMeant($0) && Identifier($0.grantee) == member }
     }
 
-    /// Shares that one message names: each takes both nodes some reads.
+    /// Most shares in one message; each costs both nodes a few reads.
     static let togetherMax = 4_096
-    /// How long the same ones have their turn, in ms.
+    /// How long each subset of shares is selected before rotating, in ms.
     private static let turnMs: UInt64 = 2_000
 
-    /// Shares that a member gives to this one, as many as a message names: where there are more,
-    /// they take turns.
+    /// One message's worth of a custodian's shares to this member, rotating if there are more.
     ///
-    /// - Parameter first: do not wait for their turn, and stand in front.
+    /// - Parameter first: shares that are always included, at the front.
     package func had(
         from custodian: Identifier, first: [Digest], atMs now: UInt64
     ) -> [(id: Digest, share: WireShareState)] {
@@ -241,22 +239,22 @@ package final class ShareTable: Sendable {
 
     package func isWithheld(_ id: Digest) -> Bool { state.withLock { $0.withheld.contains(id) } }
 
-    /// Parts that patients forbid this member of what it has by some shares.
+    /// Patients' partial objections to this member under some incoming shares.
     package func forbidden(under ids: [Digest]) -> [AccessRule] {
         state.withLock { state in ids.flatMap { state.forbidden[$0] ?? [] } }
     }
 
-    /// Takes note that the terms of what a patient said are lost, or are not needed any more.
+    /// Sets whether the terms of a consent or objection count as lost.
     package func lose(_ id: Digest, _ isLost: Bool) {
         state.withLock { state in
             if isLost { state.lost.insert(id) } else { state.lost.remove(id) }
         }
     }
 
-    /// The consents and objections of which that is so, by id.
+    /// The ids of consents and objections whose terms are lost.
     package var lost: [Digest] { state.withLock { $0.lost.sorted() } }
 
-    /// What other members opened for this one's staff about a patient.
+    /// The incoming shares about a patient.
     package func bases(about subject: Identifier) -> [(id: Digest, share: WireShareState)] {
         state.withLock { state in
             (state.bases[subject] ?? []).sorted().compactMap { id in
@@ -268,7 +266,7 @@ package final class ShareTable: Sendable {
     /// Whether there may be copies here, also of shares that are over.
     package var mayHaveCopies: Bool { state.withLock { !$0.had.isEmpty } }
 
-    /// A share that is not done with.
+    /// An unfinished share, by id.
     package func share(_ id: Digest) -> WireShareState? { state.withLock { $0.shares[id] } }
 
     /// Whether there ever was a share with a member.
@@ -278,7 +276,7 @@ package final class ShareTable: Sendable {
 
     package var hasPartners: Bool { state.withLock { !$0.partners.isEmpty } }
 
-    /// Nothing is left to do about a share.
+    /// Forgets a finished share.
     package func drop(_ id: Digest) {
         state.withLock { state in
             let share = state.shares.removeValue(forKey: id)
@@ -292,8 +290,8 @@ package final class ShareTable: Sendable {
 }
 
 extension WireShareProgressList {
-    /// Leaves each share there once, and no more than anybody asks for at once: one that is named
-    /// half a million times would keep this node busy for minutes.
+    /// Deduplicates and caps the list: a share named half a million times would keep this node busy
+    /// for minutes.
     package mutating func nameOnce() {
         var seen: Set<Data> = []
         shares = shares.prefix(2 * ShareTable.togetherMax).filter { seen.insert($0.share).inserted }

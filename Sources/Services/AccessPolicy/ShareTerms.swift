@@ -3,7 +3,7 @@ import FoundationEssentials
 import LedgerCore
 
 extension WireShareTerms {
-    /// A part that is forbidden to all at another member, whoever else it may be forbidden to.
+    /// Terms that deny part of a patient's data to everybody at another member.
     package init(
         forbidding provision: AccessRule.Provision, but untouched: Choice<Sensitivity>
     ) {
@@ -20,8 +20,7 @@ extension WireShareTerms {
         self.untouched = untouched.codes
     }
 
-    /// What it says at that member. By what its program does not understand, everything is
-    /// forbidden.
+    /// The objection as a rule at that member. Terms that it cannot understand deny everything.
     func rule(under share: Digest, to member: Identifier) -> AccessRule {
         var opened = WireOpenBasis()
         opened.kind = AccessRule.Kind.objection.rawValue
@@ -30,12 +29,12 @@ extension WireShareTerms {
             ?? AccessRule(.objection, source: share, AccessRule.Provision(.anyone))
     }
 
-    /// Whether another member can be held to what they forbid it: that is to all of its staff, and
-    /// of its records that node does not know which are meant.
+    /// Whether another member can enforce this objection: it must apply to all of that member's
+    /// staff, and name no records or contexts.
     package var mayForbidOthers: Bool {
         guard records.isEmpty, contexts.isEmpty else { return false }
         return switch provision.whom {
-        // Exceptions for somebody are for this member's people.
+        // Exceptions that name somebody apply to this member's people.
         case .everyone: exceptions.allSatisfy { $0.whom != nil }
         case nil: exceptions.isEmpty
         default: false
@@ -44,7 +43,7 @@ extension WireShareTerms {
 }
 
 extension WireShareState {
-    /// For what staff read by a share.
+    /// The purposes for which staff may read under a share.
     package var purposes: Choice<PurposeOfUse> {
         let purpose = PurposeOfUse(rawValue: self.purpose) ?? .treat
         return Choice(purpose == .treat ? [.treat, .etreat] : [purpose])
@@ -52,7 +51,6 @@ extension WireShareState {
 }
 
 extension WireShareTerms {
-    /// Whether they are of a result that goes to whoever ordered it: in the patient's place it has
-    /// itself.
+    /// Whether these terms send a single result to its requester; `patient` then holds that record.
     package var isOfOne: Bool { records == [patient] && contexts.isEmpty }
 }

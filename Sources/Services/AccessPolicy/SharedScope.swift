@@ -7,8 +7,8 @@ package import RecordStore
 package import Vault
 import VaultSharing
 
-/// What somebody wants to share, permit or forbid: all that is said of a patient, later records
-/// too, or some of it.
+/// The subject of a share, consent or objection: all of a patient's records, including later ones,
+/// or only some.
 package struct SharedScope {
     package let patient: VersionRow
     /// The patient, as `Sidecar.patient` has them.
@@ -16,10 +16,10 @@ package struct SharedScope {
     /// These records alone; none for all.
     package let rows: [VersionRow]
 
-    /// Records that are named by themselves: as many as an intent has writes.
+    /// Most records that can be listed: as many as an intent has writes.
     static let recordsMax = WireLimit.writesPerIntent
 
-    /// Terms about it, which nobody can guess.
+    /// New terms for this scope, with a random secret so that their digest cannot be guessed.
     package var terms: WireShareTerms {
         var random = SystemRandomNumberGenerator()
         var terms = WireShareTerms()
@@ -62,13 +62,13 @@ extension Records {
 }
 
 extension ShareTable {
-    /// How long terms wait for the ledger: longer than any intent can be handed in.
+    /// How long unsigned terms are kept: longer than any intent stays valid.
     private static let waitingMs: UInt64 = 24 * 3_600_000
 
-    /// Forgets terms that nobody stamped in time, or that are done with.
+    /// Deletes terms that were not signed in time, or are finished.
     package func sweep(_ keystore: Keystore) throws {
-        // By the ledger's time, and no clock's: a node that was off or cut off for days has yet to
-        // hear of what was stamped just before.
+        // Use ledger time: a node that was offline for days may not yet have seen the transactions
+        // signed just before.
         let nowMs = news.withLock { $0.timeMs }
         guard isSweepDue(atMs: nowMs) else { return }
         let named = terms
@@ -78,8 +78,8 @@ extension ShareTable {
         }
     }
 
-    /// Forgets terms of what is over, but for those that anything else names: another member's
-    /// share may have named them, too.
+    /// Deletes the terms of ended shares, unless something else, such as another member's share,
+    /// names the same digest.
     package func forget(_ over: [Data], _ keystore: Keystore) throws {
         guard !over.isEmpty else { return }
         for digest in unnamed(over).compactMap({ Digest($0) }) {

@@ -3,8 +3,8 @@ package import Identity
 import NodeSupport
 package import RecordStore
 
-/// What a network asks for before one of the staff shares a patient's records without the
-/// patient's word (`PolicyEnvironment.Model`).
+/// The network's conditions for staff to share records without the patient's consent
+/// (`PolicyEnvironment.Model`).
 extension AccessControl {
     /// Refuses to let somebody share where the network asks for more than a role.
     ///

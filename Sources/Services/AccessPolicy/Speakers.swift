@@ -6,13 +6,13 @@ package import RecordStore
 import Vault
 import VaultSharing
 
-/// Who may say what a patient permits and forbids. The ledger knows that a patient, a guardian or
-/// two of the staff stamped it; whether it was for *this* patient, only the member's node knows.
+/// Who may consent or object for a patient. The ledger checks that a patient, a guardian or two
+/// staff members signed; only the member's node knows whether it was for *this* patient.
 package struct ConsentGrantor {
     package let capacity: Capacity
-    /// When it ends; 0: it does not.
+    /// When this authority ends; 0 for never.
     package var untilMs: UInt64 = 0
-    /// What makes a guardian one.
+    /// A guardian's legal basis.
     package var legal = ""
     /// Classes of sensitive data about which a guardian does not decide.
     package var except = Choice<Sensitivity>.none
@@ -29,11 +29,11 @@ package struct ConsentGrantor {
 }
 
 extension Records {
-    /// A patient, as `Sidecar.patient` has them, by their record. Where that alone was erased, what
-    /// was said holds for the other records, also in an index that is built anew.
+    /// The `Sidecar.patient` for a Patient record. The mapping survives erasure of the Patient
+    /// alone, and index rebuilds, so that consents still cover the other records.
     package func subject(ofPatient record: Identifier) throws -> Identifier? {
         let keystore = vault.keystore
-        // FHIR ids have no slash, so that this is the name of no Patient.
+        // FHIR ids contain no slash, so this cannot collide with one.
         let name = "Patient/\(record)"
         if let subject = try index.subject(of: record) {
             _ = try keystore.patient(named: name) { subject }
@@ -67,15 +67,15 @@ extension Records {
             ? nil : ConsentGrantor(capacity: .witnessed)
     }
 
-    /// What RelatedPersons say of a guardian who decides; `nil` for others. Whether they have the
-    /// role on the ledger at the moment is left aside.
+    /// A guardian's authority to decide, from RelatedPersons; `nil` if they have none. Their
+    /// current ledger role is not checked.
     package func guardian(_ person: Identifier, for subject: Identifier) throws -> ConsentGrantor? {
         let now = Int64(clamping: clock())
         let all = try index.guardianships(of: person, for: subject, atMs: now)[subject] ?? []
         guard
             let last = all.filter({ $0.fromMs <= now }).max(by: { $0.untilMs < $1.untilMs })
         else { return nil }
-        // What they say now may hold as long as that, and so does what narrows it until then.
+        // A decision may last until then, so every restriction that starts before then applies.
         let scope = all.filter { $0.fromMs <= last.untilMs }.scope
         guard scope.decides else { return nil }
         return ConsentGrantor(
@@ -83,10 +83,10 @@ extension Records {
             except: scope.except)
     }
 
-    /// Refuses consents and objections of whoever does not speak for the patient, and what the
-    /// ledger would take from one of the staff alone.
+    /// Refuses consents and objections from someone who does not speak for the patient, including
+    /// those that the ledger would accept from a single staff member.
     ///
-    /// - Parameter stamps: what the intent comes with.
+    /// - Parameter stamps: the intent's signatures.
     package func requireSpeaker(_ intent: Intent, _ stamps: [EStamp]) async throws {
         guard intent.contract == Contracts.Name.basis.rawValue else { return }
         let command = try Wire.decode(
@@ -107,29 +107,29 @@ extension Records {
                 speaker.untilMs == 0 || 1...speaker.untilMs ~= basis.untilMs
             else { throw ConsentGrantor.refusal }
         case .open(let basis) where basis.capacity == Capacity.staff.rawValue:
-            // An order goes past what the patient says. The node opens it, by what records say.
+            // An order overrides objections, so only the node opens one, based on stored records.
             throw NodeError(
                 .forbidden, "you may not grant access by declaring an order or treatment yourself",
                 hint: "store the order or visit as a FHIR resource")
         case .end(let end):
             guard let id = Digest(end.basis) else { return }
-            // Its block may be on the way to this node, which alone can tell whose word it is.
+            // Its block may not have arrived yet, and only this node can check the signer.
             guard let basis = try state.basis(id) else {
                 throw NodeError(
                     .notFound, "this node knows no consent or other access grant with this id",
                     hint: "if it was signed recently, try again once this node has caught up")
             }
-            // What another member keeps is the contract's matter.
+            // The contract checks other kinds of basis, and other custodians'.
             guard basis.opened.isPatientsWord, Identifier(basis.custodian) == committer.member
             else { return }
             let terms = try vault.keystore.shareTerms(basis.opened.terms)
-            // Whoever said a thing may take it back, in the same way.
+            // The original signer may withdraw it in the same capacity.
             let isOwn = Identifier(basis.opener) == intent.author
             let capacity =
                 try await isOwn
                 ? Capacity(rawValue: basis.opened.capacity)
                 : capacity(ofEnding: basis.opened, terms, by: intent.author)
-            // Some of the staff are patients here, too. That would do for the ledger: it does not
+            // The ledger would accept a staff member who is also a patient here, since it does not
             // know whose records these are.
             guard let capacity, try capacity != .witnessed || areTwoOfStaff(stamps) else {
                 throw ConsentGrantor.refusal
@@ -138,9 +138,9 @@ extension Records {
         }
     }
 
-    /// In which capacity somebody may take back what another one said; `nil`: in none.
+    /// In which capacity a person may withdraw another's consent or objection; `nil` if none.
     ///
-    /// - Parameter terms: `nil` where they are lost: nobody can tell who speaks for the patient.
+    /// - Parameter terms: `nil` if they are lost, so that the patient is unknown.
     private func capacity(
         ofEnding basis: WireOpenBasis, _ terms: WireShareTerms?, by person: Identifier
     ) async throws -> Capacity? {
@@ -183,20 +183,20 @@ extension ConsentGrantor {
 }
 
 extension WireOpenBasis {
-    /// Whether it is for the patient to say.
+    /// Whether it is a consent or an objection.
     package var isPatientsWord: Bool {
         [AccessRule.Kind.consent, .objection].contains { $0.rawValue == kind }
     }
 
-    /// Whether it forbids another member something. The terms do not say to whom they are.
+    /// Whether it is an objection to another member. The terms do not name the grantee.
     fileprivate func forbidsOthers(than member: Identifier) -> Bool {
         kind == AccessRule.Kind.objection.rawValue && Identifier(grantee) != member
     }
 }
 
 extension Keystore {
-    /// The terms that the ledger names so; `nil` where they are not kept, or are over, or are of a
-    /// file that somebody asks for: anybody can name these.
+    /// The share terms with this digest; `nil` if they are absent, finished, or belong to a release
+    /// request, since anybody can name such a digest.
     package func shareTerms(_ digest: some Sequence<UInt8>) throws -> WireShareTerms? {
         guard let digest = Digest(digest), let kept = try terms(digest)?.terms else { return nil }
         let bytes = [UInt8](kept.terms)

@@ -12,7 +12,7 @@ final class Treatments: Sendable {
         let person: Identifier
     }
     private struct State {
-        /// Of the records that the answers follow from.
+        /// The `PatientChanges.sequence` at which the answers were computed.
         var sequence: UInt64 = 0
         var untilMs: UInt64 = 0
         var answers: [Asked: Digest?] = [:]
@@ -57,7 +57,7 @@ final class Treatments: Sendable {
     ) throws -> Answer {
         let sequence = changes.sequence
         let known = state.withLock { state in
-            // Where the clock was ahead, they would stay until it is there once more.
+            // After the clock is set back, the cache must not stay valid until it catches up.
             let isWrong = state.untilMs > nowMs + Treatments.rememberedMs
             if state.sequence != sequence || state.untilMs < nowMs || isWrong
                 || state[keyPath: answers].count >= Treatments.answersMax

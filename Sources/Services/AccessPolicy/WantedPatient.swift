@@ -1,8 +1,8 @@
 import LedgerCore
 
 extension WireWantedPatient {
-    /// The identifier as it was typed, then as the records may have it: on a card it stands in
-    /// groups, and people are careless about its case. None: nobody is named.
+    /// The identifier as typed, then without spaces and in either case, as records may have it.
+    /// Empty if it is blank.
     package var values: [String] {
         let plain = value.filter { !$0.isWhitespace }
         guard !plain.isEmpty else { return [] }
@@ -12,7 +12,7 @@ extension WireWantedPatient {
         }
     }
 
-    /// Their id here, where somebody is named as the address of their page does it: `Patient/41`.
+    /// The local FHIR id, if the patient is given as in a URL: `Patient/41`.
     package var patientID: String? {
         let type = "Patient/"
         guard system.isEmpty, let named = values.first(where: { $0.hasPrefix(type) }) else {
