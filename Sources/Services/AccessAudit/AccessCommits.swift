@@ -5,7 +5,7 @@ package import LedgerRuntime
 package import NodeSupport
 import RecordStore
 
-/// What a node says on the ledger of its receipts: their root, under its own stamp.
+/// Commits the root of a node's audit log to the ledger, under the node's signature.
 package struct AccessCommits: Sendable {
     package let engine: LedgerEngine
     package let state: LedgerState
@@ -22,7 +22,7 @@ package struct AccessCommits: Sendable {
         self.clock = clock
     }
 
-    /// What the ledger has of this node.
+    /// This node's last root on the ledger.
     func known() throws -> WireAccessRootState? { try state.accessRoot(of: identity.node) }
 
     /// Puts a root onto the ledger; one that covers more may be there already.

@@ -1,18 +1,18 @@
 import LedgerCore
 
-/// Hands batches of the journal to the map, many at once.
+/// Folds journal batches into the map, many at a time.
 package struct AccessFolding {
     let map: AccessMap
-    /// How many receipts the root on the ledger covers: the map must have had that very root, also
-    /// where it is made anew, so that no fold goes beyond it.
+    /// How many events the ledger's root covers. A fold must end exactly there, so that even a
+    /// rebuilt map has had that root.
     let known: UInt64?
-    /// The last batch from before this start. After a crash the ledger may have taken a root that
-    /// this node does not know of yet, over any of the batches up to there.
+    /// The last batch before this start. After a crash, the ledger may have a root at any batch up
+    /// to there that this node has not seen yet.
     let begunAt: UInt64
     private var waiting = [AccessJournal.Batch]()
     private var count = 0
 
-    /// Receipts that are taken over at once: bounds the memory.
+    /// Most events per fold, to bound memory.
     private static let receiptsMax = 16_384
 
     package init(into map: AccessMap, known: UInt64?, begunAt: UInt64 = 0) {
@@ -29,7 +29,7 @@ package struct AccessFolding {
         if count >= AccessFolding.receiptsMax || newest == known || mayBeTaken { try finish() }
     }
 
-    /// Takes over what is left.
+    /// Folds the remaining batches.
     package mutating func finish() throws {
         try map.fold(waiting)
         waiting = []

@@ -3,18 +3,17 @@ package import LedgerCore
 import NodeSupport
 import Synchronization
 
-/// The journal of reads: receipts in batches, sealed, each durable before anything goes out of what
-/// it tells. Torn tails, damage and segments are `ChainLog`'s matter; a batch's number, from 1 on,
-/// is its height.
+/// The audit journal: encrypted batches of events, each durable before the data it records is sent.
+/// `ChainLog` handles torn tails, damage and segments; a batch's number, from 1, is its height.
 package final class AccessJournal: Sendable {
     private let log: ChainLog
     private let seal: AccessSeal
     private let makeRoom: @Sendable () -> Bool
     private let isFree: @Sendable () -> Bool
-    /// The number of the newest receipt.
+    /// The number of the newest audit event.
     private let newest: Mutex<UInt64>
 
-    /// Shorter than the chain's: a start reads the newest one.
+    /// Smaller than the chain's, since startup reads the newest segment.
     private static let segmentBytes: UInt64 = 16 << 20
     package static let channel = "access"
 
@@ -22,15 +21,15 @@ package final class AccessJournal: Sendable {
     package struct Batch: Sendable {
         package let number: UInt64
         package let position: ChainPosition
-        /// With their exact bytes, in the order of their numbers.
+        /// The events with their exact bytes, in order.
         package let receipts: [(bytes: [UInt8], receipt: WireAccessReceipt)]
     }
 
-    /// Opens it, made if absent.
+    /// Opens the journal, creating it if absent.
     ///
     /// - Parameters:
-    ///   - makeRoom: asked where the disk is full; `false` where it has nothing to give.
-    ///   - isFree: whether what the disk has left is for this journal.
+    ///   - makeRoom: frees space on a full disk; `false` if it has none left.
+    ///   - isFree: whether this journal may use the remaining disk space.
     package init(
         directory: String, network: Digest, seal: AccessSeal, disk: any Disk = RealDisk(),
         makeRoom: @escaping @Sendable () -> Bool,
@@ -51,12 +50,12 @@ package final class AccessJournal: Sendable {
     /// The newest batch that is durable; `nil` where there is none.
     package var last: UInt64? { log.lastDurable }
 
-    /// How many receipts there are.
+    /// The number of audit events.
     package var count: UInt64 { newest.withLock { $0 } }
 
-    /// Numbers receipts and makes them durable, all or none. Blocking.
+    /// Numbers events and stores them durably and atomically. Blocking.
     ///
-    /// - Throws: `NodeError.storageFull` where nothing more can be made durable.
+    /// - Throws: `NodeError.storageFull` if the disk and the reserve are full.
     package func append(_ receipts: [WireAccessReceipt]) throws {
         try newest.withLock { newest in
             var batch = WireAccessBatch()

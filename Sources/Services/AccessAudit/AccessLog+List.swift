@@ -1,15 +1,15 @@
 package import LedgerCore
 import NodeSupport
 
-/// Lists that show by themselves that nothing is left out.
+/// Lists of audit events with a proof of completeness.
 extension AccessLog {
-    /// All receipts that a patient had under the root that a proof shows; `nil` where that root is
-    /// older than so many receipts. Blocking.
+    /// All of a patient's audit events under the root in a proof; `nil` if that root covers fewer
+    /// than `receipts` events. Blocking.
     ///
     /// - Parameters:
-    ///   - toldBytes: of what other members told. Beyond that there are hashes, of the oldest.
-    ///   - showsReaders: whether it says who read; it has a hash for that otherwise.
-    ///   - withheld: why a receipt is not shown; it counts all the same.
+    ///   - toldBytes: size limit for forwarded events; older ones are reduced to hashes.
+    ///   - showsReaders: whether readers are named or only hashed.
+    ///   - withheld: why an event is not shown; it still counts.
     package func list(
         of subject: Identifier, proof: [UInt8], covering receipts: UInt64,
         toldBytes: Int = AccessListFile.bytesMax / 4, showsReaders: Bool,
@@ -50,7 +50,7 @@ extension AccessLog {
                     listed.receipt = Wire.encode(rest).field
                     listed.reader = reader.bytes.field
                 }
-                // What was told has room of its own.
+                // Forwarded events have their own size limit.
                 let shown = receipt.hasTold ? 0 : listed.receipt.count
                 room -= shown + listed.digest.count + listed.reader.count
                 guard room > 0 else {
@@ -64,7 +64,7 @@ extension AccessLog {
         }
     }
 
-    /// Reads receipts one by one; neighbours lie in one batch.
+    /// Reads events one by one, caching the last batch.
     struct Reader {
         let journal: AccessJournal
         let map: AccessMap

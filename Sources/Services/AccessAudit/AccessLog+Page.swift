@@ -5,15 +5,15 @@ package import NodeSupport
 import RecordStore
 import SearchIndex
 
-/// A page of it, and why there is none.
+/// Paging and errors of the audit log.
 extension AccessLog {
-    /// A page of a patient's receipts.
+    /// A page of a patient's audit events.
     package struct Page: Sendable {
         /// The newest first.
         package var receipts: [WireAccessReceipt] = []
         /// How many the patient has in all.
         package var total: UInt64 = 0
-        /// What the next page is before; `nil` where there is none.
+        /// The `before` argument for the next page; `nil` on the last.
         package var nextBefore: UInt64?
     }
 
@@ -27,7 +27,7 @@ extension AccessLog {
         .unavailable, "the list of all audit events is being rebuilt, for example after a restore",
         hint: "try again later; reads still work and are audited")
 
-    /// Says in a restored folder that its journal may be older than what the ledger has of it.
+    /// Marks a restored directory, whose journal may be older than its root on the ledger.
     package static func noteRestore(_ directory: DataDirectory) throws {
         try FileSystem.makeDirectory(directory.access, mode: 0o700)
         try FileSystem.write([], to: directory.accessRestored, mode: 0o600)
@@ -35,7 +35,7 @@ extension AccessLog {
 }
 
 extension SearchQuery {
-    /// Whether a time, in ms since 1970, is one that a search by `date` alone asks for.
+    /// Whether a search with only `date` parameters matches a time, in ms since 1970.
     package func finds(dateMs ms: UInt64) -> Bool {
         let time = Int64(clamping: ms)
         let entry = SearchEntry("date", .date(lowMs: time, highMs: time))

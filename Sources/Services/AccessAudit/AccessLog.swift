@@ -6,16 +6,14 @@ import NodeSupport
 import Synchronization
 import Vault
 
-/// The trace of reads at this node: a receipt for each patient of whom a request came to know
-/// something, or was refused.
+/// This node's audit log: one event for each patient whose data a request saw or was refused.
 ///
 /// Contract:
-/// - `keep` returns once its receipts are durable; nothing of what was read MUST go out earlier.
-/// - What has a number here stands under a root on the ledger a moment later, so that no list of a
-///   patient's receipts can leave one out.
-/// - On a full disk receipts go into space that was kept for them; where that is gone, or the
-///   journal does not open, `keep` throws, and nothing is read but in an emergency, for which there
-///   is a second journal.
+/// - `keep` returns once its events are durable; what was read MUST NOT be sent earlier.
+/// - Every numbered event is soon covered by a root on the ledger, so no list of a patient's events
+///   can omit one.
+/// - On a full disk, events use reserved space. If that runs out or the journal does not open,
+///   `keep` throws and reads are refused, except break-glass reads, which have a second journal.
 package final class AccessLog: Sendable {
     private let opened: Result<AccessJournal, NodeError>
     var journal: AccessJournal {
@@ -30,32 +28,32 @@ package final class AccessLog: Sendable {
     private let beside: OfflineAuditSpool
     private let folder: String
     private let restored: String
-    /// There while the whole folder is older than the ledger.
+    /// Path of the marker that exists until a restored node has caught up with the ledger.
     private let behind: String
     private let space: SpaceGuard
     private let commitMs: UInt64?
     private let clock: @Sendable () -> UInt64
-    /// Opened where it is needed first: a node that nobody reads at has none.
+    /// Opened on first use, so a node without reads has none.
     private let map = Mutex<AccessMap?>(nil)
-    /// Whether the map lacks so much that nobody waits for it: a backup has none.
+    /// Whether the map is too far behind to wait for, as after a restore: backups omit it.
     private let isLate = Atomic(false)
     private let trouble = Mutex<String?>(nil)
     private let allowance = Mutex(RateLimiter())
-    /// What other members leave in each patient's list.
+    /// Limits the events that other members add to each patient's list.
     private let guests = Mutex<[Guest: RateLimiter]>([:])
 
-    /// Another member's people who ask here, or its node that tells of reads there.
+    /// Another member, as a reader here or as a forwarder of its own reads.
     private struct Guest: Hashable {
         let member: Identifier
         let isTelling: Bool
     }
 
-    /// What a receipt counts in a group, in bytes: with 64 records.
+    /// An event's assumed size in a group commit, in bytes: one with 64 records.
     private static let receiptBytes = 1_536
     private static let pauseMs: UInt64 = 1_000
-    /// After a failure, such as an ordering node that is away.
+    /// Retry delay after a failure, such as an unreachable ordering node.
     private static let retryMs: UInt64 = 5_000
-    /// Batches that a start takes over at once: seconds.
+    /// Most batches folded during startup; this many take seconds.
     private static let batchesAtStart: UInt64 = 1_000
 
     package init(_ commits: AccessCommits, _ configuration: NodeConfiguration) throws {
@@ -95,9 +93,9 @@ package final class AccessLog: Sendable {
                 try await AccessLog.append(jobs.flatMap { $0 }, to: found.get())
             }
         }
-        // Later the journal may have grown past a map that followed another one.
+        // Open the map now: once the journal grows, a map from another journal could pass.
         if begunAt > 0 || FileSystem.exists(folder) {
-            // Where a full disk keeps it from being opened, it may lack everything.
+            // If a full disk keeps the map from opening, assume that it is empty.
             let batch = (try? current(isFolded: false).head.batch) ?? 0
             let isLate = begunAt > batch + AccessLog.batchesAtStart
             self.isLate.store(isLate, ordering: .releasing)
@@ -106,7 +104,7 @@ package final class AccessLog: Sendable {
         close()
     }
 
-    /// Whether what is left of a disk was given back for emergencies, and is theirs alone.
+    /// Whether the remaining disk space was released for emergencies and is reserved for them.
     private static func isForEmergencies(_ place: String, _ reserve: AccessReserve) -> Bool {
         guard reserve.isOpened || !FileSystem.exists(place + "/reserve"),
             let free = FileSystem.freeBytes(at: place)
@@ -114,7 +112,7 @@ package final class AccessLog: Sendable {
         return free <= UInt64(AccessReserve.emergencyBytes)
     }
 
-    /// Why no root gets onto the ledger, or not all receipts here; `nil` while all is well.
+    /// Why roots are not being committed, or events are missing; `nil` if all is well.
     package var problem: String? {
         if case .failure(let error) = opened { return error.message }
         if isLate.load(ordering: .acquiring) { return AccessLog.late.message }
@@ -123,9 +121,9 @@ package final class AccessLog: Sendable {
 
     // MARK: Writing
 
-    /// Makes receipts durable of what a request came to know; an `AccessTrail.Keep`.
+    /// Durably stores a request's audit events; an `AccessTrail.Keep`.
     ///
-    /// - Throws: `NodeError`: `storageFull`, `busy`, or `unavailable` after a failure of the disk.
+    /// - Throws: `NodeError`: `storageFull`, `busy`, or `unavailable` after a disk failure.
     package func keep(_ request: AccessRequest, _ notes: [AccessNote]) async throws {
         let (now, parts) = (clock(), notes.flatMap(\.parts))
         try allowance.withLock {
@@ -134,7 +132,7 @@ package final class AccessLog: Sendable {
         try await keep(bounded(parts.map { WireAccessReceipt($0, of: request, atMs: now) }))
     }
 
-    /// The same for receipts that no request leaves.
+    /// Durably stores audit events that are already built.
     package func keep(_ receipts: [WireAccessReceipt]) async throws {
         guard !receipts.isEmpty else { return }
         do {
@@ -149,18 +147,17 @@ package final class AccessLog: Sendable {
         }
     }
 
-    /// Keeps what another member's node told, in its order; while the disk is nearly full, that
-    /// waits there.
+    /// Stores events forwarded by another member, in order. Throws while the disk is nearly full,
+    /// so they wait at the sender.
     package func keep(told receipts: [WireAccessReceipt]) async throws {
         try space.check()
-        // Each has what was told beside its own.
+        // Each event also contains the forwarded one.
         let bytes = AccessLog.receiptBytes + WireSignedToldRead.readBytesMax
         try await group.submit(bounded(receipts), sizeBytes: receipts.count * bytes)
     }
 
-    /// Keeps other members from burying what was read of a patient under what they say, or ask in
-    /// vain: what one leaves beyond its room is kept, and stands in no patient's list. What this
-    /// node hands out always does.
+    /// Stops other members from flooding a patient's list with reads or refusals. Events over the
+    /// rate limit are stored without their patient. This node's exports are never limited.
     private func bounded(_ receipts: [WireAccessReceipt]) -> [WireAccessReceipt] {
         receipts.map { receipt in
             guard let member = Identifier(receipt.member), member != commits.identity.member,
@@ -201,7 +198,7 @@ package final class AccessLog: Sendable {
 
     // MARK: The ledger
 
-    /// Brings roots onto the ledger until it is cancelled. Blocking.
+    /// Commits roots to the ledger until cancelled. Blocking.
     package func run() async {
         for reserve in [reserve, emergencies.reserve] { reserve.fill() }
         var due = commitMs.map { ContinuousClock.now + .milliseconds($0) }
@@ -228,10 +225,9 @@ package final class AccessLog: Sendable {
         }
     }
 
-    /// Has the ledger keep a root over all that was read up to now; gives how many receipts that
-    /// are.
+    /// Commits a root over all events so far, and returns their number.
     package func commit() async throws -> UInt64 {
-        // Before that the ledger may have newer roots than this node knows.
+        // Until then, the ledger may have newer roots than this node knows.
         let hasCaughtUp = !FileSystem.exists(behind)
         let (head, isKnown, isRestarted) = try folded { map in
             let head = try map.head
@@ -244,7 +240,7 @@ package final class AccessLog: Sendable {
         return head.receipts
     }
 
-    /// Lets go of the map, after `run` has ended.
+    /// Closes the map, after `run` has ended.
     package func close() {
         map.withLock { map in
             map?.close()
@@ -254,12 +250,12 @@ package final class AccessLog: Sendable {
 
     // MARK: The map
 
-    /// Asks the map once it has all that the journal has. Blocking.
+    /// Runs `body` on the map after folding in the whole journal. Blocking.
     func folded<Answer: Sendable>(
         _ body: (AccessMap) throws -> Answer
     ) throws -> Answer {
         guard !isLate.load(ordering: .acquiring) else { throw AccessLog.late }
-        // Whoever reads long in it keeps nobody waiting.
+        // Outside the lock, so that a long read blocks nobody.
         return try body(current())
     }
 
@@ -272,7 +268,7 @@ package final class AccessLog: Sendable {
         }
     }
 
-    /// Takes over what the start left: years of reads take hours. Blocking.
+    /// Folds the backlog that startup skipped; years of reads take hours. Blocking.
     private func catchUp() throws {
         guard isLate.load(ordering: .acquiring) else { return }
         _ = try current()
@@ -285,7 +281,7 @@ package final class AccessLog: Sendable {
         try space.check()
         if let store = try? RocksLedgerStore(directory: folder) {
             let map = AccessMap(store)
-            // Somebody may have put an older journal in the place of the one that it followed.
+            // The journal may have been replaced with an older one.
             if let head = try? map.head, head.batch <= begunAt { return map }
             map.close()
         }
@@ -301,7 +297,7 @@ package final class AccessLog: Sendable {
             into: map, known: try commits.known()?.receipts, begunAt: begunAt)
         try journal.forEach(from: try map.position(ofBatch: before)) { batch in
             if batch.number > before { try folding.add(batch) }
-            // A node that is stopped does not wait either: the next start goes on from there.
+            // Stop early at shutdown; the next start resumes.
             return !isLate.load(ordering: .acquiring) || !Task.isCancelled
         }
         try folding.finish()
@@ -309,10 +305,10 @@ package final class AccessLog: Sendable {
 
     // MARK: Reading
 
-    /// The number of the newest receipt; 0: there is none. The ledger has one as well.
+    /// The number of the newest event, or 0. If the journal does not open, the ledger's count.
     package var count: UInt64 { (try? journal)?.count ?? (try? commits.known())?.receipts ?? 0 }
 
-    /// All receipts after a number, the oldest first. Blocking.
+    /// The events after a number, oldest first. Blocking.
     package func receipts(after number: UInt64, limit: Int) throws -> [WireAccessReceipt] {
         guard try journal.last != nil, number < .max else { return [] }
         return try folded { map in
@@ -326,9 +322,9 @@ package final class AccessLog: Sendable {
         }
     }
 
-    /// How many receipts there are from before a time. Blocking.
+    /// The number of events before a time. Blocking.
     package func count(beforeMs ms: UInt64) throws -> UInt64 {
-        // Times go up with the numbers, but where a clock was set back.
+        // Times increase with the numbers, unless a clock was set back.
         var (low, high) = (UInt64(0), try journal.count)
         while low < high {
             let middle = (low + high) / 2
@@ -338,12 +334,12 @@ package final class AccessLog: Sendable {
         return low
     }
 
-    /// A patient's receipts, the newest first. Blocking.
+    /// A patient's audit events, newest first. Blocking.
     ///
     /// - Parameters:
-    ///   - before: as the page before said it.
-    ///   - isLast: whether none is wanted that is older than this one: none is read then.
-    ///   - isWanted: the page has no others, which count in the total all the same.
+    ///   - before: the previous page's `nextBefore`.
+    ///   - isLast: whether to stop after this event.
+    ///   - isWanted: filters the page, but not the total.
     package func receipts(
         of subject: Identifier, newest count: Int, before: UInt64? = nil,
         until isLast: (WireAccessReceipt) -> Bool = { _ in false },

@@ -2,19 +2,18 @@ package import ChainStore
 package import LedgerCore
 import NodeSupport
 
-/// What a node commits to of its receipts: how many each subject has and their chain, in a map with
-/// one root; and where each receipt lies in the journal, from which all of it follows.
+/// The Merkle map over a node's audit events: each subject's event count and hash chain, and each
+/// event's position in the journal, from which the map is derived.
 ///
-/// It is a store as the ledger's state has one, in which a block is a *fold*: some batches that
-/// were taken over together.
+/// It reuses the ledger's state store, where a block is a *fold*: a run of batches added together.
 package struct AccessMap: Sendable {
     private let store: any LedgerStore
 
-    /// How far it has come.
+    /// The map's progress through the journal.
     package struct Head: Hashable, Sendable {
         /// The last batch in it; 0 before the first.
         package var batch: UInt64 = 0
-        /// The number of the newest receipt.
+        /// The number of the newest event.
         package var receipts: UInt64 = 0
         /// Over all subjects.
         package var root = Digest.zero
@@ -37,22 +36,21 @@ package struct AccessMap: Sendable {
         fileprivate init() {}
     }
 
-    /// For how many folds back it can be shown what a subject had: they come once a second at most.
+    /// How many past folds remain provable; there is at most one a second.
     private static let historyFolds: UInt64 = 1_024
-    /// Pages that are not needed any more go, and a start takes over again what was not written
-    /// out, after so many.
+    /// Folds between prunes and flushes; a start refolds whatever was not flushed.
     private static let careFolds: UInt64 = 64
 
     package init(_ store: any LedgerStore) { self.store = store }
 
-    /// Lets go of its folder.
+    /// Closes the store.
     package func close() { store.close() }
 
     package var head: Head {
         get throws { try store.head().map { try Head(bytes: $0.bytes) } ?? Head() }
     }
 
-    /// Takes over batches that follow on the last one.
+    /// Adds the next batches as one fold.
     package func fold(_ batches: [AccessJournal.Batch]) throws {
         guard let first = batches.first, let firstReceipt = first.receipts.first else { return }
         var head = try head
@@ -85,7 +83,7 @@ package struct AccessMap: Sendable {
         }
         head.root = try write(subjects, into: &commit)
         commit.head = head.bytes
-        // By its root a fold is found again.
+        // Folds are looked up by root.
         commit.hash = head.root
         try store.commit(commit)
         guard fold % AccessMap.careFolds == 0 else { return }
@@ -116,7 +114,7 @@ package struct AccessMap: Sendable {
 
     // MARK: Looking up
 
-    /// How many receipts a subject has, and their chain.
+    /// A subject's event count and hash chain.
     package func access(of key: [UInt8]) throws -> WireSubjectAccess {
         guard let value = try store.value(for: key) else { return WireSubjectAccess() }
         return try AccessMap.access(value)
@@ -127,9 +125,9 @@ package struct AccessMap: Sendable {
             WireSubjectAccess.self, from: value, what: "subject's audit events", limitBytes: 64)
     }
 
-    /// Where a subject's receipt lies: its batch, and its place in that.
+    /// The batch and index of a subject's event.
     ///
-    /// - Parameter ordinal: among the subject's, from 1 on.
+    /// - Parameter ordinal: among the subject's events, from 1.
     package func place(
         of key: [UInt8], _ ordinal: UInt64
     ) throws -> (batch: ChainPosition, index: Int) {
@@ -139,7 +137,7 @@ package struct AccessMap: Sendable {
         return (batch.position, Int(place.index))
     }
 
-    /// The batch with a receipt of that number; `nil` where there is none yet.
+    /// The batch containing an event number; `nil` if there is none yet.
     package func batch(holding number: UInt64) throws -> ChainPosition? {
         let head = try head
         guard number <= head.receipts else { return nil }
@@ -161,7 +159,7 @@ package struct AccessMap: Sendable {
         return (position, AccessMap.number(bytes[24...]))
     }
 
-    /// Where a batch lies that is in it.
+    /// The journal position of a folded batch.
     package func position(ofBatch number: UInt64) throws -> ChainPosition? {
         try batch(number)?.position
     }
@@ -169,8 +167,8 @@ package struct AccessMap: Sendable {
     /// Whether a root was that of this map at some time.
     package func had(_ root: Digest) throws -> Bool { try store.height(ofBlock: root) != nil }
 
-    /// What a subject had when the map had that root, with the way to it; `nil` where that is not
-    /// kept any more, or never was.
+    /// A subject's event count and Merkle proof under a past root; `nil` if it is pruned or
+    /// unknown.
     package func proof(
         of key: [UInt8], under root: Digest
     ) throws -> (proof: StateProof, count: UInt64)? {
@@ -182,7 +180,7 @@ package struct AccessMap: Sendable {
         return (proof, try AccessMap.access(value).count)
     }
 
-    // MARK: Forms
+    // MARK: Encoding
 
     private static func name(_ key: [UInt8], _ ordinal: UInt64) -> Digest {
         Domain.accessChain.digest(key + LedgerEntry.blockKey(ordinal))

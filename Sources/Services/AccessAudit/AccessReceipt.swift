@@ -4,11 +4,10 @@ import Identity
 import LedgerCore
 
 extension WireAccessReceipt {
-    /// Characters of what a client calls itself, or its place of work.
+    /// Most characters kept of a client or workstation name.
     private static let textMax = 128
 
-    /// One of the parts of what a request came to know of one patient; its number comes with its
-    /// place in the journal.
+    /// The audit event for one part of a note. The journal assigns its number.
     init(_ note: AccessNote, of request: AccessRequest, atMs: UInt64) {
         self.init()
         let caller = request.caller
@@ -19,7 +18,7 @@ extension WireAccessReceipt {
         tier = UInt32(caller.tier.rawValue)
         evidence = caller.evidence.bytes.field
         client = WireAccessReceipt.short(caller.scope?.client ?? "")
-        // Patients and guardians read at home, and others see the receipt: not where that is.
+        // Omit a patient's or guardian's address: they read at home, and others see the event.
         let isPrivate =
             note.step == .own || caller.roles.allSatisfy { $0 == .patient || $0 == .guardian }
         workstation = isPrivate ? "" : WireAccessReceipt.short(request.workstation)
@@ -33,7 +32,7 @@ extension WireAccessReceipt {
         custodian = (note.custodian?.bytes ?? []).field
     }
 
-    /// Keeps who read from being guessed by its hash.
+    /// A salt that keeps the reader from being guessed from their hash.
     package static func freshSalt() -> Data {
         var random = SystemRandomNumberGenerator()
         return Identifier(using: &random).bytes.field
@@ -46,10 +45,10 @@ extension WireAccessReceipt {
 }
 
 extension AccessNote {
-    /// Records that one receipt names.
+    /// Most records in one audit event.
     package static let recordsMax = 64
 
-    /// What stands in a receipt each, so that every record is named.
+    /// The note split into parts that each fit one audit event.
     var parts: [AccessNote] {
         guard records.count > AccessNote.recordsMax else { return [self] }
         return stride(from: 0, to: records.count, by: AccessNote.recordsMax).map { first in

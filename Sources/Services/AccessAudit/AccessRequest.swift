@@ -7,16 +7,15 @@ package import RecordStore
 package struct AccessRequest: Sendable {
     package let caller: Caller
     package var purpose: PurposeOfUse
-    /// What the client calls its place of work, else its address.
+    /// The client's workstation name, or else its address.
     package var workstation: String
     /// Patients that the caller is, or acts for, as `Sidecar.patient` names them.
     package var own: Set<Identifier> = []
-    /// Of these, classes of sensitive data that a guardian does not see, where there are any.
+    /// For wards among `own`, the sensitivity classes hidden from the guardian, if any.
     package var unseen: [Identifier: Choice<Sensitivity>] = [:]
     /// The patient of a SMART launch: a grant of the context `patient` reaches nobody else.
     package var only: Identifier?
-    /// What is done with a record, as the scopes of an application's token tell it apart: one that
-    /// names any of it suffices.
+    /// The interactions to check against a token's scopes; any one suffices.
     package var interactions = TokenScope.Interactions.reading
 
     package init(_ caller: Caller, purpose: PurposeOfUse, workstation: String) {
@@ -25,8 +24,8 @@ package struct AccessRequest: Sendable {
         self.workstation = workstation
     }
 
-    /// Whether grants of the context `patient` reach a record. What is about nobody is read and
-    /// added to, and not changed, for other patients' records name it. Of a file these tell.
+    /// Whether `patient` scopes reach a record. One without a patient may be read and created but
+    /// not changed, since others' records use it. A file follows the records that reference it.
     package func isOfLaunch(
         _ type: String, about subject: Identifier?, for interactions: TokenScope.Interactions
     ) -> Bool {

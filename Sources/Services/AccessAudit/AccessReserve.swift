@@ -2,28 +2,28 @@ import Glibc
 import NodeSupport
 import Synchronization
 
-/// Space on a disk that belongs to receipts of reads: a file of blocks that are really taken, given
-/// back a piece at a time once the disk is full.
+/// Disk space reserved for audit events: a preallocated file, released piece by piece once the disk
+/// is full.
 final class AccessReserve: Sendable {
     private let folder: String
     private let path: String
-    /// What the file takes.
+    /// The file's current size.
     private let heldBytes: Mutex<Int>
     private let fullBytes: Int
-    /// Whether something was given back, and not taken again.
+    /// Whether space was released and not yet reclaimed.
     var isOpened: Bool { opened.withLock { $0 } }
     private let opened: Mutex<Bool>
 
-    /// Some 50,000 receipts: hours of a hospital's reads, in which somebody comes to free space.
+    /// About 50,000 events: hours of a hospital's reads, enough time to free space.
     static let houseBytes = 16 << 20
-    /// Some 10,000, of those alone who broke the glass.
+    /// About 10,000 events, for break-glass reads only.
     static let emergencyBytes = 4 << 20
     private static let pieceBytes = 1 << 20
-    /// It is taken from a disk that has so many times as much.
+    /// The reserve is filled only if free space exceeds this multiple of it.
     private static let plenty: UInt64 = 4
 
     /// - Parameters:
-    ///   - folder: nothing is taken before it is there.
+    ///   - folder: nothing is reserved until it exists.
     ///   - name: of the file.
     init(in folder: String, name: String = "reserve", fullBytes: Int = AccessReserve.houseBytes) {
         self.folder = folder
@@ -35,7 +35,7 @@ final class AccessReserve: Sendable {
         opened = Mutex(held > 0 && held < fullBytes)
     }
 
-    /// Takes what it lacks, where the disk has plenty.
+    /// Refills the reserve if the disk has plenty of space.
     func fill() {
         heldBytes.withLock { held in
             guard held < fullBytes, let free = FileSystem.freeBytes(at: folder),

@@ -6,9 +6,9 @@ package import NodeSupport
 import Synchronization
 package import struct LedgerCore.Digest
 
-/// What the journal of reads is sealed under: a key of its own for each batch, from the node's
-/// storage root key. Format: salt (16 bytes), then AES-256-GCM with its nonce before and its tag
-/// behind. The batch's number and the network are bound to it.
+/// Encrypts the audit journal, each batch under its own key derived from the storage root key.
+/// Format: salt (16 bytes), then the AES-256-GCM nonce, ciphertext and tag. The batch number and
+/// network are authenticated.
 package struct AccessSeal: Sendable {
     private let network: Digest
     private let roots: @Sendable () -> [SymmetricKey]
@@ -21,7 +21,7 @@ package struct AccessSeal: Sendable {
         self.roots = roots
     }
 
-    /// Under the keys of a node.
+    /// Uses a node's storage root keys.
     package init(_ identity: NodeIdentity) {
         self.init(network: identity.genesis.digest) {
             let keys = identity.keys
@@ -69,7 +69,7 @@ package struct AccessSeal: Sendable {
 }
 
 extension AccessSeal {
-    /// What a file's seal is bound to: no number that a batch of receipts ever has.
+    /// The number to bind an encrypted file to; it never equals a batch number.
     package static func number(_ id: Identifier) -> UInt64 {
         id.bytes.prefix(8).reduce(0) { $0 << 8 | UInt64($1) } | 1 << 63
     }

@@ -2,12 +2,12 @@ package import Contracts
 package import LedgerCore
 import Synchronization
 
-/// What one request came to know of one patient, or was refused.
+/// What one request saw of one patient, or was refused.
 package struct AccessNote: Hashable, Sendable {
     /// What was done.
     package enum Kind: String, Sendable, CaseIterable {
         case listing, opening, export, refusal
-        /// No read: it was decided that records go for good.
+        /// Not a read: a decision to erase records.
         case erasure
     }
 
@@ -18,7 +18,7 @@ package struct AccessNote: Hashable, Sendable {
     package var step: AccessStep?
     package var source: Digest?
     package var records: [Identifier] = []
-    /// Of copies, the member that keeps the records.
+    /// The custodian, if the records are copies.
     package var custodian: Identifier?
 
     package init(_ kind: Kind, of subject: Identifier?, _ decision: AccessDecision?) {
@@ -29,15 +29,14 @@ package struct AccessNote: Hashable, Sendable {
     }
 }
 
-/// Gathers what one request reads, so that it leaves one receipt for each patient, before any of it
-/// goes out.
+/// Collects a request's reads into one audit event per patient, stored before the response leaves.
 package final class AccessTrail: Sendable {
-    /// Returns once the receipts are durable.
+    /// Returns once the audit events are durable.
     package typealias Keep = @Sendable (AccessRequest, [AccessNote]) async throws -> Void
 
     private struct State {
         var notes: [AccessNote] = []
-        /// Places of notes that have no records yet, and so say the same for others.
+        /// Indices into `notes`, keyed by the note without its records.
         var places: [AccessNote: Int] = [:]
     }
     private let state = Mutex(State())
@@ -45,8 +44,8 @@ package final class AccessTrail: Sendable {
 
     package init(keep: @escaping Keep) { self.keep = keep }
 
-    /// Takes note of a record; one that is refused or not there, too. Each of these leaves a
-    /// receipt of its own: who counts receipts learns nothing of which it was.
+    /// Notes an access. Each refused or absent record gets its own audit event, so that counting
+    /// events cannot tell the two apart.
     package func add(_ note: AccessNote, record: Identifier? = nil) {
         state.withLock { state in
             let known = note.kind == .refusal ? nil : state.places[note]
@@ -55,14 +54,14 @@ package final class AccessTrail: Sendable {
                 state.notes.append(note)
                 state.places[note] = place
             }
-            // What many entries of a bundle name in a row stands there once.
+            // Collapse consecutive repeats, as from bundle entries.
             if let record, state.notes[place].records.last != record {
                 state.notes[place].records.append(record)
             }
         }
     }
 
-    /// Has receipts kept of all that was noted since the last time.
+    /// Stores audit events for everything noted since the last call.
     package func settle(_ request: AccessRequest) async throws {
         let notes = state.withLock { state in
             defer { state = State() }

@@ -3,14 +3,14 @@ import LedgerCore
 import NodeSupport
 import Synchronization
 
-/// Receipts of what is read in emergencies while the node's journal takes none: a second one, with
-/// space of its own, on another disk where an operator names one.
+/// A second journal for break-glass reads while the main one accepts no events. It has its own
+/// reserve, on another disk if one is configured.
 ///
-/// They move into the node's journal as soon as that takes them. A crash just then leaves some of
-/// them there twice, and loses none.
+/// Events move to the main journal as soon as possible. A crash during the move may duplicate some,
+/// but loses none.
 final class EmergencyReads: Sendable {
     private struct State {
-        /// Opened where it is needed first.
+        /// Opened on first use.
         var journal: AccessJournal?
         /// Its last batch that has moved.
         var moved: UInt64 = 0
@@ -20,10 +20,10 @@ final class EmergencyReads: Sendable {
     let reserve: AccessReserve
     private let open: @Sendable (_ folder: String) throws -> AccessJournal
     private let state = Mutex(State())
-    /// Who reads in an emergency while this is needed, and until when that lasts at most.
+    /// People with a break-glass read during the outage, and the latest end of their access.
     private let people = Mutex([Identifier: UInt64]())
 
-    /// Where a write waits for the disk.
+    /// The thread for blocking writes.
     private static let thread = SerialThread("cairn.emergency-reads")
 
     /// - Parameters:
@@ -38,10 +38,10 @@ final class EmergencyReads: Sendable {
         self.open = open
     }
 
-    /// Whether somebody came to know of nobody but whom an emergency opened to them. What is about
-    /// no patient goes with it: a search that found nothing, the name of a ward.
+    /// Whether the events concern only patients opened by break-glass access. Events without a
+    /// patient, such as an empty search or a ward's name, may accompany them.
     ///
-    /// - Parameter receipts: of one request.
+    /// - Parameter receipts: the events of one request.
     func takes(_ receipts: [WireAccessReceipt], atMs now: UInt64) -> Bool {
         let step = AccessStep.emergency.rawValue
         guard let person = receipts.first.flatMap({ Identifier($0.person) }) else { return false }
@@ -54,7 +54,7 @@ final class EmergencyReads: Sendable {
         }
     }
 
-    /// Returns once the receipts are durable.
+    /// Returns once the events are durable.
     func keep(_ receipts: [WireAccessReceipt]) async throws {
         try await withTaskExecutorPreference(EmergencyReads.thread) {
             try state.withLock { state in
@@ -76,7 +76,7 @@ final class EmergencyReads: Sendable {
         }
     }
 
-    /// Hands everything over, batch by batch, until one is not taken. Blocking.
+    /// Moves all events batch by batch, stopping at the first failure. Blocking.
     func move(to take: ([WireAccessReceipt]) throws -> Void) throws {
         try state.withLock { state in
             guard FileSystem.exists(folder) else { return }

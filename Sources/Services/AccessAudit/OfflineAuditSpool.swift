@@ -6,21 +6,21 @@ import NodeSupport
 import Synchronization
 import Vault
 
-/// Receipts of what somebody reads with the node's keys and without the node (``PatientFinder``).
-/// They wait in files beside its journal, and it takes them over while it runs.
+/// Audit events of offline reads made with the node's keys (``PatientFinder``). They wait in files
+/// beside the journal until the running node imports them.
 ///
-/// A crash just then leaves some of them there twice, and loses none.
+/// A crash during the import may duplicate some, but loses none.
 final class OfflineAuditSpool: Sendable {
     private let directory: DataDirectory
     private let seal: AccessSeal
-    /// Whether some wait though the node runs.
+    /// Whether the last import left files behind.
     private let isLeft = Atomic(false)
 
-    /// Who has the keys is no person on the ledger.
+    /// The role recorded for the key holder, who is not a person on the ledger.
     private static let role = "operator"
-    /// Of one file.
+    /// Most events in one file.
     private static let receiptsMax = 1_024
-    /// Batches of the journal begin with 1.
+    /// The batch number for encryption; the journal's start at 1.
     private static let number: UInt64 = 0
 
     init(_ directory: DataDirectory, _ seal: AccessSeal) {
@@ -28,13 +28,13 @@ final class OfflineAuditSpool: Sendable {
         self.seal = seal
     }
 
-    /// Why not all of them are in the journal; `nil` while all is well. Strangers read it, too.
+    /// Why some events are not imported; `nil` if all are. Unauthenticated callers see this text.
     var problem: String? {
         isLeft.load(ordering: .acquiring)
             ? "some events in access/beside have not been imported" : nil
     }
 
-    /// Returns once the receipts are durable.
+    /// Returns once the events are durable.
     ///
     /// - Parameters:
     ///   - member: the node's.
@@ -69,14 +69,14 @@ final class OfflineAuditSpool: Sendable {
         try FileSystem.syncParent(of: folder)
     }
 
-    /// The account of this machine with which somebody signed in, also where they became root.
+    /// The operating system login name, even if the user has since become root.
     private static var account: String {
         let name: UnsafeMutablePointer<CChar>? =
             getlogin() ?? getpwuid(getuid())?.pointee.pw_name
         return name.map { String(cString: $0) } ?? "\(getuid())"
     }
 
-    /// Takes what other receipts have kept for a full disk, too.
+    /// Writes a file, using the audit reserve if the disk is full.
     private func write(_ sealed: [UInt8], to path: String) throws {
         let reserve = AccessReserve(in: directory.access)
         while true {
@@ -91,14 +91,14 @@ final class OfflineAuditSpool: Sendable {
         }
     }
 
-    /// Hands over what waits; what is not taken stays. Blocking.
+    /// Imports the waiting files; those that fail stay. Blocking.
     func move(to take: ([WireAccessReceipt]) throws -> Void) {
         let folder = directory.accessBeside
         guard !FileSystem.isAbsent(folder) else { return }
         let names = try? FileSystem.names(in: folder)
         var isLeft = names == nil
         for name in names ?? [] where !name.hasSuffix(FileSystem.draftSuffix) {
-            // One that does not open keeps no other waiting.
+            // An unreadable file does not block the others.
             do { try move("\(folder)/\(name)", to: take) } catch { isLeft = true }
         }
         self.isLeft.store(isLeft, ordering: .releasing)

@@ -10,22 +10,22 @@ import Replication
 import SearchIndex
 import Vault
 
-/// Opens what is said of a patient without this node's index, which may be lost or not built again
-/// yet: by the token index at another member's node, the catalogue and the keys.
+/// Reads a patient's records without this node's index, which may be lost: it uses the token index
+/// at another member, the catalogue and the keys.
 ///
-/// What it gives has left receipts beside the node's journal. It changes nothing else, and a node
-/// may be at work in the folder.
+/// It spools audit events beside the node's journal and changes nothing else, so the node may be
+/// running.
 package struct PatientFinder: Sendable {
     private let directory: DataDirectory
     private let peers: FragmentPeers
 
     /// What was found.
     package struct Found: Sendable {
-        /// As of when, in milliseconds since 1970: what was written later is not in it.
+        /// The token index's time, in milliseconds since 1970; later writes are missing.
         package let timeMs: UInt64
         /// Resources as they are served, the patients first.
         package fileprivate(set) var resources: [(reference: String, json: [UInt8])] = []
-        /// Those that are files, and are not opened here.
+        /// References to files, which are not opened here.
         package fileprivate(set) var files: [String] = []
         /// Records that do not open, and why.
         package fileprivate(set) var unopened: [String] = []
@@ -37,14 +37,13 @@ package struct PatientFinder: Sendable {
         self.peers = peers
     }
 
-    /// Everything about the patients that have an identifier with this value; returns once the
-    /// receipts are durable.
+    /// All records of the patients with this identifier value; returns once the audit events are
+    /// durable.
     ///
-    /// - Parameter nowMs: milliseconds since 1970; what others share may be over by then.
-    /// - Throws: `NodeError`: `notFound` where the token index has no such identifier, `conflict`
-    ///   where there is no token index, `unavailable` where its holder does not answer, `damaged`
-    ///   where it answers with something else, or where no receipt can be kept, `storageFull` where
-    ///   the disk is too full for one.
+    /// - Parameter nowMs: milliseconds since 1970, for checking whether shares have ended.
+    /// - Throws: `NodeError`: `notFound` for an unknown identifier, `conflict` without a token
+    ///   index, `unavailable` if its holder does not answer, `damaged` if the answer is invalid or
+    ///   no audit event can be stored, `storageFull` if the disk is too full for one.
     package func find(identifier: String, nowMs: UInt64) async throws -> Found {
         guard FileSystem.exists(directory.genesis) else {
             throw NodeError(
@@ -96,7 +95,7 @@ package struct PatientFinder: Sendable {
     private func look(for identifier: String, _ reader: TokenReader) async throws -> Posted {
         do {
             var last: TokenHead?
-            // Everything may just have been handed over anew.
+            // Retry if the index was just replaced under a new epoch.
             while let head = try await reader.head(), head.epoch != last?.epoch {
                 let posted = try await reader.records(identifier, head)
                 if !posted.locators.isEmpty { return posted }
@@ -145,7 +144,7 @@ package struct PatientFinder: Sendable {
             let isFirst = first.hasPrefix("Patient/")
             return isFirst == second.hasPrefix("Patient/") ? first < second : isFirst
         }
-        // Where nothing opens, it is known all the same that there is such a patient.
+        // Even if no record opens, the patient's existence was revealed.
         let opened = Set(records.keys.map(\.subject))
         for patient in posted.patients where !opened.contains(patient) {
             records[AccessNote(.listing, of: patient, nil)] = []
@@ -177,7 +176,7 @@ private struct TokenReader {
         self.root = root
     }
 
-    /// `nil` where nothing was handed over under these keys.
+    /// The head; `nil` if no index was uploaded under these keys.
     func head() async throws -> TokenHead? {
         try await holder.get("\(try TokenHead.token(root: root))", nil).map {
             try TokenHead($0, root: root)

@@ -1,11 +1,10 @@
-/// When answers leave that could be others if nothing were hidden: at full steps of time since the
-/// question was there. Then what was hidden takes as long as what never was.
+/// Delays responses that hidden records could affect to a multiple of a fixed time since the
+/// request, so that hidden and absent records take equally long.
 package enum ResponseTimeQuantizer {
-    /// Longer than it takes to find nothing, to decide, and to keep the receipt; too short to be
-    /// noticed by a person.
+    /// The quantum: longer than a lookup, decision and audit write, but too short to notice.
     package static let length = Duration.milliseconds(10)
 
-    /// The first full step after `now`.
+    /// The next quantum boundary after `now`.
     package static func next(
         after now: ContinuousClock.Instant, since start: ContinuousClock.Instant
     ) -> ContinuousClock.Instant {
