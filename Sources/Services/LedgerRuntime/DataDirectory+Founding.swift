@@ -1,8 +1,8 @@
 package import NodeSupport
 
 extension DataDirectory {
-    /// Refuses to draw new keys in a directory without a genesis file, but where nothing was ever
-    /// committed in it: the old ones alone open what is there.
+    /// Refuses to generate new keys in a directory that has a chain but no genesis file, since only
+    /// the old keys open its data.
     package func requireNothingCommitted() throws {
         guard FileSystem.exists(chain),
             try !FileSystem.names(in: chain).isEmpty

@@ -1,10 +1,10 @@
 package import LedgerCore
 package import NodeSupport
 
-/// How this node reaches other members' nodes that keep its fragments. The transport itself (TLS,
-/// HTTP) is handed in: this target knows no network.
+/// How this node reaches the peers that store its fragments. The transport (TLS, HTTP) is injected,
+/// since this target has no networking.
 package struct FragmentPeers: Sendable {
-    /// Makes the way to a node, which connects when it is first used.
+    /// Creates a transport to a node, which connects on first use.
     package var way: @Sendable (Host, NodeIdentity, PeerDirectory) throws -> Way
 
     /// Sends a call and gives the reply; throws `NodeError` where there is none. Before anything is

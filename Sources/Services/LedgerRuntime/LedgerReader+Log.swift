@@ -4,8 +4,8 @@ import NodeSupport
 
 /// The channel's log, leaf by leaf.
 extension LedgerReader {
-    /// What the log's leaves from `start` on are, at most `count` of them: the digests of accepted
-    /// transactions, and the hashes of blocks as their seals.
+    /// At most `count` of the log's leaves from `start` on: the digests of accepted transactions,
+    /// each block's followed by its header hash.
     ///
     /// - Throws: `NodeError.gone` where one lies before the snapshot that this node began with.
     package func leaves(from start: UInt64, atMost count: Int) throws -> [Digest] {

@@ -4,13 +4,13 @@ package import LedgerCore
 import Synchronization
 
 extension LedgerState {
-    /// Why somebody may, or may not, by the id of the transaction that opened it.
+    /// A basis for access, such as a consent or objection, by the id of its opening transaction.
     package func basis(_ id: Digest) throws -> WireBasisState? {
         try overlay.value(.basis(id), as: WireBasisState.self)
     }
 
-    /// All that was opened at a member, what is over too, by id. Others have millions, and each
-    /// entry is read once.
+    /// Visits all of a custodian's bases, including ended ones, by id. Each entry is read only
+    /// once, since other members may have millions.
     package func bases(
         of custodian: Identifier, _ body: (_ id: Digest, _ basis: WireBasisState) throws -> Void
     ) throws {
@@ -31,13 +31,13 @@ extension LedgerState {
             ?? WireAccessPolicy()
     }
 
-    /// A broken glass, by the id of its transaction.
+    /// A break-glass event, by the id of its transaction.
     package func emergency(_ id: Digest) throws -> WireEmergencyState? {
         try overlay.value(.emergency(id), as: WireEmergencyState.self)
     }
 
-    /// All broken glasses of all members, the newest first by their blocks: of its own time each
-    /// says what its member likes, and one from the far future would stand above all others.
+    /// All members' break-glass events, newest first by block time. An event's own time is chosen
+    /// by its member, and could keep it at the top forever.
     package func emergencies() throws -> [(id: Digest, entry: WireEmergencyState)] {
         var found = [(id: Digest, entry: WireEmergencyState)]()
         try entries(prefix: StateKey.emergencyPrefix) { key, _ in
@@ -47,14 +47,14 @@ extension LedgerState {
         return found.sorted { ($0.entry.sinceMs, $0.id) > ($1.entry.sinceMs, $1.id) }
     }
 
-    /// The root over a node's receipts that the ledger has.
+    /// A node's audit log root on the ledger.
     package func accessRoot(of node: Identifier) throws -> WireAccessRootState? {
         try overlay.value(.accessRoot(of: node), as: WireAccessRootState.self)
     }
 }
 
 extension LedgerState {
-    /// Where somebody works who read: the attribute `unit` that the ledger has of them now.
+    /// The reader's current `unit` attribute for an audit event.
     package func unit(of receipt: WireAccessReceipt) throws -> String? {
         guard let person = Identifier(receipt.person) else { return nil }
         return try PeopleDirectory(state: self).person(person)?.attributes

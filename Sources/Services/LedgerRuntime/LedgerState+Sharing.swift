@@ -3,9 +3,8 @@ package import LedgerCore
 import NodeSupport
 
 extension LedgerState {
-    /// What one member shares with another, by the id of the transaction that opened it; what an
-    /// emergency opened also before that transaction is here. What a member had ends when it is
-    /// struck.
+    /// A share, by the id of its opening transaction; includes provisional break-glass shares. A
+    /// share ends when its grantee is removed from the network.
     package func share(_ id: Digest) throws -> WireShareState? {
         guard var share = try overlay.value(.share(id), as: WireShareState.self) else {
             return provisional[id]
@@ -22,7 +21,7 @@ extension LedgerState {
     package func shares(of member: Identifier) throws -> [(id: Digest, share: WireShareState)] {
         var found = [(id: Digest, share: WireShareState)]()
         try entries(prefix: StateKey.sharePrefix) { key, value in
-            // Others have millions, and for each a look at its members would be too much.
+            // Filter first: other members may have millions, too many to look up their members.
             let entry = try Wire.decode(
                 WireShareState.self, from: value, what: "state entry",
                 limitBytes: WireLimit.transactionBytes)
@@ -34,12 +33,12 @@ extension LedgerState {
         return found.sorted { ($0.share.sinceMs, $0.id) < ($1.share.sinceMs, $1.id) }
     }
 
-    /// Whether a record is not one that another member keeps.
+    /// Whether a record has no custodian other than this member.
     package func isOwn(_ record: Identifier, _ member: Identifier) throws -> Bool {
         try custodian(of: record, besides: member) == nil
     }
 
-    /// Another member that keeps a record; `nil` where that is none.
+    /// A record's custodian, if it is not `member`.
     private func custodian(
         of record: Identifier, besides member: Identifier
     ) throws -> Identifier? {

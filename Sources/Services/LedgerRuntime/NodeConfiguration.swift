@@ -9,30 +9,30 @@ package struct NodeConfiguration: Sendable {
     package var founding: FoundingPlan
     /// Space that is kept free for finishing what was accepted.
     package var reserveBytes: UInt64
-    /// Bound of the sealed local copies.
+    /// Size limit of the local cache of encrypted records.
     package var cacheBytesMax: Int
     /// For how many blocks back the state can be proved.
     package var stateHistoryBlocks: UInt64
 
-    /// Under full load about a minute, on a quiet ward days; the pages of more cost disk.
+    /// About a minute under full load, or days on a quiet ward; more costs disk space.
     package static let stateHistoryBlocksDefault: UInt64 = 1_024
-    /// Bounds of files.
+    /// File size limits.
     package var files = FileLimits()
     /// Keys of other logs whose checkpoints this node cosigns as a witness.
     package var witnessedLogs: [NoteKey] = []
     /// Witnesses outside of the network that are shown this log's checkpoints.
     package var witnesses: [OutsideWitness] = []
-    /// Whether keyrings are sealed by X25519 alone between this node and others that say the same:
-    /// for networks whose keys must lie in devices that know nothing newer.
+    /// Whether keyrings sent to nodes with the same setting are encrypted with X25519 alone, for
+    /// networks whose keys must be in devices that support nothing newer.
     package var sealsByX25519 = false
-    /// A folder on another disk, where emergencies are noted when the node's own is full.
+    /// A directory on another disk for break-glass journals, in case the node's own is full.
     package var emergencyJournal: String?
     /// Timestamps from outside; `nil` for none.
     package var timestamps: TimestampPlan?
     /// Bytes of fragments that this node keeps for each other member; `nil` for none at all.
     package var hostedBytesMax: Int?
-    /// How often a root over the receipts of reads goes onto the ledger at most; `nil`: only when
-    /// somebody asks for a list of them.
+    /// Minimum interval between audit log roots on the ledger; `nil` commits one only when somebody
+    /// asks for a list of audit events.
     package var accessCommitMs: UInt64? = 1_000
     /// How nodes are reached that keep fragments for this one.
     package var fragmentPeers: FragmentPeers?

@@ -16,7 +16,7 @@ package struct PeerDirectory: Sendable {
     package struct Node: Sendable {
         package let id: Identifier
         package let member: Identifier
-        /// With each of them it may speak; the newest first.
+        /// Its valid signing keys, newest first.
         package let stampKeys: [PublicKey]
         /// Each may be in its certificate; the newest first.
         package let transportKeys: [PublicKey]
@@ -33,18 +33,17 @@ package struct PeerDirectory: Sendable {
         package let jurisdiction: String
         /// Ed25519, 32 bytes.
         package let checkpointKey: [UInt8]
-        /// Those before it, the oldest first, each with the height of the block that brought the
-        /// next.
+        /// Earlier checkpoint keys, oldest first, each with the height at which it was replaced.
         package let formerCheckpointKeys: [(key: [UInt8], until: UInt64)]
         /// SHA-256 of its authority's certificate.
         package let authorityFingerprint: Digest
         /// Height at which it was admitted.
         package let since: UInt64
-        /// Height at which it was struck; `nil`: it takes part.
+        /// Height at which it was removed; `nil` if it is still a member.
         package let until: UInt64?
     }
 
-    /// All members, struck ones too, the oldest first.
+    /// All members, including removed ones, oldest first.
     package func members() throws -> [Member] {
         try ids("m").compactMap { id in
             guard let found = try state.member(id) else { return nil }
@@ -92,8 +91,8 @@ package struct PeerDirectory: Sendable {
         guard let certificate = try? MemberCertificate(der: der),
             let key = PeerDirectory.key(of: certificate)
         else { throw PeerRefusal(.malformed, "the peer's certificate cannot be read") }
-        // The key alone does not do: another member may have put it on the ledger as its own. No
-        // other node is looked at: each request asks, and members add as many as they like.
+        // The key alone is not enough: another member may have registered it too. Only the named
+        // node is read, since this runs on every request and nodes are unlimited.
         let named = try certificate.holder.flatMap { try self.node($0) }
         guard let node = named, node.transportKeys.contains(key) else {
             throw PeerRefusal(
@@ -110,7 +109,7 @@ package struct PeerDirectory: Sendable {
         guard let newest = authorities.first else {
             throw PeerRefusal(.untrusted, "the CA certificate of the peer's member cannot be read")
         }
-        // One that was replaced counts until it is ended.
+        // A replaced authority stays valid until it is ended.
         let issuer = authorities.first { certificate.isIssued(by: $0) } ?? newest
         try await PeerDirectory.check(certificate, by: issuer, at: time)
         return node

@@ -2,12 +2,12 @@ import LedgerCore
 import NodeSupport
 import Synchronization
 
-/// People as the applied state has them, read once until something changes about people, keys, or
-/// who vouches for attributes: every request asks who makes it.
+/// Caches people from the applied state until people, keys or attribute authorities change, since
+/// every request looks up its caller.
 final class PeopleCache: Sendable {
-    /// Beyond so many people it starts anew.
+    /// Most people cached; the cache is cleared when full.
     private static let capacity = 4_096
-    /// How the keys of these entries begin.
+    /// The state key prefixes that invalidate the cache.
     private static let kinds = [UInt8(ascii: "p"), UInt8(ascii: "k"), UInt8(ascii: "u")]
     private let state = Mutex(State())
 
@@ -15,21 +15,21 @@ final class PeopleCache: Sendable {
         /// How often people or keys have changed.
         var changes = 0
         var people: [Identifier: PeopleDirectory.Person] = [:]
-        /// Without those for whom nobody asked.
+        /// Only the groups loaded so far.
         var groups: [Group: Set<Identifier>] = [:]
     }
 
-    /// Some among all people, who may be millions.
+    /// A small subset of all people, who may be millions.
     enum Group: CaseIterable {
         /// Who works at a member.
         case staff
-        /// Who lets keys go that their member keeps for another: ``EscrowRelease``.
+        /// People who release keys held in escrow for another member: ``EscrowRelease``.
         case releasing
 
         /// Most people hold no other role.
         private static let patients = [Role.patient, .guardian].map(\.rawValue)
 
-        /// Whether an entry is of one of them.
+        /// Whether an encoded person belongs to this group.
         func has(_ entry: [UInt8]) -> Bool {
             let person = try? Wire.decode(
                 WirePersonState.self, from: entry, what: "person",

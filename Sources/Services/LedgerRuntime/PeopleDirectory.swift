@@ -10,7 +10,7 @@ package struct PeopleDirectory: Sendable {
         self.clock = clock
     }
 
-    /// Milliseconds since 1970; where nobody gives it, keys that are good later stay out.
+    /// Milliseconds since 1970; the default of 0 excludes keys that have a start time.
     package var clock: @Sendable () -> UInt64 = { 0 }
 
     /// One person with keys.
@@ -18,31 +18,29 @@ package struct PeopleDirectory: Sendable {
         package let id: Identifier
         package let member: Identifier
         package let roles: [String]
-        /// Those that this program knows, also through roles that the network defines: a node never
-        /// acts on another.
+        /// The built-in roles, including those implied by custom roles; a node acts on no others.
         package let knownRoles: Set<Role>
-        /// Those that count now, with who vouches for them.
+        /// The currently valid attributes, with who vouches for them.
         package let vouched: [VouchedAttribute]
         package let keys: [Key]
-        /// As the ledger has them: whom they trust to give them a new key, and from when on.
+        /// The ledger entry, including the person's key recovery plan.
         package let entry: WirePersonState
 
         /// `name=value`.
         package var attributes: [String] { vouched.map(\.text) }
 
-        /// Roles that the network defines, as rules read them: they know the built-in ones alone.
+        /// Custom roles as attributes, since access rules know only the built-in roles.
         package var ownRoles: [Attribute] {
             roles.filter { Role(rawValue: $0) == nil }.compactMap(Attribute.init(ownRole:))
         }
 
-        /// Those for which a member vouches.
+        /// The attributes for which a member vouches.
         package func attributes(by member: Identifier) -> [String] {
             vouched.filter { $0.member == member }.map(\.text)
         }
 
-        /// Whether what began with one of the keys, such as a session on a device, goes on: it ends
-        /// with that key. What began with none, as after a log-in elsewhere, ends with the last
-        /// role.
+        /// Whether a session or token may continue. One begun with a key ends with that key; one
+        /// begun without, as by single sign-on, ends with the last role.
         package func canAct(atMs nowMs: UInt64, by key: Digest?) -> Bool {
             guard let key else { return !knownRoles.isEmpty }
             return keys.contains { $0.id == key && !$0.revoked && $0.fromMs <= nowMs }
@@ -54,7 +52,7 @@ package struct PeopleDirectory: Sendable {
             package let scheme: StampScheme
             let bytes: [UInt8]
             package let revoked: Bool
-            /// From when on it is good, in ms since 1970; 0 where nobody had to wait.
+            /// When it becomes valid, in ms since 1970; 0 if it had no delay.
             package let fromMs: UInt64
 
             /// The key as others' software names it: `did:key`.
@@ -67,7 +65,7 @@ package struct PeopleDirectory: Sendable {
         try state.people.person(id) { try read(id) }
     }
 
-    /// A number that is another one once anybody's roles or keys have changed.
+    /// A counter that changes whenever anybody's roles or keys do.
     package var changes: Int { state.people.changes }
 
     private func read(_ id: Identifier) throws -> Person? {
@@ -89,7 +87,7 @@ package struct PeopleDirectory: Sendable {
             entry: found)
     }
 
-    /// Whether somebody can act at this moment, as `Person.canAct` has it: for answers that go on.
+    /// `Person.canAct` at the current time, for long-running responses.
     package func canAct(_ id: Identifier, by key: Digest?) throws -> Bool {
         try person(id)?.canAct(atMs: clock(), by: key) ?? false
     }
@@ -103,14 +101,13 @@ package struct PeopleDirectory: Sendable {
         return try ids.compactMap(person)
     }
 
-    /// Those who work at members, and some others, by id. Patients, who may be millions, are not
-    /// looked at.
+    /// All members' staff plus `others`, by id, without scanning the millions of patients.
     package func staff(and others: Set<Identifier>) throws -> [Person] {
         try ids(.staff).union(others).sorted().compactMap(person)
     }
 
-    /// Who lets keys go that their member keeps for another. Strangers ask for them, as often as
-    /// they like, and have nobody look at all people by that.
+    /// People who release keys held in escrow for another member. Cached, since unauthenticated
+    /// callers can ask at will and must not trigger a scan of all people.
     package func releasing() throws -> [Person] { try ids(.releasing).sorted().compactMap(person) }
 
     private func ids(_ group: PeopleCache.Group) throws -> Set<Identifier> {
@@ -124,8 +121,7 @@ package struct PeopleDirectory: Sendable {
         }
     }
 
-    /// The person to whom an unrevoked key belongs, and the key; `nil` also before its time, where
-    /// others gave it to somebody who had lost theirs.
+    /// The holder of an unrevoked key, and the key; `nil` also during a recovery key's delay.
     package func holder(ofKey id: Digest) throws -> (person: Person, key: PublicKey)? {
         guard let entry = try state.keyState(id), !entry.revoked, entry.fromMs <= clock(),
             let person = Identifier(entry.person), let found = try self.person(person)

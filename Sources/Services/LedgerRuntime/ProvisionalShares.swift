@@ -15,6 +15,6 @@ package final class ProvisionalShares: Sendable {
 }
 
 extension WireShareState {
-    /// Whether a broken glass opened it: whoever broke it asked for a patient, and for no handle.
+    /// Whether break-glass access opened it; such a share is requested by patient, without handles.
     package var isByEmergency: Bool { handles.isEmpty }
 }

@@ -3,15 +3,15 @@ package import LedgerCore
 import Synchronization
 package import struct LedgerCore.Digest
 
-/// Ids of claims: keyed, so that the ledger shows neither names nor criteria (DESIGN section 2).
+/// Derives reservation ids with an HMAC, so that the ledger shows neither names nor criteria.
 ///
-/// The key changes every month. Who plans a write around that moment may know the old key alone: so
-/// for a while claims are taken under both, and two who mean the same still meet at one of them.
+/// The key rotates monthly. A write planned at that moment may know only the old key, so for a
+/// while reservations are taken under both, and equal ones still collide.
 package final class ReservationKeys: Sendable {
     private struct Keys {
-        /// Under which claims are taken, the newest first.
+        /// The keys under which reservations are taken, newest first.
         let taking: [SymmetricKey]
-        /// Under which idempotency keys were remembered before.
+        /// Older keys, used only to look up idempotency keys.
         let earlier: [SymmetricKey]
     }
 
@@ -21,8 +21,8 @@ package final class ReservationKeys: Sendable {
     package static let idempotencyMs: UInt64 = 400 * 86_400_000
     /// Longest `Idempotency-Key`.
     package static let idempotencyKeyBytesMax = 255
-    /// How long claims are taken under the key before, too: longer than the window of anything that
-    /// was planned without the new one.
+    /// How long the previous key is still used for reservations: longer than the window of any
+    /// write planned without the new one.
     package static let overlapMs: UInt64 = 3_600_000
 
     package init(key: SymmetricKey) { keys = Mutex(Keys(taking: [key], earlier: [])) }
@@ -59,18 +59,18 @@ package final class ReservationKeys: Sendable {
         keys.withLock { $0.taking }.map { ReservationKeys.id($0, kind, parts) }
     }
 
-    /// Of a conditional create: type and canonical criteria. A write takes all of them. What was
-    /// claimed long before, the index knows.
+    /// The ids for a conditional create, from its type and canonical criteria. A write takes all of
+    /// them. Records reserved under older keys are found through the index.
     package func condition(type: String, criteria: String) -> [Digest] {
         taken(.condition, Array(type.utf8), Array(criteria.utf8))
     }
 
-    /// Of a client-assigned id; the same holds.
+    /// The ids for a client-assigned FHIR id, used like those of `condition`.
     package func name(type: String, id name: String) -> [Digest] {
         taken(.name, Array(type.utf8), Array(name.utf8))
     }
 
-    /// Of an author's idempotency key; `entry` tells the entries of a batch apart.
+    /// The ids for an author's idempotency key; `entry` tells the entries of a batch apart.
     package func idempotency(author: Identifier, key: String, entry: Int) -> IdempotencyReservation
     {
         let entry = withUnsafeBytes(of: UInt32(truncatingIfNeeded: entry).bigEndian) {
@@ -88,8 +88,8 @@ package final class ReservationKeys: Sendable {
 
 /// What makes a repeated request find the first one.
 package struct IdempotencyReservation: Sendable {
-    /// What a transaction claims, the newest key's first.
+    /// The ids that a transaction reserves, the newest key's first.
     package let taken: [Digest]
-    /// What one may have claimed under earlier keys.
+    /// The ids that may have been reserved under earlier keys.
     package let earlier: [Digest]
 }

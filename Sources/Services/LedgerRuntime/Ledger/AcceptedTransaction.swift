@@ -6,7 +6,7 @@ package struct AcceptedTransaction: Sendable {
     package let transaction: UnverifiedTransaction
     package let place: TransactionPlace
     package let header: Header
-    /// Which node handed it in.
+    /// The node that submitted it.
     package let node: Identifier
 
     /// Its index among its block's transactions, refused ones included.
@@ -20,8 +20,8 @@ extension LedgerReader {
     package func accepted(_ id: Digest) throws -> AcceptedTransaction? {
         guard let place = try state.store.transaction(id) else { return nil }
         if let found = try? alone(id, place) { return found }
-        // The whole block is read where its row does not know its transactions, and where something
-        // is not as it was written: then that is told.
+        // Read the whole block if the state has no offsets for it, or a check failed; this also
+        // reports any damage.
         return try transaction(id).map {
             AcceptedTransaction(
                 transaction: $0.transaction, place: place, header: $0.header,
@@ -29,13 +29,13 @@ extension LedgerReader {
         }
     }
 
-    /// Reads no more than the transaction, its block's header and its node's id.
+    /// Reads only the transaction, its block's header and its node's id.
     ///
-    /// The record's digests are over all of the block, so each part is compared with the state: the
-    /// transaction with the log's leaf, the header with the block's hash, and the node is one that
-    /// the ledger knows. What rots is none of these.
+    /// The chain's digests cover the whole block, so each part is checked against the state
+    /// instead: the transaction against its log leaf, the header against the block hash, and the
+    /// node against the known nodes.
     ///
-    /// - Returns: `nil` where the parts are not known, or not what they should be.
+    /// - Returns: `nil` if the offsets are unknown or a check fails.
     func alone(_ id: Digest, _ place: TransactionPlace) throws -> AcceptedTransaction? {
         guard let block = try state.store.block(place.height), block.isHere,
             let parts = block.transactions.place(of: Int(place.index))
@@ -58,10 +58,10 @@ extension LedgerReader {
             node: node)
     }
 
-    /// Read at once: a header, and most transactions.
+    /// Size of the first read: enough for a header, and for most transactions.
     private static let partBytes = 1_024
 
-    /// The value whose length stands at `start` of a block's bytes.
+    /// The length-prefixed value at offset `start` of a block.
     private func value(at start: Int, of position: ChainPosition) throws -> [UInt8] {
         let end = min(start + LedgerReader.partBytes, Int(position.length))
         let part = try chain.part(start..<end, of: position)
@@ -74,7 +74,7 @@ extension LedgerReader {
 }
 
 extension Digest {
-    /// Whether it stands at a place of digests that follow each other.
+    /// Whether it equals the digest at `index` in concatenated digests.
     fileprivate func isEqual(_ digests: [UInt8], at index: Int) -> Bool {
         let range = index * Digest.size..<(index + 1) * Digest.size
         return range.upperBound <= digests.count && digests[range].elementsEqual(bytes)

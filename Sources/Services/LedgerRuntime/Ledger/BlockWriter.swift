@@ -3,11 +3,11 @@ package import Contracts
 import LedgerCore
 import NodeSupport
 
-/// The way of a block to the disk, into the applied state and to those who wait for it, in the one
-/// order in which a crash at any place takes back nothing that was answered.
+/// Writes a block to the chain, applies it to the state and answers its waiters, in the one order
+/// in which no crash can undo an acknowledged write.
 ///
-/// `LedgerEngine` goes it with its threads and queues; the simulator goes the same with a simulated
-/// disk and crashes between any two steps.
+/// `LedgerEngine` runs these steps on its threads and queues; the simulator runs them on a
+/// simulated disk, crashing between any two.
 package struct BlockWriter: Sendable {
     private let chain: ChainLog
     private let store: any LedgerStore
@@ -29,17 +29,17 @@ package struct BlockWriter: Sendable {
         self.hasSpace = hasSpace
     }
 
-    /// Makes a block durable in the chain, then applies it, then tells of it.
+    /// Makes a block durable in the chain, applies it, then calls `applied`.
     ///
     /// - Parameters:
-    ///   - header: what another node made of the same batch, if that is known.
-    ///   - isDecided: whether the batch was decided elsewhere, as one with a header always was.
-    ///     Then the block must be kept: a full disk is waited for.
-    ///   - waitForSpace: returns when it is worth trying again; what it throws gives the block up.
+    ///   - header: another node's header for the same batch, if known.
+    ///   - isDecided: whether the batch was decided elsewhere, as one with a header always was. The
+    ///     block must then be kept, so a full disk is waited out.
+    ///   - waitForSpace: returns when a retry is worthwhile; throwing abandons the block.
     ///   - applied: called once the block is durable and applied.
-    /// - Returns: `false` where the block did not fit on the disk and was not made.
-    /// - Throws: `Divergence` where the other node came to another block; what chain and store
-    ///   throw. Nothing may be written after it.
+    /// - Returns: `false` if the block did not fit on the disk and was not made.
+    /// - Throws: `Divergence` if the other node's block differs, or a chain or store error. Nothing
+    ///   may be written afterwards.
     package func write(
         _ executed: ExecutedBlock, header: [UInt8]?, isDecided: Bool = false,
         waitForSpace: () async throws -> Void,
@@ -67,8 +67,8 @@ package struct BlockWriter: Sendable {
         return true
     }
 
-    /// Lets go of old states every so many blocks, also where a start applies them again: the pages
-    /// of all states take many times the disk of those that are kept.
+    /// Prunes old states periodically, also during replay at startup: the pages of all states take
+    /// many times the space of those retained.
     package static func prune(
         _ store: any LedgerStore, at height: UInt64, keeping stateHistoryBlocks: UInt64
     ) throws {
@@ -86,7 +86,7 @@ package struct BlockWriter: Sendable {
         }
     }
 
-    /// Takes applied blocks over into the index, then answers those who wait for them.
+    /// Indexes applied blocks, then answers their waiters.
     package static func publish(
         _ blocks: [ExecutedBlock], index: ([ExecutedBlock]) async throws -> Void,
         answer: (ExecutedBlock) throws -> Void

@@ -3,20 +3,20 @@ import NodeSupport
 import Ordering
 
 extension LedgerEngine {
-    /// A week: a ledger rests as long, and hardly a clock is wrong by less than that unseen.
+    /// A week: a ledger may be idle that long, and a larger gap suggests a wrong clock.
     private static let aheadMs: UInt64 = 7 * 86_400_000
 
-    /// By when something is over for certain, in ms since 1970. A clock that is far ahead of the
-    /// newest block may be wrong, and what is destroyed by it does not come back.
+    /// A time that has certainly passed, in ms since 1970. A clock far ahead of the newest block
+    /// may be wrong, and deletions based on it cannot be undone.
     package func certainMs(_ nowMs: UInt64) -> UInt64 {
         min(nowMs, head.tip.timeMs + LedgerEngine.aheadMs)
     }
 
-    /// As long as a member's authority lasts: no ledger rests for longer.
+    /// Ten years, the lifetime of a member's certificate authority; no ledger idles longer.
     private static let restMs: UInt64 = 3_652 * 86_400_000
 
-    /// Why this node orders nothing by its clock; `nil` where it does. No block is older than the
-    /// one before: after one from the far future every transaction would come too late.
+    /// Why this node's clock is unfit for ordering; `nil` if it is fit. Block times never decrease,
+    /// so one far in the future would expire every later transaction.
     func clockProblem(_ ordered: OrderedBatch, after tip: LedgerTip) -> NodeError? {
         guard !ordered.isDecided, ordered.timeMs > tip.timeMs + LedgerEngine.restMs else {
             return nil

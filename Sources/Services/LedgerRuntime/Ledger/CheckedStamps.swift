@@ -1,18 +1,17 @@
 package import LedgerCore
 
-/// What is known of transactions' stamps before their turn comes.
+/// The results of verifying transactions' signatures ahead of execution.
 package struct CheckedStamps: Sendable {
-    /// All stamps of these hold.
+    /// Transactions whose signatures are all valid.
     var verified: [VerifiedTransaction] = []
-    /// A stamp under a known key does not hold, and never will; by the transaction's digest.
+    /// Transactions with an invalid signature by a known key, by digest.
     package var refused: [Digest: StampProblem] = [:]
-    /// A stamp is under a key that the ledger did not know yet; it may be enrolled before their
-    /// turn.
+    /// Transactions signed by an unknown key, which may be enrolled before they execute.
     var unknown: [UnverifiedTransaction] = []
 
     init() {}
 
-    /// Checks stamps over all cores, against the keys of the applied state.
+    /// Verifies signatures on all cores, against the keys in the applied state.
     package init(_ transactions: [UnverifiedTransaction], state: LedgerState) async {
         verified.reserveCapacity(transactions.count)
         let results = await StampChecker.check(transactions, state: state)
@@ -30,13 +29,13 @@ package struct CheckedStamps: Sendable {
         }
     }
 
-    /// What holds, as `Execution` asks for it.
+    /// The verified transactions by digest, as `Execution` needs them.
     package var byDigest: [Digest: VerifiedTransaction] {
         Dictionary(
             verified.map { ($0.transaction.digest, $0) }, uniquingKeysWith: { first, _ in first })
     }
 
-    /// Takes over what was found of other transactions.
+    /// Merges in the results for other transactions.
     mutating func add(_ other: CheckedStamps) {
         verified += other.verified
         refused.merge(other.refused) { first, _ in first }

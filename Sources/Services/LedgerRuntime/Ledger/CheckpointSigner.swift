@@ -24,7 +24,7 @@ package final class CheckpointSigner: Sendable {
         self.clock = clock
     }
 
-    /// With what others check this node's newest lines: as the log, and as a member.
+    /// The keys that verify this node's newest signatures: as the log, and as a member.
     package var logKey: NoteKey { logKey(publicKey) }
     package var memberKey: NoteKey { memberKey(publicKey) }
 
@@ -42,12 +42,12 @@ package final class CheckpointSigner: Sendable {
             publicKey: publicKey)
     }
 
-    /// The newest checkpoint for a log that stands at `tree`; signed anew where it has grown and
-    /// the last one is old enough, or lacks the member's line and need not any more.
+    /// The newest checkpoint for `tree`. It is signed anew if the last one is old enough, and
+    /// either the log has grown or the member's missing cosignature can now be added.
     ///
     /// - Parameters:
     ///   - height: of the log's newest block.
-    ///   - isTimely: whether that block's time is one that this member vouches for.
+    ///   - isTimely: whether this member vouches for that block's time.
     package func checkpoint(
         of tree: LogTree, height: UInt64, isTimely: Bool
     ) throws -> Checkpoint {
@@ -66,8 +66,8 @@ package final class CheckpointSigner: Sendable {
         }
     }
 
-    /// The log's line on a checkpoint of this node's own log, and the member's if it is timely;
-    /// each with the time in it, in seconds since 1970.
+    /// Signs a checkpoint as the log and, if it is timely, as the member. Each signature comes with
+    /// its time in seconds since 1970.
     package func sign(
         _ checkpoint: Checkpoint, height: UInt64, isTimely: Bool
     ) throws -> [(signature: NoteSignature, seconds: UInt64)] {

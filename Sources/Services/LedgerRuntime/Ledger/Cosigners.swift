@@ -1,7 +1,7 @@
 package import LedgerCore
 
 extension LedgerReader {
-    /// Who keeps the ledger.
+    /// The ledger's members and nodes.
     package var directory: PeerDirectory { PeerDirectory(state: state) }
 }
 

@@ -13,17 +13,17 @@ package struct CommittedTransaction: Sendable {
 
 /// The bounds of the engine's queues.
 enum EngineLimit {
-    /// Callers that wait to be handed in; beyond that they are told to come back.
+    /// Most transactions queued for submission; further callers get `busy`.
     static let waitingSubmissions = 20_000
     /// Blocks applied but not yet in the index: bounds how far the index lags.
     static let unpublishedBlocks = 16
-    /// Seals in the making: the next one begins when the last one is out.
+    /// Most state roots in progress; the next begins when the last is published.
     static let begunSeals = 2
     /// Bytes of transactions in one submission: as the largest transaction, so that one request
     /// to etcd holds it.
     static let submissionBytes = WireLimit.transactionBytes
-    /// Bytes of other nodes' submissions that are kept decoded and checked until a block holds
-    /// them: a few blocks' worth.
+    /// Bytes of other nodes' submissions cached, decoded and verified, until a block includes them:
+    /// a few blocks' worth.
     static let takenBytes = 2 * WireLimit.submissionBytes
     /// Transactions in one submission.
     static let submissionTransactions = 2048
@@ -31,11 +31,10 @@ enum EngineLimit {
     /// which clients and proxies give up by themselves.
     static let decisionWaitMs = 10_000
     static let expiryPauseMs = 250
-    /// Every so many blocks old versions of the state tree are let go.
+    /// Blocks between prunings of the state tree.
     static let pruningBlocks: UInt64 = 64
-    /// Every so many blocks the state begins to go to the disk, so that a start after a crash
-    /// applies no more of them again, and the few that came meanwhile. Small blocks fill the
-    /// store's memory late; large ones fill it before.
+    /// Blocks between state flushes, which roughly bounds replay after a crash. Small blocks fill
+    /// the store's write buffer slowly; large ones trigger a flush sooner.
     static let flushingBlocks: UInt64 = 1_024
     /// Pause before a block that must be kept is tried again on a full disk.
     static let fullDiskPauseMs = 1_000
@@ -79,7 +78,7 @@ struct ReceiptMaker {
     }
 }
 
-/// Stamp problems as callers read them.
+/// Translates signature problems into API errors.
 enum StampRefusal {
     static func error(_ error: any Error) -> any Error {
         switch error {
@@ -94,7 +93,7 @@ enum StampRefusal {
 }
 
 extension NodeError {
-    /// Why a stamp does not hold, and what to do.
+    /// The error for an invalid signature, with a hint.
     fileprivate init(_ fault: EStamp.Fault) {
         switch fault {
         case .webauthn(let found):
@@ -121,7 +120,7 @@ extension NodeError {
     }
 }
 
-/// What the ordering service reports, as callers read it.
+/// Translates ordering failures into API errors.
 package enum OrderingProblem {
     /// The decision has not come in time.
     static let undecided = NodeError(
@@ -130,7 +129,7 @@ package enum OrderingProblem {
         hint: "retry with the same Idempotency-Key: you get the outcome, and nothing is "
             + "stored twice")
 
-    /// The block stands, and the index has no room for it.
+    /// The block is committed, but the index has no disk space for it.
     static let notShown = NodeError(
         .storageFull, "the write is on the ledger, but the disk is full: it cannot be read yet",
         hint: "free space on the node's disk, then retry with the same Idempotency-Key: nothing is "
@@ -160,7 +159,7 @@ package enum OrderingProblem {
 }
 
 extension LackedVersion {
-    /// Why the block of that height is not made here.
+    /// The error for halting before a block that needs a missing contract version.
     package func halt(before height: UInt64) -> NodeError {
         NodeError(
             .halted, "halted before height \(height): \(message)",
@@ -169,7 +168,7 @@ extension LackedVersion {
     }
 }
 
-/// A block came out another way than at the node that orders.
+/// This node's block differs from the ordering node's.
 struct Divergence: Error {
     let error: NodeError
 

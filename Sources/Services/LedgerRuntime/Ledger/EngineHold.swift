@@ -1,7 +1,7 @@
 package import NodeSupport
 import Synchronization
 
-/// Why an engine takes no transaction in for now, if it does not.
+/// Why the engine is temporarily refusing transactions, if it is.
 final class EngineHold: Sendable {
     private let reason = Mutex<NodeError?>(nil)
 
@@ -12,12 +12,12 @@ final class EngineHold: Sendable {
 }
 
 extension LedgerEngine {
-    /// Why no transaction is taken in for now; `nil` while all is well.
+    /// Why transactions are temporarily refused; `nil` if they are not.
     package var held: NodeError? { holding.current }
 
-    /// Takes no transaction in until `letGo`.
+    /// Refuses transactions until `letGo`.
     package func hold(because error: NodeError) { holding.current = error }
 
-    /// Takes transactions in again.
+    /// Accepts transactions again.
     package func letGo() { holding.current = nil }
 }

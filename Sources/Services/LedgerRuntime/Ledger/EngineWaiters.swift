@@ -4,7 +4,7 @@ import NodeSupport
 import Synchronization
 
 extension LedgerEngine {
-    /// Somebody who waits for what becomes of a transaction.
+    /// A caller waiting for a transaction's outcome.
     struct Waiter {
         let answer: Answer
         let since = ContinuousClock.now
@@ -24,8 +24,8 @@ extension LedgerEngine {
         }
     }
 
-    /// Transactions that were handed in together: their submitter goes on once the last of them is
-    /// answered.
+    /// Collects the outcomes of transactions submitted together, and resumes their submitter after
+    /// the last.
     final class Gathering: Sendable {
         typealias Results = [Result<CommittedTransaction, any Error>]
 
@@ -54,10 +54,10 @@ extension LedgerEngine {
         }
     }
 
-    /// Hands one transaction in and waits for its block.
+    /// Submits one transaction and waits for its block.
     ///
-    /// - Throws: `NodeError` where it was not taken (full, stopped, a stamp that does not hold). A
-    ///   refusal by a contract is no error: it is in the answer.
+    /// - Throws: `NodeError` if it was not taken (queue full, stopped, invalid signature). A
+    ///   contract's refusal is returned, not thrown.
     package func submit(_ transaction: UnverifiedTransaction) async throws -> CommittedTransaction {
         try await submissionGuard.withLock { $0 }?.willSubmit([transaction])
         return try await withCheckedThrowingContinuation { continuation in
@@ -65,8 +65,8 @@ extension LedgerEngine {
         }
     }
 
-    /// Hands transactions in and waits for their blocks; each stands alone. They may come into one
-    /// block, in this order, or into several.
+    /// Submits independent transactions and waits for their blocks. They may land in one block, in
+    /// this order, or in several.
     ///
     /// - Returns: for each, in order, what `submit` of it alone returns or throws.
     package func submit(

@@ -4,11 +4,11 @@ import NodeSupport
 import Ordering
 import Synchronization
 
-/// When the engine gives up, or lets go of those who wait: a version that this program lacks, a
-/// decision that does not come, an index without room.
+/// Halting and timeouts: a missing contract version, a late ordering decision, or a full disk under
+/// the index.
 extension LedgerEngine {
-    /// Whether this program has what the next block needs. Where it has not, nothing more is taken;
-    /// what is applied is still published and answered.
+    /// Whether this release has the contract versions for the next block. If not, it stops taking
+    /// transactions; applied blocks are still published and answered.
     func hasVersions() throws -> Bool {
         let next = head.tip.height + 1
         guard let lacked = try ContractVersions.lacked(at: next, state.overlay) else { return true }
@@ -21,8 +21,8 @@ extension LedgerEngine {
         return false
     }
 
-    /// Answers those who have waited too long for another node's decision: it may still come. And
-    /// lets go of submissions that no batch is expected to hold any more.
+    /// Times out callers waiting for another node's decision, which may still come, and forgets
+    /// submissions that no batch is expected to include.
     func expire() async {
         while true {
             try? await Task.sleep(for: .milliseconds(EngineLimit.expiryPauseMs))
@@ -43,8 +43,8 @@ extension LedgerEngine {
         for digest in late { fail(digest, OrderingProblem.undecided) }
     }
 
-    /// Takes blocks over into the index. Where the disk has no room for that, those who wait for
-    /// the blocks are told so; the blocks stand, and are taken over later.
+    /// Indexes blocks. On a full disk their waiters get an error, but the blocks stay committed and
+    /// are indexed later.
     func publishOnceThereIsSpace(
         _ blocks: [ExecutedBlock], _ publish: ([ExecutedBlock]) async throws -> Void
     ) async throws {
@@ -55,8 +55,8 @@ extension LedgerEngine {
                 for outcome in blocks.flatMap(\.outcomes) {
                     fail(outcome.transaction.digest, OrderingProblem.notShown)
                 }
-                // Later blocks wait behind these. A server that stops waits for its requests, and
-                // this one would wait for space until the server has stopped.
+                // Time out later blocks' waiters too. Otherwise shutdown would wait for their
+                // requests, which wait for disk space.
                 answerLate()
                 try await waitForSpace()
             }

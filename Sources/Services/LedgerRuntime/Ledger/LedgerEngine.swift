@@ -5,18 +5,18 @@ package import NodeSupport
 package import Ordering
 package import Synchronization
 
-/// The ledger of one channel on this node: takes transactions, hands them in for ordering, turns
-/// ordered batches into blocks, and makes them durable.
+/// One channel's ledger on this node: submits transactions for ordering, executes ordered batches
+/// into blocks, and makes them durable.
 ///
 /// Contract:
-/// - `submit` returns once the block that decided is durable in the chain, applied to the state and
-///   has been through `publish` (the index). Until then nothing is acknowledged.
+/// - `submit` returns once the deciding block is durable in the chain, applied to the state and has
+///   been through `publish` (the index). Until then nothing is acknowledged.
 /// - Blocks are applied one after the other, by one task; `publish` sees each block once, in order.
 /// - A block that cannot be made durable stops the engine: what follows would not be durable
 ///   either.
-/// - Where another node orders, each block must come out as it came out there. One that does not
-///   halts the engine: nothing is applied and nothing taken from then on, and reads go on. So does
-///   the next block where it needs a version of a contract that this program has not.
+/// - If another node orders, each block must match that node's. A mismatch halts the engine:
+///   nothing more is applied or accepted, but reads continue. So does a block that needs a contract
+///   version missing from this release.
 package final class LedgerEngine: Sendable {
     package let network: Digest
     package let channel: String
@@ -36,19 +36,19 @@ package final class LedgerEngine: Sendable {
     let shared: Mutex<Shared>
     /// Set where the member has several nodes.
     package let submissionGuard = Mutex<(any SubmissionGuard)?>(nil)
-    /// Closed once batches come from elsewhere, or none will.
+    /// Closed once ordering moves to etcd, or the engine ends.
     private let handover = Handoff<Never>(limit: 1)
     private let stopping = Handoff<Never>(limit: 1)
-    /// Tells of every block that is durable and applied.
+    /// Signals every block that is durable and applied.
     package let heads: HeadSignal
-    /// Makes the stamps on behalf of authors who sign nothing themselves.
+    /// Signs on behalf of authors who do not sign themselves.
     package let onBehalf = StampBatcher()
 
     struct Shared {
         var tip: LedgerTip
         var headerBytes: [UInt8]
         var waiters: [Digest: [Waiter]] = [:]
-        /// Submissions that this node handed in: decoded and checked once.
+        /// This node's pending submissions, so that each is decoded and verified once.
         var handedIn: [Digest: HandedIn] = [:]
         var stopped: (any Error)?
         var isWaitingForSpace = false
@@ -63,7 +63,7 @@ package final class LedgerEngine: Sendable {
     /// - Parameters:
     ///   - tip: where the applied state stands; chain and state agree there.
     ///   - stateHistoryBlocks: for how many blocks back the state can be proved.
-    ///   - passkeys: what those said that were used at this node.
+    ///   - passkeys: the history of passkeys used at this node.
     ///   - hasSpace: whether the disk has room for a block of another node and what follows from it
     ///     in state and index.
     package init(
@@ -85,13 +85,13 @@ package final class LedgerEngine: Sendable {
         self.keys = keys
         self.passkeys = passkeys
         shared = Mutex(Shared(tip: tip, headerBytes: headerBytes))
-        // Another node's order takes its time on the way; submissions follow each other there.
+        // Remote ordering has latency, so submissions are pipelined.
         gate = SubmissionGate(limit: ordering.decidesElsewhere ? .max : 1)
         seals = StateRootWorker(store: state.store)
         heads = HeadSignal(height: tip.height)
     }
 
-    /// Signs what this node hands in, and what it says to others.
+    /// Signs this node's submissions and its statements to other nodes.
     package var stampKey: SigningKey { keys.stamp }
 
     /// Where the channel stands: the applied tip and its header.
@@ -101,8 +101,8 @@ package final class LedgerEngine: Sendable {
 
     // MARK: Submitting
 
-    /// Gathers what arrives, checks stamps over all cores, stamps it once as this node, hands it
-    /// in.
+    /// Collects arriving transactions, verifies their signatures, and submits them in groups under
+    /// this node's signature.
     private func handIn() async {
         await gate.enter()
         while let arrived = await arrivals.takeAll() {
@@ -161,7 +161,7 @@ package final class LedgerEngine: Sendable {
 
     /// Runs until `stop` has been called and everything accepted is published.
     ///
-    /// - Parameter publish: takes blocks over into the index, in order; called from one task.
+    /// - Parameter publish: indexes blocks, in order; called from one task.
     package func run(
         publish: @escaping @Sendable ([ExecutedBlock]) async throws -> Void
     ) async throws {
@@ -185,7 +185,7 @@ package final class LedgerEngine: Sendable {
         } catch is CancellationError {
             // It was stopped while a block waited for space.
         } catch is Divergence {
-            // It is in `halted`.
+            // Reported through `halted`.
         }
         // What was applied before stands, and can be read until the node is stopped.
         if let halted, halted.code == .halted {
@@ -205,11 +205,10 @@ package final class LedgerEngine: Sendable {
     /// Why nothing is applied any more; `nil` while all is well.
     package var halted: NodeError? { shared.withLock { $0.stopped as? NodeError } }
 
-    /// Whether a block that another node made waits for space on this node's disk.
+    /// Whether a block that must be kept is waiting for disk space.
     package var isWaitingForSpace: Bool { shared.withLock { $0.isWaitingForSpace } }
 
-    /// Halts for a reason that another part found, for example that the node that orders has
-    /// contradicted itself.
+    /// Halts for a reason found elsewhere, for example that the ordering node contradicted itself.
     package func halt(because error: NodeError) { halt(error) }
 
     /// A stage that fails closes the others' queues before the group waits for them.
@@ -255,8 +254,8 @@ package final class LedgerEngine: Sendable {
         }
     }
 
-    /// Where this node orders, a batch is cut when its turn comes, and holds all that came until
-    /// then; another node's batches are prepared beforehand.
+    /// With local ordering, a batch is cut on demand from everything queued; batches ordered
+    /// elsewhere are prepared ahead.
     private func nextBatch() async throws -> PreparedBatch? {
         let height = heads.height + 1
         if !ordering.decidesElsewhere, try Consensus.etcd(state.overlay, ordering: height) != nil {
@@ -305,7 +304,7 @@ package final class LedgerEngine: Sendable {
         refuse(submissions, because: full)
     }
 
-    /// A block is durable and applied: it is the head, and goes to the index and to whoever waits.
+    /// Makes a durable, applied block the head, and queues it for the index and its waiters.
     private func makeKnown(_ executed: ExecutedBlock) async {
         state.people.note(executed.writes)
         shared.withLock {
@@ -320,8 +319,8 @@ package final class LedgerEngine: Sendable {
         await applied.give(executed)
     }
 
-    /// A block that must be kept does not fit on the disk, or not into the index: it waits until
-    /// there is room, or until this node is stopped, and comes again after the start.
+    /// Pauses before retrying a block that does not fit on the disk or into the index. Throws if
+    /// the node is stopping; the block is then processed again after the next start.
     func waitForSpace() async throws {
         let isStopping = shared.withLock { shared in
             shared.isWaitingForSpace = true
@@ -332,7 +331,7 @@ package final class LedgerEngine: Sendable {
         try await Task.sleep(for: .milliseconds(EngineLimit.fullDiskPauseMs))
     }
 
-    /// The batch's submissions, and what is known of their transactions' stamps.
+    /// The batch's submissions, and their signature checks.
     private func checked(_ prepared: PreparedBatch) async -> ([Submission], CheckedStamps) {
         var submissions = [Submission]()
         var stamps = CheckedStamps()
@@ -345,7 +344,7 @@ package final class LedgerEngine: Sendable {
                     submissions.append(known.submission)
                     stamps.verified += known.verified
                 } else if let submission = try? Submission(bytes: bytes) {
-                    // It was handed in once and ordered twice.
+                    // It was submitted once and ordered twice.
                     submissions.append(submission)
                     stamps.unknown += submission.transactions
                 }
@@ -355,13 +354,13 @@ package final class LedgerEngine: Sendable {
             case .malformed: continue
             }
         }
-        // Those whose keys are not known now either are checked at their place: a key may come
-        // before them in the same batch.
+        // Signatures by keys that are still unknown are checked during execution: the same batch
+        // may enrol the key first.
         await stamps.askAgain(state: state)
         return (submissions, stamps)
     }
 
-    /// The block was not made: its transactions are told so.
+    /// Fails the transactions of a block that was not made.
     private func refuse(_ submissions: [Submission], because problem: NodeError) {
         for submission in submissions {
             for transaction in submission.transactions { fail(transaction.digest, problem) }

@@ -55,13 +55,13 @@ package struct LedgerReader: Sendable {
         try state.store.height(ofBlock: hash)
     }
 
-    /// The exact bytes of the header at a height, also of one before this node's beginning.
+    /// The exact bytes of the header at a height, also from before this node's snapshot.
     package func headerBytes(_ height: UInt64) throws -> [UInt8]? {
         if let block = try block(height) { return block.headerBytes }
         return try state.store.header(height)
     }
 
-    /// The header at a height, also of one before this node's beginning.
+    /// The header at a height, also from before this node's snapshot.
     package func header(_ height: UInt64) throws -> Header? {
         try headerBytes(height).map { try Header(bytes: $0) }
     }
@@ -92,16 +92,16 @@ package struct LedgerReader: Sendable {
         return try proven(id, place, &last)
     }
 
-    /// Where an accepted transaction lies in the channel's log, also one whose bytes others have.
+    /// An accepted transaction's leaf index in the log, even if its bytes are not stored here.
     package func leaf(of id: Digest) throws -> UInt64? { try state.store.transaction(id)?.leaf }
 
-    /// What was handed in together, and the first transaction of it that a snapshot brought.
+    /// A submission from a snapshot, and the id of the first transaction stored with it.
     private typealias Together = (first: Digest, submission: Submission)
 
-    /// A membership transaction from before this node's beginning, which the snapshot brought.
+    /// A membership transaction from before this node's snapshot, which included it.
     ///
-    /// - Parameter last: what was read last: neighbours share it.
-    /// - Throws: `NodeError.gone` where the snapshot did not bring it.
+    /// - Parameter last: caches the last submission, which neighbours share.
+    /// - Throws: `NodeError.gone` if the snapshot did not include it.
     private func proven(
         _ id: Digest, _ place: TransactionPlace, _ last: inout Together?
     ) throws -> Found {
@@ -172,8 +172,8 @@ package struct LedgerReader: Sendable {
             places.append((id, try LedgerEntry.transactionPlace(value)))
             return .continue
         }
-        // Neighbours lie in one block. It is taken apart once, for each of them holds all that was
-        // handed in with it: copies of that could take more memory than there is.
+        // Decode each block once: every result holds its whole submission, and separate copies
+        // could exhaust memory.
         var all = [Found]()
         var height: UInt64?
         var block: Block?
@@ -189,7 +189,7 @@ package struct LedgerReader: Sendable {
                         .compactMap { try? Submission(bytes: $0) }
                 }
             }
-            // What lies before a snapshot came with that.
+            // Older transactions came with the snapshot.
             let one: Found? =
                 if let block {
                     try found(place, in: block, submissions)

@@ -37,8 +37,8 @@ package struct LedgerState: Sendable {
         try ContractVersions.table(overlay)
     }
 
-    /// Whether all members' nodes know what came with the newest rules: earlier programs refuse a
-    /// message, or terms, with a field that is new to them.
+    /// Whether all members' nodes accept the newest fields; earlier releases refuse messages or
+    /// terms with unknown fields.
     package func takesNewFields() throws -> Bool { try ContractVersions.isStrict(overlay) }
 
     /// Whether the ledger takes commitments to resources by their elements.
@@ -52,8 +52,7 @@ package struct LedgerState: Sendable {
         try overlay.value(.person(id), as: WirePersonState.self)
     }
 
-    /// Somebody's roles that this program acts on: also those whose permissions come with a role
-    /// that the network defines.
+    /// A person's built-in roles, including those implied by custom roles.
     package func roles(of person: WirePersonState) throws -> Set<Role> {
         Set(try parameters().withPermissions(person.roles).compactMap(Role.init(rawValue:)))
     }
@@ -69,7 +68,7 @@ package struct LedgerState: Sendable {
         try overlay.value(.key(id), as: WireKeyState.self)
     }
 
-    /// A node with its keys; one of a member that was struck is out of service with it.
+    /// A node with its keys; it counts as retired if its member was removed.
     package func node(_ id: Identifier) throws -> WireNodeState? {
         guard var node = try overlay.value(.node(id), as: WireNodeState.self) else { return nil }
         if let member = Identifier(node.description_p.member),
@@ -96,7 +95,7 @@ package struct LedgerState: Sendable {
         try overlay.value(.proposal(intent), as: WireProposalState.self)
     }
 
-    /// Whether a pending proposal can still be carried out, by stamps made from `nowMs` on.
+    /// Whether a pending proposal can still be carried out by signatures made from `nowMs` on.
     package func isOpen(_ proposal: WireProposalState, atMs nowMs: UInt64) throws -> Bool {
         try Proposals.isOpen(proposal, atMs: nowMs, overlay)
     }
@@ -131,7 +130,7 @@ package struct LedgerState: Sendable {
         return found
     }
 
-    /// Those that wait for a decision, or are being carried out.
+    /// The erasures that await a decision or are being carried out.
     package func openErasures() throws -> [(Digest, WireErasureState)] {
         try erasures().filter { [.asked, .appealed, .approved].contains($0.1.standing) }
     }
@@ -165,7 +164,7 @@ package struct LedgerState: Sendable {
         try self.record(record).flatMap { Digest($0.erasure) }
     }
 
-    /// A claim that is held at `nowMs`.
+    /// A reservation that is held at `nowMs`.
     package func claim(
         _ id: Digest, of member: Identifier, nowMs: UInt64
     ) throws -> WireClaimState? {
@@ -222,9 +221,9 @@ package struct LedgerState: Sendable {
             }, sealed: sealed)
     }
 
-    /// Whether a transaction was accepted in a block that this node has. The ids of those before
-    /// are the word of whoever made the snapshot, and the windows of theirs are over. They count
-    /// where the ledger has not come to its stricter rules: there every node looks at ids first.
+    /// Whether a transaction was accepted in a block stored here. Earlier ids rest on the
+    /// snapshot's maker, and their windows have ended. They count only before the strict rules are
+    /// active, when every node checks for duplicates first.
     private func isAccepted(_ id: Digest) throws -> Bool {
         guard let place = try store.transaction(id) else { return false }
         return try store.block(place.height)?.isHere == true || !ContractVersions.isStrict(overlay)
@@ -232,7 +231,7 @@ package struct LedgerState: Sendable {
 }
 
 extension LedgerTip {
-    /// What the store keeps of the tip as its head; the log's edge and the unsealed entries are
+    /// The tip as stored in the head; the log's edge and the entries not yet under a state root are
     /// read back from tiles and rows.
     package var headBytes: [UInt8] {
         func big(_ value: UInt64) -> [UInt8] {
@@ -247,7 +246,7 @@ extension LedgerTip {
         let damaged = NodeError(
             .damaged, "the head of the applied state is damaged",
             hint: "move the state directory away; it is rebuilt from the chain at the next start")
-        // Before seals were begun in one block and ended in another, the last eight were not there.
+        // Heads from before deferred state roots lack the last eight bytes.
         let end = 24 + Digest.size
         guard head.count == end || head.count == end + 8, let hash = Digest(head[24..<end])
         else { throw damaged }
@@ -285,7 +284,7 @@ package enum Tiles {
 }
 
 extension ExecutedBlock {
-    /// Everything that the store takes over with this block, in one batch.
+    /// Everything that the store writes for this block, in one batch.
     package func commit(at position: ChainPosition) -> LedgerCommit {
         var commit = LedgerCommit(
             height: tip.height, head: tip.headBytes,

@@ -7,10 +7,10 @@ extension LedgerEngine {
     private static let actBeforeMs: UInt64 = 60_000
     private static let actAfterMs: UInt64 = 120_000
 
-    /// Hands in a command of this node itself, under its stamp, and waits for the block.
+    /// Submits a command signed by this node itself, and waits for the block.
     ///
-    /// - Throws: `NodeError.unavailable` where the contract is paused: what a node tries again each
-    ///   second until that ends would stand in all members' blocks.
+    /// - Throws: `NodeError.unavailable` if the contract is paused, or the node's retries would
+    ///   fill all members' chains with refusals.
     package func act(
         _ contract: Contracts.Name, _ command: [UInt8], nowMs: UInt64
     ) async throws -> CommittedTransaction {
@@ -20,7 +20,7 @@ extension LedgerEngine {
                 hint: "`cairn network contracts` shows what is paused")
         }
         var random = SystemRandomNumberGenerator()
-        // No block is older than the one before, also where that one's clock was hours ahead.
+        // Block times never decrease, even if the last block's clock was hours ahead.
         let nowMs = max(nowMs, head.tip.timeMs)
         let intent = try ReceivedIntent(
             bytes: Intent(

@@ -5,30 +5,29 @@ package import LedgerCore
 import NodeSupport
 import Synchronization
 
-/// What a passkey said of itself until now. Two devices with one key count by themselves, and so
-/// say the same count for different things one day (W3C WebAuthn Level 3, section 7.2).
+/// A passkey's past counters and flags, for clone detection. Two devices with one key count
+/// separately, so they eventually reuse a count (W3C WebAuthn Level 3, section 7.2).
 package struct PasskeyHistory: Sendable {
-    /// Stamps reach a node in another order than they were made in: so many of the last counts may
-    /// still come.
+    /// How many recent counts are still accepted, since signatures arrive out of order.
     private static let window: UInt32 = 64
 
-    /// Whether something did not go on from what was said before.
+    /// Whether an assertion has contradicted the history.
     package private(set) var isDoubted: Bool
-    /// Whether it may move between devices, as it said first: that never changes.
+    /// The backup eligibility flag as first seen; it must never change.
     private var isMovable: Bool?
     private var newest: UInt32
-    /// What was signed under each of the last counts, at the count's remainder: the beginning of
-    /// its digest, and 0 where nothing was.
+    /// A digest prefix of what was signed under each recent count, indexed by count modulo
+    /// `window`; 0 if unused.
     private var signed: [UInt32]
 
-    /// Of a passkey that has said nothing yet.
+    /// The history of an unused passkey.
     package init() {
         isDoubted = false
         newest = 0
         signed = [UInt32](repeating: 0, count: Int(PasskeyHistory.window))
     }
 
-    /// Reads what `numbers` gave; zeros are a new one.
+    /// Decodes `numbers`; all zeros is an unused passkey.
     fileprivate init(_ numbers: [UInt32]) {
         isDoubted = numbers[0] != 0
         if numbers[1] != 0 { isMovable = numbers[1] == 2 }
@@ -36,15 +35,15 @@ package struct PasskeyHistory: Sendable {
         signed = Array(numbers[3...])
     }
 
-    /// As it is kept.
+    /// The stored form.
     fileprivate var numbers: [UInt32] {
         let movable: UInt32 = isMovable.map { $0 ? 2 : 1 } ?? 0
         return [isDoubted ? 1 : 0, movable, newest] + signed
     }
 
-    /// Takes an answer whose signature holds.
+    /// Records an assertion whose signature is valid.
     ///
-    /// - Returns: whether it goes on from those before; the same one does, however often it comes.
+    /// - Returns: whether it is consistent with the history; an exact repeat is.
     package mutating func take(_ answer: EStamp.WebAuthnEvidence) -> Bool {
         let isGood = goesOn(answer)
         if !isGood { isDoubted = true }
@@ -52,7 +51,7 @@ package struct PasskeyHistory: Sendable {
     }
 
     private mutating func goesOn(_ answer: EStamp.WebAuthnEvidence) -> Bool {
-        // The page's domain (32 bytes), flags, the count (4, big-endian).
+        // The relying party id hash (32 bytes), flags, the count (4, big-endian).
         let data = answer.authenticatorData
         guard data.count >= 37 else { return false }
         let mayMove = data[32] & 0b0000_1000 != 0
@@ -60,7 +59,7 @@ package struct PasskeyHistory: Sendable {
         guard mayMove || !hasMoved, mayMove == (isMovable ?? mayMove) else { return false }
         isMovable = mayMove
         let count = PasskeyHistory.number(data[33..<37])
-        // Those that move between devices count nothing.
+        // Synced passkeys always report 0.
         guard count > 0 else { return newest == 0 }
         let window = PasskeyHistory.window
         if count > newest {
@@ -82,20 +81,20 @@ package struct PasskeyHistory: Sendable {
     }
 }
 
-/// `DIR/passkeys`: the history of each passkey that was used at this node, in a small file.
+/// `DIR/passkeys`: the history of each passkey used at this node, in a small file.
 ///
-/// Nobody waits for the disk: a power cut takes the last seconds along, and with them the sign of
-/// one copy at most. What cannot be read or written raises no doubt.
+/// Not synced: a power cut loses the last seconds, and at most the evidence of one clone. I/O
+/// errors raise no suspicion.
 package final class PasskeyTable: Sendable {
     private let folder: String
     private let turn = Mutex(())
 
-    /// - Parameter folder: is there.
+    /// - Parameter folder: must exist.
     package init(_ folder: String) { self.folder = folder }
 
-    /// Takes an answer whose signature holds under a key of the ledger.
+    /// Records an assertion that is validly signed by a key on the ledger.
     ///
-    /// - Returns: whether it goes on from those before; where not, the key may have been copied.
+    /// - Returns: whether it is consistent with the history; if not, the key may be cloned.
     @discardableResult
     package func take(_ answer: EStamp.WebAuthnEvidence, of key: Digest) -> Bool {
         turn.withLock { _ -> Bool in
@@ -126,10 +125,10 @@ package final class PasskeyTable: Sendable {
 }
 
 extension LedgerEngine {
-    /// Why a transaction is not handed in although its stamps hold: a passkey among them may have
-    /// been copied. It can still take itself away.
+    /// The error for a validly signed transaction whose passkey may be cloned. Such a key may still
+    /// revoke itself.
     func doubt(about transaction: UnverifiedTransaction) -> NodeError? {
-        // Anybody can hand in once more what the ledger shows: that says nothing of a key.
+        // Anybody can resubmit an accepted transaction, so that is no sign of cloning.
         guard transaction.stamps.contains(where: { $0.webauthn != nil }),
             (try? state.store.transaction(transaction.id)) == nil
         else { return nil }

@@ -2,7 +2,7 @@ package import LedgerCore
 import Ordering
 
 extension Batch.Seal {
-    /// The ledger's word for what the ordering service asks for.
+    /// Converts from the ordering service's type.
     init(_ mark: SealMark) {
         switch mark {
         case .none: self = .none
@@ -13,7 +13,7 @@ extension Batch.Seal {
 }
 
 extension SealMark {
-    /// The ordering service's word for what a batch says.
+    /// Converts from the ledger's type.
     package init(_ seal: Batch.Seal) {
         switch seal {
         case .none: self = .none

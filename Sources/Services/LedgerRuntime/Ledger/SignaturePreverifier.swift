@@ -3,33 +3,31 @@ import NodeSupport
 package import Ordering
 import Synchronization
 
-/// An ordered batch, its submissions decoded and their stamps checked as far as they can be before
-/// its turn comes.
+/// An ordered batch, decoded and with its signatures verified as far as possible before execution.
 struct PreparedBatch: Sendable {
     let ordered: OrderedBatch
     /// In the batch's order.
     let entries: [Entry]
 
     enum Entry: Sendable {
-        /// Handed in here: decoded and checked already. The digest of its bytes.
+        /// This node's own submission, already verified, by the digest of its bytes.
         case own(Digest)
         case decoded(Submission, CheckedStamps)
-        /// No submission, whatever it is.
+        /// Not a valid submission.
         case malformed
     }
 }
 
-/// Checks the stamps of what other nodes hand in or order, on all cores, while earlier blocks are
-/// applied.
+/// Verifies the signatures in other nodes' submissions and batches, on all cores, while earlier
+/// blocks are applied.
 ///
 /// Contract:
-/// - Where this node orders, another's submission is checked when it is taken, and what was found
-///   is kept until a batch holds it. What would exceed `EngineLimit.takenBytes` is checked at its
-///   turn.
+/// - If this node orders, another node's submission is verified on arrival, and the result is
+///   cached until a batch includes it. Beyond `EngineLimit.takenBytes`, it is verified at
+///   execution.
 /// - Batches come out as they came from the ordering service, each once, in order.
-/// - A signature is checked against the key that its stamp names by digest, and a key is never
-///   another: what holds ahead of its turn holds at its turn. Whether that key is known, live and
-///   the author's there is for the contracts to say, at its turn.
+/// - A signature names its key by digest, so an early result stays valid. Whether that key is
+///   known, live and the author's is for the contracts to decide at execution.
 /// - Beside the batch that is applied, one waits ready and one is prepared: memory is bounded by
 ///   three batches and what the ordering service holds.
 final class SignaturePreverifier: Sendable {
@@ -42,7 +40,7 @@ final class SignaturePreverifier: Sendable {
         var entries: [Digest: PreparedBatch.Entry] = [:]
         var bytes = 0
 
-        /// Keeps room; `false` where there is none, or it is there already.
+        /// Reserves cache space; `false` if it is full or already has the submission.
         mutating func reserve(_ digest: Digest, bytes size: Int) -> Bool {
             guard sizes[digest] == nil, bytes + size <= EngineLimit.takenBytes else { return false }
             sizes[digest] = size
@@ -56,11 +54,11 @@ final class SignaturePreverifier: Sendable {
         }
     }
 
-    /// Checks the stamps of a submission that is about to be handed in for ordering.
+    /// Verifies the signatures in a submission that is about to be ordered.
     ///
     /// - Parameters:
     ///   - digest: of its bytes.
-    ///   - size: how many these are.
+    ///   - size: its length in bytes.
     func take(
         _ submission: Submission, digest: Digest, bytes size: Int, state: LedgerState
     ) async {
@@ -73,7 +71,7 @@ final class SignaturePreverifier: Sendable {
         }
     }
 
-    /// Lets go of one that was not ordered.
+    /// Drops a submission that was not ordered.
     func forget(_ digest: Digest) { taken.withLock { _ = $0.remove(digest) } }
 
     /// Prepares what comes until the service ends, or `close`.
@@ -90,11 +88,10 @@ final class SignaturePreverifier: Sendable {
     /// The next batch; `nil` once the service has ended. For one consumer.
     func next() async -> PreparedBatch? { await ready.takeAll()?.first }
 
-    /// Nobody waits any longer, and nothing is taken.
+    /// Wakes all waiters and accepts no more batches.
     func close() { ready.close() }
 
-    /// Decodes a batch and checks its stamps against the keys of the applied state, as far as that
-    /// has not been done.
+    /// Decodes a batch and verifies any unchecked signatures against the applied state's keys.
     func prepare(
         _ ordered: OrderedBatch, state: LedgerState, isOwn: @Sendable (Digest) -> Bool
     ) async -> PreparedBatch {
@@ -117,11 +114,11 @@ final class SignaturePreverifier: Sendable {
 }
 
 extension LedgerEngine {
-    /// Takes another node's submission in for ordering; its own stamp holds.
+    /// Queues another node's submission for ordering; that node's signature is already verified.
     ///
     /// - Parameters:
     ///   - bytes: the submission's.
-    ///   - member: whose node that is.
+    ///   - member: the submitting node's member.
     package func take(
         _ submission: Submission, _ bytes: [UInt8], from member: Identifier
     ) async throws(OrderingError) {

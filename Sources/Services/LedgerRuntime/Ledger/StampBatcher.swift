@@ -19,7 +19,7 @@ package final class StampBatcher: Sendable {
 
     package init() {}
 
-    /// The node's stamp on behalf of an intent's author.
+    /// The node's signature on behalf of an intent's author.
     package func stamp(_ intent: Digest, signingWith key: SigningKey) async throws -> EStamp {
         let (batch, index) = open.withLock { open in
             let batch = open

@@ -1,11 +1,11 @@
 import LedgerCore
 
-/// Checks the stamps of many transactions over all cores, before they are ordered.
+/// Verifies the signatures of many transactions on all cores, before they are ordered.
 enum StampChecker {
     /// Transactions in one unit of work: fewer are not worth a task of their own, and more leave a
     /// core without work at the end.
     private static let chunks = 16...256
-    /// Units of work that are wished for: a few for each core of most machines.
+    /// Target number of work units: a few per core on most machines.
     private static let parts = 8
 
     /// For each transaction, in order: verified, or why not.
@@ -19,7 +19,7 @@ enum StampChecker {
         ) { group in
             for start in stride(from: 0, to: transactions.count, by: chunk) {
                 let part = transactions[start..<min(start + chunk, transactions.count)]
-                // Whoever asks may run on one thread of its own.
+                // The caller may be pinned to a single thread.
                 group.addTask(executorPreference: globalConcurrentExecutor) {
                     (start, check(part, state))
                 }

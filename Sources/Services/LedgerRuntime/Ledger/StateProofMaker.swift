@@ -2,11 +2,10 @@ import ChainStore
 package import LedgerCore
 import NodeSupport
 
-/// Shows what the state held, from the pages of its tree, at any height that is kept.
+/// Builds Merkle proofs of state entries at any retained height.
 ///
-/// Pages have versions, so that the tree of an older height is read as it was; and what replaces an
-/// entry leaves its value of before. A proof costs one way down the tree and at most two reads of
-/// values, at whatever height and of however large a state.
+/// Tree pages are versioned, and each change stores the entry's previous value. A proof therefore
+/// costs one walk down the tree and at most two value reads, at any height and state size.
 package struct StateProofMaker: Sendable {
     private let reader: LedgerReader
 
@@ -14,16 +13,16 @@ package struct StateProofMaker: Sendable {
 
     /// Which state is shown.
     package enum Wanted: Sendable {
-        /// The newest that a header carries the root of, after that block or a later one.
+        /// The newest state with a root in a header, at or after this block.
         case newest(atLeast: UInt64)
-        /// That of the newest root at or below that height.
+        /// The newest state with a root, at or below this height.
         case at(UInt64)
     }
 
-    /// How long a state that is not yet sealed is waited for.
+    /// How long to wait for a state root.
     static let waitMs = 5_000
     private static let pollMs = 20
-    /// Blocks without a state root, one after the other: under full load a second of them.
+    /// Most consecutive blocks searched for a state root; under full load there is one a second.
     private static let unsealedBlocksMax: UInt64 = 100_000
 
     /// A proof of one entry under the root of `headerBytes`.
@@ -31,7 +30,7 @@ package struct StateProofMaker: Sendable {
         package let headerBytes: [UInt8]
         package let header: Header
         package let proof: StateProof
-        /// After which block it was so.
+        /// The block whose resulting state is proved.
         package var stateHeight: UInt64 { header.height - header.stateLag }
     }
 
@@ -79,7 +78,7 @@ package struct StateProofMaker: Sendable {
         }
     }
 
-    /// `nil` where it may be there a little later.
+    /// `nil` if the needed root is not published yet.
     private func attempt(key: [UInt8], _ wanted: Wanted) throws -> Made? {
         let sealed: Sealed
         switch wanted {
@@ -118,8 +117,8 @@ package struct StateProofMaker: Sendable {
             hint: "ask for a newer height")
     }
 
-    /// Throws unless that root is the newest at or below the height also by the chain: old roots
-    /// are let go by and by, and an older one may stay a little longer than a newer one.
+    /// Throws unless the chain confirms that this is the newest root at or below the height.
+    /// Pruning is gradual, and an older root may outlast a newer one.
     private func requireNewest(_ sealed: Sealed, atMost height: UInt64) throws {
         let head = try reader.state.store.head()?.height ?? 0
         var next = sealed.header.height + 1
@@ -146,8 +145,8 @@ package struct StateProofMaker: Sendable {
         return nil
     }
 
-    /// The header that carries the root of the state after block `version`: of that block, or,
-    /// where the root is worked out beside the blocks, of a later one.
+    /// The header with the root of the state after block `version`: that block's own, or a later
+    /// one if the root was deferred.
     private func sealed(ofState version: UInt64) throws -> Sealed? {
         guard let head = try reader.state.store.head()?.height else { return nil }
         var height = version

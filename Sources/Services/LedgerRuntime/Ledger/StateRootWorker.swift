@@ -6,21 +6,21 @@ import NodeSupport
 import Ordering
 import Synchronization
 
-/// Works out what seals that were begun come to, beside the blocks that follow them, and stores the
-/// pages of the tree as they come, so that no block waits for all of them.
+/// Computes deferred state roots in the background, storing tree pages as they are finished so that
+/// no block waits for all of them.
 ///
-/// The work is spread over the time that there is, part by part, until a block asks for the root:
-/// in one go it would take one core from everybody for as long as it lasts.
+/// The work is paced over the available time, unless a block is waiting for the root. At full speed
+/// it would take a whole core from requests.
 final class StateRootWorker: Sendable {
     private let begun = Handoff<BegunSeal>(limit: EngineLimit.begunSeals)
     private let store: any LedgerStore
     private let state = Mutex(State())
-    /// A block waits for the seal.
+    /// Whether a block is waiting for the root.
     private let isUrgent = Atomic<Bool>(false)
 
     private struct State {
         var done: (height: UInt64, sealed: SealedState)?
-        /// The newest seal that was asked for.
+        /// The height of the newest root that a block asked for.
         var taken: UInt64 = 0
     }
 
@@ -41,12 +41,12 @@ final class StateRootWorker: Sendable {
     private func finish(_ seal: BegunSeal) {
         state.withLock { state in
             guard seal.height > state.taken else { return }
-            // What fails here fails again, and is told, in the block that needs it.
+            // A failure recurs, and is reported, in the block that needs the root.
             state.done = (try? storing(seal)).map { (seal.height, $0) }
         }
     }
 
-    /// What the seal comes to, its pages stored already.
+    /// Computes the root and stores its pages.
     private func storing(_ seal: BegunSeal) throws -> SealedState {
         let clock = ContinuousClock()
         let start = clock.now
@@ -66,7 +66,7 @@ final class StateRootWorker: Sendable {
         return sealed
     }
 
-    /// The time over which the work is spread: less than there is from one seal to the next.
+    /// The time over which the work is spread: less than the interval between roots.
     private static let span = Duration.milliseconds(Int64(SealRule.intervalMs) * 7 / 10)
     /// A shorter pause costs more than it gives.
     private static let restMinMicroseconds = 500.0
@@ -75,7 +75,7 @@ final class StateRootWorker: Sendable {
         try store.store(nodes: pages.compactMap { page in page.bytes.map { (page.name, $0) } })
     }
 
-    /// What the seal comes to: waits where it is being worked out, and does it where it was not.
+    /// The deferred root: waits if it is being computed, and computes it if it was not.
     func sealed(_ seal: BegunSeal) throws -> SealedState {
         isUrgent.store(true, ordering: .relaxed)
         defer { isUrgent.store(false, ordering: .relaxed) }

@@ -30,7 +30,7 @@ final class SubmissionGate: Sendable {
         }
     }
 
-    /// One that waited was taken, or was not made.
+    /// Frees a place once a submission was included in a block, or was not made.
     func leave() {
         let entrant = state.withLock { state in
             state.waiting -= 1

@@ -1,7 +1,7 @@
 package import LedgerCore
 
-/// Holds this node's transactions back until what they rest on is safe.
+/// Holds back this node's transactions until the data that they depend on is safe.
 package protocol SubmissionGuard: Sendable {
-    /// Called before they are handed in for ordering. If it throws, they are not.
+    /// Called before submission for ordering. If it throws, they are not submitted.
     func willSubmit(_ transactions: [UnverifiedTransaction]) async throws
 }

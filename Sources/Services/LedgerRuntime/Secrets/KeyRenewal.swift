@@ -3,11 +3,11 @@ package import Identity
 package import LedgerCore
 package import NodeSupport
 
-/// Somebody's wish that a node draws another key of a kind: `DIR/keys/renew.KIND`. Once that is
-/// done it is `DIR/keys/renewed.KIND`, whose time says when.
+/// A request to rotate one kind of node key: the file `DIR/keys/renew.KIND`. Completion is recorded
+/// by the modification time of `DIR/keys/renewed.KIND`.
 ///
-/// A file, for whoever may write there has the keys anyhow; and a node that is not running, or is
-/// killed on the way, carries it out at its next start.
+/// It is a file because whoever can write there has the keys anyway, and because a stopped or
+/// crashed node then carries it out at its next start.
 package struct KeyRenewal: Sendable {
     private let path: String
     private let donePath: String
@@ -22,9 +22,9 @@ package struct KeyRenewal: Sendable {
         package static let version: UInt32 = 3
     }
 
-    /// What the file says once the new key is drawn and there is more to do.
+    /// The file's content once the new key is generated and steps remain.
     private static let begun = Array("begun\n".utf8)
-    /// A certificate is the longest that others are to know.
+    /// Size limit of the file; the largest content is a certificate.
     private static let bytesMax = 32 * 1_024
 
     package init(_ kind: NodeKeys.Kind, in directory: DataDirectory) {
@@ -32,7 +32,7 @@ package struct KeyRenewal: Sendable {
         donePath = "\(directory.keys)/renewed.\(kind.rawValue)"
     }
 
-    /// Leaves the wish, where it is not there already.
+    /// Creates the request, unless it exists.
     package func ask() throws {
         unlink(refusalPath)
         if !isWaiting { try FileSystem.write([], to: path, mode: 0o600) }
@@ -41,7 +41,7 @@ package struct KeyRenewal: Sendable {
     /// Whether it is still to be done.
     package var isWaiting: Bool { !FileSystem.isAbsent(path) }
 
-    /// When a key of the kind was last drawn, in ms since 1970; `nil` where that was never asked.
+    /// When the last rotation finished, in ms since 1970; `nil` if there was none.
     package var doneMs: UInt64? {
         var status = stat()
         guard stat(donePath, &status) == 0 else { return nil }
@@ -49,14 +49,14 @@ package struct KeyRenewal: Sendable {
         return UInt64(clamping: time.tv_sec) * 1_000 + UInt64(time.tv_nsec) / 1_000_000
     }
 
-    /// Whether the new key was drawn.
+    /// Whether the new key was generated.
     var isBegun: Bool { !text.isEmpty }
 
     private var text: [UInt8] {
         (try? FileSystem.read(path, limitBytes: KeyRenewal.bytesMax)) ?? []
     }
 
-    /// What the node waits for; `nil` where it is nobody's stamp.
+    /// The command that awaits an administrator's signature, if any.
     package var need: Need? { Need(String(decoding: text, as: UTF8.self)) }
 
     func need(_ need: Need) throws {
@@ -64,7 +64,7 @@ package struct KeyRenewal: Sendable {
         if text != bytes { try FileSystem.write(bytes, to: path, mode: 0o600) }
     }
 
-    /// Why the node dropped the last wish; `nil` where it did not.
+    /// Why the node rejected the last request; `nil` if it did not.
     package var refusal: String? {
         (try? FileSystem.read(refusalPath, limitBytes: KeyRenewal.bytesMax))
             .map { String(decoding: $0, as: UTF8.self) }
@@ -77,7 +77,7 @@ package struct KeyRenewal: Sendable {
 
     func begin() throws { try FileSystem.write(KeyRenewal.begun, to: path, mode: 0o600) }
 
-    /// The wish stays as it is until the end: an empty one would have a further key drawn.
+    /// Removes the request last and never empties it, which would trigger another rotation.
     func finish() throws {
         // A new file, whose time is now.
         try FileSystem.write([], to: donePath, mode: 0o600)

@@ -5,16 +5,16 @@ import Identity
 import LedgerCore
 package import NodeSupport
 
-/// Keys by which others know this node and its member: they are in force once the ledger names
-/// them, where an administrator of the member puts them. The node says what it needs, one thing
-/// after the other (docs/design/ledger.md).
+/// Rotation of the keys that identify this node and its member. They take effect once an
+/// administrator puts them on the ledger; the node asks for each command in turn
+/// (docs/design/ledger.md).
 extension NodeSecrets {
-    /// By then what was made with the key before is decided, or its caller was told otherwise.
+    /// Time after which anything signed with the previous key is decided or has timed out.
     private static let settledMs = UInt64(EngineLimit.decisionWaitMs)
-    /// By then nodes that are reached have the block that names a key: those that check a
-    /// certificate must know it beforehand.
+    /// Time for reachable nodes to receive the block with a new key, which they need before they
+    /// check its certificate.
     private static let spreadMs: UInt64 = 2_000
-    /// By then others have handed over what they had sealed to an older key.
+    /// Time for other nodes to deliver what they encrypted to an older key.
     private static let sealedMs: UInt64 = 60 * 86_400_000
 
     /// What the ledger says of this node; `nil` while this node has yet to catch up so far.
@@ -25,7 +25,7 @@ extension NodeSecrets {
         return (node, member)
     }
 
-    /// Uses keys from now on that were drawn, and that the ledger names by now.
+    /// Activates pending keys that the ledger now names.
     func takeUpNamed() throws {
         for next in keys.next {
             guard let sinceMs = try namedMs(next) else { continue }
@@ -38,8 +38,7 @@ extension NodeSecrets {
         }
     }
 
-    /// Since when the ledger names a drawn key, as far as this process saw; `nil` where it does
-    /// not.
+    /// When this process first saw a pending key on the ledger; `nil` if it is not there.
     private func namedMs(_ next: NodeKeys.NextKey) throws -> UInt64? {
         guard let (node, member) = try described() else { return nil }
         let known = try next.known.key
@@ -62,7 +61,7 @@ extension NodeSecrets {
         }
         if let next = keys.next(kind) {
             guard try namedMs(next) == nil else {
-                // It was given, and is taken up in a moment.
+                // The command was committed; the key will be activated shortly.
                 if wish.need != nil { try wish.begin() }
                 return
             }
@@ -97,8 +96,8 @@ extension NodeSecrets {
         }
     }
 
-    /// Destroys what others knew this node by and do not any more. Stamp keys stay: with them it
-    /// answers for what it signed.
+    /// Destroys ended identity keys. Signing (`stamp`) keys stay, since old blocks are served under
+    /// them.
     func forgetEnded(_ keys: inout NodeKeys) -> Bool {
         let now = clock()
         func forget(_ kind: NodeKeys.Kind, after ms: UInt64) -> Bool {
@@ -111,9 +110,9 @@ extension NodeSecrets {
         return forget(.sealing, after: NodeSecrets.sealedMs) || shown.contains(true)
     }
 
-    /// Goes back to the stamp key that the ledger names, where that came out of an older backup
-    /// than the keys. The node that orders learns of no newer block, and could hand in nothing at
-    /// all, not even another key.
+    /// Reverts to the signing key that the ledger names, if the ledger came from an older backup
+    /// than the keys. The ordering node gets no newer blocks, and could otherwise submit nothing,
+    /// not even a key change.
     func takeBackStamp() throws {
         guard identity.membership == nil, try Consensus.etcd(ledger.overlay) == nil,
             let (node, _) = try described()
@@ -126,8 +125,8 @@ extension NodeSecrets {
         try change { try $0.takeBack(stamp: named, nowMs: clock()) }
     }
 
-    /// Which other keys the ledger names than this node has, for the same reason, or after a
-    /// restore with older ones; `nil` where there are none.
+    /// The error if this node's other keys differ from the ledger's, as after restoring mismatched
+    /// backups; otherwise `nil`.
     package var unnamed: NodeError? {
         guard let (node, member) = try? described() else { return nil }
         let (keys, known) = (self.keys, member.description_p)
@@ -148,7 +147,7 @@ extension NodeSecrets {
             hint: "replace each of them again with cairn secrets rotate")
     }
 
-    /// Why this node cannot speak for itself; `nil` where it has the key that the ledger names.
+    /// The error if this node lacks the signing key that the ledger names; otherwise `nil`.
     package var lacked: NodeError? {
         guard let (node, _) = try? described(),
             let named = try? PublicKey(node.description_p.stampKey),

@@ -4,15 +4,14 @@ import LedgerCore
 package import NodeSupport
 import Synchronization
 
-/// The keys that a node replaces by itself, while requests run: docs/operations/node-keys.md.
+/// Rotates a node's keys while it serves requests: docs/operations/node-keys.md.
 ///
 /// Contract:
-/// - A new key is durable before anything is signed or sealed with it.
-/// - What the key before it signed or sealed holds for as long as it is of use.
-/// - A crash leaves the old key or the new one in force, and what is left to do is done at the next
-///   start.
+/// - A new key is durable before anything is signed or encrypted with it.
+/// - What the previous key signed or encrypted stays usable for as long as it is needed.
+/// - A crash leaves the old key or the new one in force, and the next start finishes the rest.
 package final class NodeSecrets: Sendable {
-    /// Ids of claims.
+    /// Derives reservation ids.
     package let claims: ReservationKeys
     /// Encrypts to the new sealing key what features keep under the old one.
     let reencrypt: @Sendable () throws -> Void
@@ -26,7 +25,7 @@ package final class NodeSecrets: Sendable {
 
     private struct State {
         var issuer: TokenIssuer
-        /// When drawn keys were first seen on the ledger, in ms since 1970.
+        /// When pending keys were first seen on the ledger, in ms since 1970.
         var namedMs: [NodeKeys.Kind: UInt64] = [:]
         var problem: String?
     }
@@ -35,9 +34,9 @@ package final class NodeSecrets: Sendable {
     package typealias StorageMove = @Sendable (SymmetricKey) throws -> Void
 
     private static let pauseMs = 200
-    /// After a failure, such as a full disk.
+    /// Retry delay after a failure, such as a full disk.
     private static let retryMs = 5_000
-    /// The key of claims is of use to whoever gets it for as long as it takes new ones: a month.
+    /// The reservation key's lifetime, a month, which bounds the use of a stolen one.
     private static let claimKeyMs: UInt64 = 30 * 86_400_000
 
     package init(
@@ -73,7 +72,7 @@ package final class NodeSecrets: Sendable {
         ([keys.token] + keys.earlierTokenKeys).map(\.publicKey)
     }
 
-    /// Takes note of whether the ledger names the drawn key of a kind. Returns since when it does.
+    /// Records whether the ledger names the pending key of a kind, and returns since when.
     func note(_ kind: NodeKeys.Kind, isNamed: Bool) -> UInt64? {
         let now = clock()
         return state.withLock { state in
@@ -102,7 +101,7 @@ package final class NodeSecrets: Sendable {
     func tend(_ storage: StorageMove) throws {
         if try directory.keysFile.isHandedOver() { try change { _ in false } }
         try takeUpNamed()
-        // First: a wish that fails, for the disk is full, keeps none of this back.
+        // These come first, so that a request that fails on a full disk cannot block them.
         try endClaimKey()
         try forget()
         moveReservations()
@@ -135,7 +134,7 @@ package final class NodeSecrets: Sendable {
         }
     }
 
-    /// The file takes no further key.
+    /// The error when the key file has no room for another key.
     var full: NodeError {
         NodeError(
             .busy, "\(directory.nodeKeys) already contains the maximum number of replaced keys",
@@ -150,8 +149,8 @@ package final class NodeSecrets: Sendable {
         try KeyRenewal(.claim, in: directory).finish()
     }
 
-    /// Destroys replaced keys that nothing needs any more. Earlier storage root keys stay: packs
-    /// keep their tables of contents.
+    /// Destroys replaced keys that nothing needs any more. Earlier storage root keys stay, since
+    /// packs' tables of contents are not re-encrypted.
     private func forget() throws {
         let now = clock()
         let tokenMs = UInt64(TokenIssuer.lifetimeSecondsMax + TokenVerifier.skewSeconds) * 1_000
@@ -171,7 +170,7 @@ package final class NodeSecrets: Sendable {
     /// Changes the file first, and then what is in force.
     func change(_ body: (inout NodeKeys) throws -> Bool) throws {
         let changed = try directory.keysFile.change(identity.opened, body)
-        // Honoured before the first one is issued.
+        // Accept the new key's tokens before issuing any.
         verifier.honour(NodeSecrets.tokenKeys(changed.keys))
         let issuer = NodeSecrets.issuer(changed.keys, identity)
         identity.opened = changed
@@ -179,7 +178,7 @@ package final class NodeSecrets: Sendable {
         moveReservations()
     }
 
-    /// Also as time goes by: some keys are in force for a while.
+    /// Updates the reservation keys; also called periodically, since their overlap expires.
     private func moveReservations() {
         let keys = self.keys
         claims.move(

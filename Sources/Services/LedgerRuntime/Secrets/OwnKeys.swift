@@ -3,11 +3,10 @@ import Identity
 package import LedgerCore
 package import NodeSupport
 
-/// With what this node signs: the newest keys, or those that it had at a place of the ledger.
+/// This node's signing keys: the newest, or those that it had at a ledger height.
 ///
-/// What a node says of a block is signed with the key that it had when the block was made, however
-/// late it is asked. So whoever follows from the beginning, or checks an old statement, needs to
-/// know nothing but the ledger up to there.
+/// A statement about a block is always signed with the key in force at that block. A verifier then
+/// needs the ledger only up to there.
 package struct OwnKeys: Sendable {
     package let identity: NodeIdentity
     package let ledger: LedgerState
