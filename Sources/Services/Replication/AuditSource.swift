@@ -4,8 +4,8 @@ package import LedgerCore
 package import LedgerRuntime
 import NodeSupport
 
-/// Hands out what lies between two states of this node's log, for whoever compares them. It proves
-/// nothing by itself: the receiver works out the newer root from the older one and the blocks.
+/// Serves the blocks between two states of this node's log, for an audit. It proves nothing by
+/// itself: the receiver computes the newer root from the older one and the blocks.
 package struct AuditSource: Sendable {
     package let genesis: Genesis
     package let channel: String
@@ -30,7 +30,7 @@ package struct AuditSource: Sendable {
     /// A state of the log.
     package enum Place: Sendable {
         case height(UInt64)
-        /// As many leaves: a checkpoint's size.
+        /// A number of leaves, such as a checkpoint's size.
         case size(UInt64)
         /// The newest checkpoint that a quorum cosigned, or else this node's newest.
         case newest
@@ -44,7 +44,7 @@ package struct AuditSource: Sendable {
         package let from: UInt64
         package let to: UInt64
 
-        /// Hands the head and then each block to `send`, behind their lengths.
+        /// Passes the head and then each block to `send`, length-prefixed.
         package func run(_ send: ([UInt8]) async throws -> Void) async throws {
             try await send(AuditSource.framed(Wire.encode(head)))
             var next = from + 1
@@ -97,7 +97,7 @@ package struct AuditSource: Sendable {
         let shown = try reader.membership()
             .filter { found in
                 let intent = found.transaction.proposed ?? found.transaction.intent
-                // With the approvals, which say who was struck.
+                // Include approvals, which show who was removed.
                 return found.place.leaf < size && intent.contract != Contracts.Name.people.rawValue
             }
             .map { found in
@@ -149,7 +149,7 @@ package struct AuditSource: Sendable {
         return height
     }
 
-    /// Throws where what is missing here may be with others.
+    /// Throws if this node may merely be behind the others.
     private func requireNewest() throws {
         if let held = engine.held { throw held }
         guard let status = following else { return }

@@ -6,10 +6,10 @@ import LedgerRuntime
 package import NodeSupport
 package import struct LedgerCore.Digest
 
-/// A member on its way into a network: its keys are made, and it waits to be admitted.
+/// A member that is joining a network: its keys exist, and it awaits admission.
 ///
-/// `DIR/keys/membership` is written before anybody is asked, `DIR/genesis.cairn` last: where the
-/// one is there and the other is not, the next start goes on waiting.
+/// `DIR/keys/membership` is written before the request and `DIR/genesis.cairn` last. If only the
+/// first exists, the next start resumes waiting.
 package struct Joining: Sendable {
     package let directory: DataDirectory
     package let membership: Membership
@@ -53,7 +53,7 @@ package struct Joining: Sendable {
         try keys.write(to: directory.nodeKeys, overwrite: true)
         try wallet.write(
             to: directory.administratorWallet, passphrase: passphrase, overwrite: true)
-        // The knock needs the wallet's key, which may be locked later: it is signed now.
+        // Sign the join request now: it needs the wallet's key, which may be locked later.
         let knock = try JoinRequest.bytes(
             secret: invitation.secret, network: invitation.network, admit: membership.admitBytes,
             keys: keys, administrator: walletKey.signingKey)
@@ -78,8 +78,7 @@ package struct Joining: Sendable {
         return Joining(directory: directory, membership: changed, keys: keys)
     }
 
-    /// What is said at the door: the description under the signatures made at the beginning, with
-    /// the secret of the newest invitation.
+    /// The join request as signed at the beginning, with the newest invitation's secret.
     package func knock() throws -> [UInt8] {
         let bytes = try FileSystem.read(directory.knock, limitBytes: JoinRequest.bytesMax)
         var wire = try Wire.decode(
@@ -88,7 +87,7 @@ package struct Joining: Sendable {
         return Wire.encode(wire)
     }
 
-    /// The member's id, its name, and what its administrator compares with the other one's screen.
+    /// The member's id and name, and the fingerprint that both administrators compare.
     package var member: Identifier? { Identifier(membership.admit.member.id) }
     package var name: String { membership.admit.member.name }
     package var authorityFingerprint: Digest {
@@ -117,7 +116,7 @@ package struct Joining: Sendable {
 }
 
 extension Membership {
-    /// With the founder's node, which orders at that address, in the inviting node's place.
+    /// A copy that follows the founder's node at this address instead of the inviting node.
     package func following(_ orderingURL: String, of genesis: Genesis) throws -> Membership {
         var changed = self
         changed.url = orderingURL

@@ -5,13 +5,13 @@ import Synchronization
 
 /// When this node last heard from a majority of the members.
 ///
-/// Whose share of records has ended, the ledger says. A node that is cut off does not learn it, and
-/// so reads copies of others' records only for a while after the others vouched for what it has of
-/// the ledger: that bounds how long something is read that is not shared any more.
+/// An isolated node does not learn from the ledger that a share has ended. It therefore serves
+/// copies only for a limited time after a majority last cosigned its ledger, which bounds reads
+/// under an ended share.
 package final class QuorumLease: Sendable {
     private let path: String
     private let silenceMaxMs: UInt64
-    /// So far others' clocks may be ahead of this node's.
+    /// How far other members' clocks may be ahead of this node's.
     private let driftMaxMs: UInt64
     private let clock: @Sendable () -> UInt64
     private let times: Mutex<Times>
@@ -19,15 +19,15 @@ package final class QuorumLease: Sendable {
     private struct Times {
         /// Milliseconds since 1970, by the others' clocks.
         var heardMs: UInt64 = 0
-        /// What a restart begins with.
+        /// The value saved on disk.
         var keptMs: UInt64 = 0
     }
 
-    /// Where the ledger names no other.
+    /// The lease duration if the ledger sets none.
     static let silenceMaxMsDefault: UInt64 = 3_600_000
-    /// So much may be forgotten by a restart.
+    /// How far the saved value may lag behind.
     private static let unkeptMs: UInt64 = 60_000
-    /// A number.
+    /// The file holds one decimal number.
     private static let fileBytesMax = 32
 
     /// - Parameter clock: milliseconds since 1970.
@@ -52,28 +52,28 @@ package final class QuorumLease: Sendable {
     func note(atMs ms: UInt64) {
         let now = clock()
         let isDue = times.withLock { times in
-            // Where all clocks were ahead together, what was heard then says nothing any more.
+            // Discard a time in the future, left from when all clocks were ahead.
             times.heardMs = isBehind(now, times.heardMs) ? ms : max(times.heardMs, ms)
             let isNews = times.heardMs > times.keptMs + QuorumLease.unkeptMs
             guard isNews || times.heardMs < times.keptMs else { return false }
             times.keptMs = times.heardMs
             return true
         }
-        // Where it cannot be kept, only a restart forgets it.
+        // If saving fails, the time is lost only on restart.
         if isDue { try? FileSystem.write(Array("\(ms)".utf8), to: path, mode: 0o600) }
     }
 
-    /// Whether a clock is behind what was heard, and does not say how long ago that is.
+    /// Whether the clock is too far behind the last contact to tell its age.
     private func isBehind(_ now: UInt64, _ heardMs: UInt64) -> Bool {
         heardMs > now && heardMs - now > driftMaxMs
     }
 
-    /// Why copies of others' records are not read at the moment; `nil` where they are.
+    /// Why copies of other members' records are unavailable; `nil` while the lease is valid.
     package var silence: NodeError? { silence(atMostMs: silenceMaxMs) }
 
-    /// The same where a member bears less silence than the network; 0 is the network's.
+    /// `silence` with a member's shorter lease duration; 0 uses the network's.
     ///
-    /// - Parameter isSensitive: for copies of sensitive records, which rest after half of it.
+    /// - Parameter isSensitive: for copies of sensitive records, whose lease is half as long.
     package func silence(atMostMs ms: UInt64, isSensitive: Bool = false) -> NodeError? {
         let longestMs = ms == 0 ? silenceMaxMs : min(ms, silenceMaxMs)
         let maxMs = isSensitive ? longestMs / 2 : longestMs

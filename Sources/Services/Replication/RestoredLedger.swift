@@ -4,11 +4,11 @@ package import LedgerRuntime
 package import NodeSupport
 import Synchronization
 
-/// `DIR/restored`: the ledger in this folder came from a backup, and others may be ahead of it.
+/// `DIR/restored`: this ledger came from a backup, and other nodes may be ahead of it.
 ///
-/// Where this node orders, it takes nothing in until a node of every other member has said how far
-/// it is: ordering in the place of blocks that others hold would be a second history, under the
-/// same key. A node that follows takes the ledger from another, and reads no records until it has.
+/// An ordering node accepts nothing until a node of every other member has reported its height,
+/// since replacing blocks that others hold would fork the ledger. A follower reads no records until
+/// it has caught up.
 package final class RestoredLedger: Sendable {
     private let path: String
     private let missing: Mutex<Set<Identifier>>
@@ -24,7 +24,7 @@ package final class RestoredLedger: Sendable {
         var others = Set<Identifier>()
         let orders = try identity.membership == nil && !members.isOrderedByEtcd()
         if FileSystem.exists(path), orders {
-            // Only those who can be ahead and say so: who takes part, with a node in service.
+            // Only active members with a node in service can be ahead and report it.
             let active = try members.members().filter { $0.until == nil }.map(\.id)
             for node in try members.nodes() where !node.isRetired && node.member != identity.member
             {
@@ -33,7 +33,7 @@ package final class RestoredLedger: Sendable {
         }
         missing = Mutex(others)
         isHeld = !others.isEmpty
-        // Nobody else can say more than what lies here.
+        // No other member can be ahead.
         let isAlone = !isHeld && orders
         if isAlone, FileSystem.exists(path) { unlink(path) }
         isCurrent = Atomic(!FileSystem.exists(path))
@@ -58,7 +58,7 @@ package final class RestoredLedger: Sendable {
         return nil
     }
 
-    /// Why nothing is taken in; `nil` where the node may order.
+    /// Why transactions are refused; `nil` if the node may order.
     package var problem: NodeError? {
         let missing = missing.withLock { $0.sorted() }
         guard !missing.isEmpty else { return nil }
@@ -72,7 +72,7 @@ package final class RestoredLedger: Sendable {
         )
     }
 
-    /// A node of that member is not ahead. Returns whether that was the last one.
+    /// Records that a member's node is not ahead. Returns whether it was the last one awaited.
     package func heard(_ member: Identifier) -> Bool {
         missing.withLock { missing in
             guard missing.remove(member) != nil, missing.isEmpty else { return false }
@@ -81,7 +81,7 @@ package final class RestoredLedger: Sendable {
         }
     }
 
-    /// What stops a node that has lost blocks.
+    /// The error that halts a node that has lost blocks.
     package static func lost(_ node: Identifier, from height: UInt64, head: UInt64) -> NodeError {
         NodeError(
             .halted,

@@ -22,7 +22,7 @@ package final class Consortium: Sendable {
     private struct Shared {
         var ordering: EtcdOrdering?
         var client: EtcdClient?
-        /// Why there is no connection to begin with.
+        /// Why the first connection has not been made.
         var problem = Consortium.connecting
         var isListening = true
     }
@@ -92,7 +92,7 @@ package final class Consortium: Sendable {
         return try await exchange.answer(offered, from: node)
     }
 
-    /// Lets other nodes be reached.
+    /// Sets the transport to other nodes.
     package func connect(_ dialer: PeerDialer?) { peers.dialer = dialer }
 
     /// Works until it is cancelled, the engine halts, or this node is out of service.

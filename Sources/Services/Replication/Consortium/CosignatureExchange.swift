@@ -12,10 +12,10 @@ final class CosignatureExchange: Sendable {
     private let finality: Finality
     private let peers: PeerNetwork
     private let forks: ForkWatch
-    /// Peers that cosigned when they were last asked, the one that did so longest first.
+    /// Peers that cosigned when last asked, the longest responsive first.
     private let responsive = Mutex<[Identifier]>([])
 
-    /// Every peer is asked this often, to show that both are there when nothing is written.
+    /// Heartbeat interval, so that peers show they are alive when nothing is written.
     private static let heartbeatMs = 1_000
     /// Between two requests to one peer.
     private static let pause = Duration.milliseconds(10)
@@ -63,7 +63,7 @@ final class CosignatureExchange: Sendable {
         }
     }
 
-    /// Returns when a peer that has cosigned a size is needed for a larger one, or at the end.
+    /// Returns when the peer is needed to cosign a size above `cosigned`, or at `end`.
     private func waitForTurn(
         of node: Identifier, _ cosigned: UInt64, until end: ContinuousClock.Instant
     ) async throws {

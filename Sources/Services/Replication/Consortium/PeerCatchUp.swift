@@ -20,9 +20,9 @@ struct PeerCatchUp: Sendable {
     private struct Done: Error {}
     private struct Forked: Error {}
 
-    /// Returns when this node has what the reachable peers had, and has applied it.
+    /// Returns when this node has applied what the reachable peers had.
     ///
-    /// - Returns: the members of which a node has nothing that this one lacks.
+    /// - Returns: the members with a node that agrees with this one and is not ahead of it.
     @discardableResult
     func run() async throws -> Set<Identifier> {
         try await waitUntilApplied(queue.status.nextHeight - 1)

@@ -14,7 +14,7 @@ package struct PeerAddress: Sendable, Hashable {
     package var key: Digest?
 }
 
-/// Requests to other nodes over mutual TLS. They are handed in: this target knows no network.
+/// Requests to other nodes over mutual TLS; injected, since this target has no networking.
 package struct PeerDialer: Sendable {
     package typealias Post =
         @Sendable (PeerAddress, _ path: String, _ body: [UInt8], _ answerBytesMax: Int)

@@ -3,12 +3,11 @@ package import LedgerRuntime
 package import NodeSupport
 import Synchronization
 
-/// The checkpoint that this node shows to the world: the newest final one, with the cosignatures of
-/// the outside witnesses that its operator named.
+/// The checkpoint that this node publishes: the newest final one, with cosignatures from the
+/// configured outside witnesses.
 ///
-/// Witnesses are shown a checkpoint together; the ones that do not answer in time are missing from
-/// it, and are left alone for a while. Nothing is kept over a restart: a witness says what it has
-/// cosigned last.
+/// Witnesses are asked in parallel; one that does not answer in time is omitted and retried after a
+/// backoff. Nothing is persisted, since a witness reports the size that it last cosigned.
 package final class Publication: Sendable {
     private let witnesses: [OutsideWitness]
     package let finality: Finality
@@ -22,7 +21,7 @@ package final class Publication: Sendable {
         var states: [State]
     }
 
-    /// How it goes with one witness.
+    /// The status of one witness.
     package struct State: Sendable {
         package let url: String
         package let name: String
@@ -30,14 +29,14 @@ package final class Publication: Sendable {
         package var size: UInt64 = 0
         /// When it last cosigned one of this node's, by its own clock, in seconds since 1970.
         package var atSeconds: UInt64 = 0
-        /// Why it did not, the last time; `nil` while all is well.
+        /// Why its last request failed; `nil` while all is well.
         package var problem: String?
-        /// It is left alone until then, milliseconds since 1970.
+        /// No retry before this time, in milliseconds since 1970.
         var retryMs: UInt64 = 0
         var pauseMs: UInt64 = Publication.pauseMsMin
     }
 
-    /// Between two looks for a newer final checkpoint.
+    /// Polling interval for a newer final checkpoint.
     private static let lookMs = 500
     /// How long a proof waits for witnesses, who are asked within half a second, and how often it
     /// looks.
@@ -60,7 +59,7 @@ package final class Publication: Sendable {
             Shared(states: witnesses.map { State(url: $0.url, name: $0.key.name) }))
     }
 
-    /// How it goes with each witness.
+    /// The status of each witness.
     package var states: [State] { shared.withLock { $0.states } }
 
     /// The witnesses' keys, with which the published checkpoint is checked besides.
@@ -73,10 +72,10 @@ package final class Publication: Sendable {
         return try finality.final() ?? finality.newest()
     }
 
-    /// A final checkpoint over more than `leaf` leaves, with the witnesses' lines where they come
-    /// in time; `nil` when none became final in time.
+    /// A final checkpoint over more than `leaf` leaves, with the witness signatures that arrive in
+    /// time; `nil` if none became final in time.
     ///
-    /// - Parameter ms: how long it may take until it is final; witnesses are waited for apart.
+    /// - Parameter ms: the timeout for finality; the wait for witnesses is separate.
     package func wait(covering leaf: UInt64, atMostMs ms: Int) async throws -> Checkpoint? {
         let final = try await finality.wait(covering: leaf, atMostMs: ms)
         guard final != nil, !witnesses.isEmpty else { return final }
@@ -111,12 +110,12 @@ package final class Publication: Sendable {
                 let isThere =
                     !isNew
                     && shared.published.map { witnesses[index].key.verify($0) != nil } == true
-                // No pause is longer: the clock was ahead, and is right again.
+                // A retry beyond the longest backoff means that the clock was set back.
                 let retryMs = shared.states[index].retryMs
                 let isRested = retryMs <= now || retryMs > now + Publication.pauseMsMax
                 return !isThere && isRested
             }
-            // Nobody to ask at the moment: shown with the lines that it has.
+            // No witness can be asked now, so publish it as it is.
             if missing.isEmpty, isNew { shared.published = checkpoint }
             return missing
         }
@@ -125,7 +124,7 @@ package final class Publication: Sendable {
     private func show(
         _ final: Checkpoint, to indices: [Int], _ transport: OutsideTransport
     ) async {
-        // One that is out already gets the lines that it lacked: its size is asked for again.
+        // Reuse an already published checkpoint, to add its missing signatures.
         let checkpoint = shared.withLock { shared in
             shared.published.flatMap { $0.size >= final.size ? $0 : nil } ?? final
         }
@@ -182,7 +181,7 @@ package final class Publication: Sendable {
     ) async throws -> (NoteSignature, UInt64) {
         let witness = witnesses[index]
         var oldSize = shared.withLock { $0.states[index].size }
-        // It may know another size than this node does: it tells, and is asked once more.
+        // If the witness reports another old size, retry once from that.
         for _ in 0..<2 {
             guard oldSize <= checkpoint.size,
                 let path = try reader.tiles(size: checkpoint.size).consistency(from: oldSize)

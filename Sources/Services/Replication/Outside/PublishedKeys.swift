@@ -2,15 +2,15 @@ package import Identity
 package import NodeSupport
 import Synchronization
 
-/// Public keys that applications publish at addresses which the operator registered (RFC 7517).
+/// Caches the JWK sets that applications publish at registered URLs (RFC 7517).
 ///
-/// What came counts as long as its `Cache-Control` says, and an hour at most. Where the key that is
-/// looked for is not among them they are read again, but not on and on: strangers can name any.
+/// A set is kept as long as its `Cache-Control` says, and an hour at most. An unknown key id causes
+/// a refetch, which is rate-limited because anybody can send any id.
 package final class PublishedKeys: Sendable {
     private struct Known {
         var keys: [JWK]
         var untilMs: UInt64
-        /// When they were asked for last, whatever came of it.
+        /// The time of the last fetch, successful or not.
         let askedMs: UInt64
     }
 
@@ -22,7 +22,7 @@ package final class PublishedKeys: Sendable {
     private let known = Mutex<[String: Known]>([:])
     private let turns = KeyedMutex()
 
-    /// None yet.
+    /// Creates an empty cache.
     package init() {}
 
     /// The keys at an address, none where they cannot be read.
@@ -53,9 +53,9 @@ package final class PublishedKeys: Sendable {
         }
     }
 
-    /// `nil` where they are to be read first.
+    /// The cached keys; `nil` if they must be fetched.
     private func current(_ url: String, _ id: String?, _ nowMs: UInt64) -> [JWK]? {
-        // Where the clock was ahead, and is right again, they are asked for anew.
+        // Refetch if the clock was set back.
         guard let found = known.withLock({ $0[url] }),
             found.askedMs <= nowMs + PublishedKeys.pauseMs
         else { return nil }

@@ -4,12 +4,12 @@ package import LedgerRuntime
 package import NodeSupport
 import Synchronization
 
-/// Timestamps of an authority outside of the network over this node's published checkpoints, in
-/// `DIR/timestamps`: for each size that was stamped the signed note, and the authority's response
-/// over the SHA-256 of its bytes.
+/// Timestamps from an outside authority over this node's published checkpoints. For each
+/// timestamped size, `DIR/timestamps` holds the signed note and the authority's response over its
+/// SHA-256.
 ///
-/// A block that stands for longer than the window without a timestamp is a warning, or, where the
-/// operator asked for that, the end of writes until there is one.
+/// A block left without a timestamp for longer than the window raises a warning or, if so
+/// configured, stops writes until there is one.
 package final class Timestamps: Sendable {
     private let plan: TimestampPlan?
     private let folder: String
@@ -20,10 +20,9 @@ package final class Timestamps: Sendable {
     private let shared: Mutex<Shared>
 
     private struct Shared {
-        /// The sizes that were stamped, ascending.
+        /// The timestamped sizes, ascending.
         var sizes: [UInt64]
-        /// Since when the oldest block without a timestamp has been there, for that many stamped
-        /// leaves.
+        /// The time of the oldest uncovered block, cached for a timestamped size.
         var pending: (size: UInt64, sinceMs: UInt64)?
         var timeMs: UInt64?
         var problem: String?
@@ -33,11 +32,11 @@ package final class Timestamps: Sendable {
         var pauseMs: UInt64 = Timestamps.pauseMsMin
     }
 
-    /// How it goes.
+    /// The status of timestamping.
     package struct Status: Sendable {
         /// Leaves that the newest timestamp covers.
         package let size: UInt64
-        /// What the newest one says since this start, milliseconds since 1970.
+        /// The time in the newest timestamp since this start, in milliseconds since 1970.
         package let timeMs: UInt64?
         /// How long the oldest block that none covers has been there; 0: all are covered.
         package let pendingMs: UInt64
@@ -45,9 +44,9 @@ package final class Timestamps: Sendable {
         package let isLate: Bool
         /// Whether writes are refused for it.
         package let isClosed: Bool
-        /// Why there was none, the last time; `nil` while all is well.
+        /// Why the last request failed; `nil` while all is well.
         package let problem: String?
-        /// Requests that brought none, since the start.
+        /// Failed requests since the start.
         package let failures: Int
     }
 
@@ -73,7 +72,7 @@ package final class Timestamps: Sendable {
         shared = Mutex(Shared(sizes: sizes.sorted()))
     }
 
-    /// How it goes; `nil` where no authority was named.
+    /// The current status; `nil` if no authority is configured.
     package func status() throws -> Status? {
         guard let plan else { return nil }
         let pendingMs = try pendingMs()
@@ -109,21 +108,21 @@ package final class Timestamps: Sendable {
 
     // MARK: Reading
 
-    /// A checkpoint that was stamped, with what the authority answered.
+    /// A timestamped checkpoint with the authority's response.
     package struct Kept: Sendable {
         package let note: [UInt8]
         /// DER, `application/timestamp-reply`.
         package let response: [UInt8]
     }
 
-    /// Sizes that were stamped, the newest first, below `size`.
+    /// Timestamped sizes below `size`, newest first.
     package func sizes(below size: UInt64, atMost count: Int) -> [UInt64] {
         shared.withLock { shared in
             Array(shared.sizes.lazy.reversed().drop { $0 >= size }.prefix(count))
         }
     }
 
-    /// What is kept of a size; `nil` where it was not stamped.
+    /// The stored timestamp for a size; `nil` if there is none.
     package func kept(_ size: UInt64) throws -> Kept? {
         guard shared.withLock({ $0.sizes.contains(size) }) else { return nil }
         return Kept(
@@ -150,7 +149,7 @@ package final class Timestamps: Sendable {
     private func isDue(_ size: UInt64, _ plan: TimestampPlan) -> Bool {
         let now = clock()
         return shared.withLock { shared in
-            // Where the clock was ahead, and is right again, neither is waited for.
+            // Skip both waits if the clock was set back.
             let isRested =
                 now >= shared.retryMs || shared.retryMs > now + Timestamps.pauseMsMax
             let isTime =
@@ -166,7 +165,7 @@ package final class Timestamps: Sendable {
             let note = Array(checkpoint.note.utf8)
             let (response, timestamp) = try await ask(Digest.sha256(note), plan, transport)
             try FileSystem.makeDirectory(folder, mode: 0o700)
-            // The response counts, and is the last to be there.
+            // The response is written last, since it marks the pair as complete.
             let path = "\(folder)/\(checkpoint.size)"
             try FileSystem.write(note, to: path + ".note", mode: 0o600)
             try FileSystem.write(response, to: path + ".tsr", mode: 0o600)

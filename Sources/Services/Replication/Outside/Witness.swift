@@ -2,13 +2,12 @@ package import LedgerCore
 package import NodeSupport
 import Synchronization
 
-/// This node as a witness of other logs (C2SP tlog-witness): cosigns checkpoints of the logs that
-/// its operator named, each one only where it goes on from the one before.
+/// This node as a witness of other logs (C2SP tlog-witness): cosigns a configured log's checkpoint
+/// only if it is consistent with the previous one.
 ///
-/// Contract: what was cosigned last is durable before a cosignature is given out, in
-/// `DIR/witness`, one file for each log. A folder that is put back from an older copy has forgotten
-/// the last ones, and a log could show it a second history from there: after `cairn restore`
-/// nothing is cosigned until the operator has looked.
+/// Contract: the last cosigned checkpoint is durable before its cosignature is released, in
+/// `DIR/witness`, one file per log. A restored copy lacks the latest ones, so a log could show it a
+/// fork: after `cairn restore`, nothing is cosigned until the operator has checked.
 package final class Witness: Sendable {
     private let folder: String
     /// The logs' own keys, by origin: a key's name is its log's origin.
@@ -27,7 +26,7 @@ package final class Witness: Sendable {
         case notSigned
         /// The old size is above the checkpoint's.
         case oldSizeAbove
-        /// The old size is not the one that was cosigned last, which is told.
+        /// The old size differs from the last cosigned size, which is attached.
         case otherSize(UInt64)
         /// Another root was cosigned for this size.
         case otherRoot(UInt64)
@@ -92,7 +91,7 @@ package final class Witness: Sendable {
                     newSize: checkpoint.size, newRoot: checkpoint.root, path: request.path)
             else { throw Refusal.inconsistent }
             if last?.size != checkpoint.size {
-                // Of its lines the log's own alone: what others signed is not this node's to keep.
+                // Keep only the log's own signature.
                 var kept = checkpoint
                 kept.signatures.removeAll { key.verify(checkpoint.with($0)) == nil }
                 let path = Witness.path(folder, checkpoint.origin)
@@ -118,7 +117,7 @@ package final class Witness: Sendable {
         )
     }
 
-    /// Has a witness of this folder wait for its operator.
+    /// Suspends witnessing from this directory until the operator has checked it.
     package static func noteRestore(_ folder: String) throws {
         try FileSystem.makeDirectory(folder, mode: 0o700)
         try restored(folder).write(

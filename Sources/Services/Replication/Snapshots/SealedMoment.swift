@@ -12,12 +12,12 @@ struct SealedMoment: Sendable {
     let rootHeight: UInt64
     let entries: StateMoment
 
-    /// A seal follows within a second of the last write; under load one is begun every second, and
-    /// the next one brings its root.
+    /// A state root follows within a second of the last write; under load, one begins every second
+    /// and is published when the next begins.
     static let waitSeconds = 30.0
     private static let pollMs = 100
 
-    /// Waits until the state is sealed, or a seal that was begun is in a header.
+    /// Waits until the current state has a root, or a deferred root is in a header.
     static func next(
         engine: LedgerEngine, reader: LedgerReader, waitSeconds: Double = waitSeconds
     ) async throws -> SealedMoment {

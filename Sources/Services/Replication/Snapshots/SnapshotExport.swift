@@ -48,7 +48,7 @@ package struct SnapshotExport: Sendable {
         }
     }
 
-    /// Waits for a sealed state and a checkpoint that a quorum cosigned over it.
+    /// Waits for a state root and a final checkpoint that covers it.
     package func prepare() async throws -> Prepared {
         let moment = try await SealedMoment.next(engine: engine, reader: reader)
         do {
@@ -91,8 +91,8 @@ package struct SnapshotExport: Sendable {
             bytes: output.bytes)
     }
 
-    /// The newest checkpoint that a quorum cosigned, with members' lines alone, and the block whose
-    /// seal is its last leaf.
+    /// The newest final checkpoint, with only the members' signatures, and the height of the block
+    /// whose header is its last leaf.
     private func checkpoint(covering height: UInt64) async throws -> (Checkpoint, UInt64) {
         guard let header = try reader.header(height) else {
             throw NodeError(.damaged, "block \(height) is missing from the chain")
@@ -112,7 +112,7 @@ package struct SnapshotExport: Sendable {
         return (final, newest)
     }
 
-    /// The first block whose transactions could be handed in again after the state's block.
+    /// The first block whose transactions could still be replayed after the state's block.
     private func firstBody(_ stateHeight: UInt64) throws -> UInt64 {
         func time(_ height: UInt64) throws -> UInt64 {
             guard let header = try reader.header(height) else {
@@ -138,7 +138,7 @@ package struct SnapshotExport: Sendable {
     ) async throws {
         var next: UInt64 = 0
         if let base = reader.firstBody, base > 0 {
-            // What lies before this node's own beginning is in the snapshot that it began with.
+            // Earlier blocks come from the snapshot that this node started from.
             var blocks = try BaseBlocks(directory.snapshot)
             while next < min(base, manifest.firstBody) {
                 try await output.add(try blocks.next(), send)
@@ -193,7 +193,7 @@ package struct SnapshotExport: Sendable {
         private(set) var entries: UInt64 = 0
         private(set) var bytes: UInt64 = 0
 
-        /// What lies around one part of a chunk.
+        /// Framing overhead of one item in a chunk.
         private static let frameBytes = 64
 
         mutating func send(

@@ -3,11 +3,11 @@ import Contracts
 package import LedgerCore
 import LedgerRuntime
 
-/// Builds a ledger store from a snapshot: entries and the tree over them, the log's tiles, headers
-/// and places of the blocks.
+/// Builds a ledger store from a snapshot: the state entries and tree, the log's tiles, and block
+/// headers and positions.
 ///
-/// The walk checks everything once more; what it finds wrong stops the import, and the store stays
-/// without a head, so that nothing takes it for a ledger.
+/// `SnapshotWalk` verifies everything again. A failure stops the import and leaves the store
+/// without a head, so that it cannot be mistaken for a ledger.
 package struct SnapshotImport {
     package let genesis: Genesis
     package let channel: String
@@ -86,7 +86,7 @@ package struct SnapshotImport {
             let accepted = block.accepted[Int(membership.leaf - block.firstLeaf)]
             let place = TransactionPlace(
                 height: height, index: accepted.index, leaf: membership.leaf)
-            // Snapshots carry more than that: whatever is about no record's content.
+            // Snapshots also carry other transactions without record content.
             if Contracts.isMembership(membership.transaction) {
                 work.rows.append(
                     LedgerRow(.membership, accepted.id.bytes, LedgerEntry.encode(place)))
@@ -120,7 +120,7 @@ package struct SnapshotImport {
             height: block.header.height, hash: block.hash, timeMs: block.header.timeMs,
             log: block.log)
         if let whole = block.block, try Batch(bytes: whole.batchBytes).seal == .begin {
-            // The entries are what that seal comes to: nothing is left to be worked out.
+            // The entries already match that deferred root, so nothing is left to compute.
             tip.begunSeal(at: block.header.height)
         }
         return tip

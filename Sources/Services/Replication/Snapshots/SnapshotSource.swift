@@ -63,7 +63,7 @@ package final class SnapshotSource: Sendable {
     }
 }
 
-/// The blocks that a snapshot file begins with, one after the other, each in its light form.
+/// Iterates over a snapshot file's blocks, without their transactions.
 struct BaseBlocks {
     private let path: String
     private var chunks: SnapshotChunks

@@ -3,8 +3,7 @@ import LedgerCore
 package import LedgerRuntime
 import NodeSupport
 
-/// This node's blocks for other nodes, each header under the stamp key that this node had
-/// then.
+/// Streams this node's blocks to peers, each header signed with the key it had at that height.
 package struct BlockFeed: Sendable {
     package let reader: LedgerReader
     package let engine: LedgerEngine
@@ -14,18 +13,18 @@ package struct BlockFeed: Sendable {
         self.engine = engine
     }
 
-    /// A sign of life at least this often while there is no new block.
+    /// Heartbeat interval while there is no new block.
     package static let idleMs = 2_000
 
-    /// Hands framed messages to `send`: where this node stands, the blocks from `height` on, then
-    /// each new one as soon as it is durable, and signs of life. Ends with an error of `send`, or
-    /// when `isOver`, which is asked with the height that would come next.
+    /// Passes framed messages to `send`: the current head, the blocks from `height` on, then each
+    /// new one as soon as it is durable, and heartbeats. Ends when `send` throws, or `isOver` is
+    /// true for the next height.
     package func run(
         from height: UInt64, isOver: @Sendable (UInt64) -> Bool,
         send: ([UInt8]) async throws -> Void
     ) async throws {
         var next = height
-        // Whoever is far behind knows from the first message how far.
+        // Send the head first, so that a follower knows how far behind it is.
         let head = engine.head
         try await send(try message(head.tip.height, head.headerBytes, nil))
         while !isOver(next), !Task.isCancelled {
@@ -37,7 +36,7 @@ package struct BlockFeed: Sendable {
                 try await send(try message(next, block.headerBytes, block))
                 next += 1
             }
-            // Of the block that was sent last, even where there is a newer one by now.
+            // The heartbeat repeats the last block sent, even if there is a newer one.
             try await send(try message(tip.height, headerBytes, nil))
             _ = await engine.heads.wait(
                 above: max(tip.height, next - 1), atMostMs: BlockFeed.idleMs)

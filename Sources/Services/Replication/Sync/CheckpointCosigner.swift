@@ -23,9 +23,9 @@ package struct CheckpointCosigner: Sendable {
         self.signer = signer
     }
 
-    /// Without a new block it is asked this often, for other members' cosignatures.
+    /// Polling interval without new blocks, to fetch other members' cosignatures.
     private static let idleMs = 1_000
-    /// At most so many a second, as the other side makes them.
+    /// Minimum time between polls; the ordering node signs no more often.
     private static let pauseMs = 100
 
     /// Works until it is cancelled, or the engine is halted.
@@ -71,8 +71,8 @@ package struct CheckpointCosigner: Sendable {
         if try await agrees(other, leader) { try finality.add(other) }
     }
 
-    /// Whether the newest block was dated longer ago than the bound. One that its checkpoint has
-    /// overtaken was on its way for as long as that had to wait, which is part of the bound.
+    /// Whether the newest block arrived older than `boundMs`, which includes the time that its
+    /// checkpoint waited for it.
     private func isNewestMisdated(byMs boundMs: UInt64) -> Bool {
         let status = follower.status
         guard status.isNewestMisdated, let newest = status.misdated.newest else { return false }
@@ -83,8 +83,8 @@ package struct CheckpointCosigner: Sendable {
     /// convicts the node that signed it.
     private func agrees(_ checkpoint: Checkpoint, _ leader: Leader) async throws -> Bool {
         var root = try finality.root(size: checkpoint.size)
-        // However long that takes, while blocks come: a node that is behind for hours and gave up
-        // would cosign nothing in all that time.
+        // No timeout while blocks arrive: a node that is hours behind would otherwise cosign
+        // nothing in that time.
         while root == nil, follower.status.isConnected, engine.halted == nil {
             try await Task.sleep(for: .milliseconds(5))
             root = try finality.root(size: checkpoint.size)
@@ -97,7 +97,7 @@ package struct CheckpointCosigner: Sendable {
         return false
     }
 
-    /// What the other node signed about the block whose seal is the checkpoint's last leaf.
+    /// Evidence from the other node's signed header for the checkpoint's last block.
     private func evidence(against checkpoint: Checkpoint) throws -> (UInt64, Evidence?) {
         var low: UInt64 = 0
         var high = engine.head.tip.height

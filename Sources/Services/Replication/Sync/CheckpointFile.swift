@@ -17,7 +17,7 @@ package struct CheckpointFile: Sendable {
 
     private var path: String { folder + "/checkpoint" }
 
-    /// Takes the signatures that hold. A file that is missing or damaged gives none.
+    /// Loads the valid signatures. A missing or damaged file gives none.
     package func load() {
         guard let bytes = try? FileSystem.read(path, limitBytes: Checkpoint.noteBytesMax) else {
             return
@@ -30,7 +30,7 @@ package struct CheckpointFile: Sendable {
         var saved = finality.newestFinal?.size
         while !Task.isCancelled {
             try? await Task.sleep(for: CheckpointFile.pause)
-            // A member that is alone signs again by itself.
+            // A lone member can sign again by itself, so nothing needs saving.
             guard let final = finality.newestFinal, final.size != saved,
                 final.signatures.count(where: { $0.name != final.origin }) > 1
             else { continue }

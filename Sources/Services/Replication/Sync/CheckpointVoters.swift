@@ -9,7 +9,7 @@ final class CheckpointVoters: Sendable {
     private let origin: String
     private let reader: LedgerReader
     private let state: LedgerState
-    /// Where the seals of blocks lie in the log that changed members, their keys or the quorum.
+    /// Header leaf index by height, for blocks that changed members, keys or the quorum.
     private let seals = Mutex<[UInt64: UInt64]>([:])
 
     init(origin: String, reader: LedgerReader, state: LedgerState) {
@@ -37,8 +37,7 @@ final class CheckpointVoters: Sendable {
         try Consensus.quorum(state.overlay) { try seal(ofBlock: $0) < size }
     }
 
-    /// The members that the first `size` leaves admit and do not strike, each with the checkpoint
-    /// key that it had then.
+    /// The members after the first `size` leaves, each with its checkpoint key at that point.
     private func members(size: UInt64) throws -> [(id: Identifier, key: [UInt8])] {
         try PeerDirectory(state: state).members().compactMap { member in
             guard try seal(ofBlock: member.since) < size else { return nil }

@@ -14,7 +14,7 @@ package final class Finality: Sendable {
     private let isOnEtcd = Atomic(false)
     /// The size of the newest final checkpoint, for those who wait for a larger one.
     let finals = HeadSignal(height: 0)
-    /// When the members were heard last.
+    /// When a majority of the members was last heard.
     package let hearing: QuorumLease
     private let shared = Mutex(Shared())
 
@@ -25,26 +25,26 @@ package final class Finality: Sendable {
         var final: Checkpoint?
         /// The largest checkpoint that each key cosigned, by the key's name.
         var cosigned: [String: UInt64] = [:]
-        /// When each key signed last, in seconds since 1970, and the largest checkpoint with these
-        /// lines.
+        /// When each key last signed, in seconds since 1970, and the largest checkpoint with those
+        /// latest signatures.
         var heard: [String: UInt64] = [:]
         var youngest: Checkpoint?
-        /// The size of the one that nodes that follow are shown, and since when.
+        /// The size of the checkpoint offered for cosigning, and since when.
         var shown: (size: UInt64, since: ContinuousClock.Instant)?
-        /// This node's newest lines, which hold without being checked.
+        /// This node's newest signatures, which need no verification.
         var own: (checkpoint: Checkpoint, lines: [Line], at: ContinuousClock.Instant)?
     }
 
-    /// A signature that holds, and its time in seconds since 1970.
+    /// A valid signature and its time in seconds since 1970.
     private typealias Line = (signature: NoteSignature, seconds: UInt64)
 
     /// Checkpoints kept that are not yet final: at ten a second, some seconds of them.
     private static let kept = 64
-    /// How long all are shown the same one, until it is final: nodes far away need a second.
+    /// How long one checkpoint is offered unless it becomes final; distant nodes need a second.
     private static let shownFor = Duration.seconds(5)
-    /// How often a waiter looks whether this node has signed anew, which needs no other.
+    /// Polling interval of a waiter when this node's own signature may suffice.
     private static let pollMs = 10
-    /// A member's lines on one checkpoint are made anew after so long, to show that it is there.
+    /// How long this node reuses its signatures before signing again to show that it is alive.
     private static let signedFor = Duration.milliseconds(500)
 
     package init(
@@ -103,7 +103,7 @@ package final class Finality: Sendable {
 
     /// Takes a checkpoint's signatures and adds this node's own.
     ///
-    /// - Returns: the checkpoint with all members' lines that are known.
+    /// - Returns: the checkpoint with all known members' signatures.
     /// - Throws: ``PeerRefusal``, where it is of another log.
     func cosign(_ checkpoint: Checkpoint) throws -> Checkpoint {
         try requireOwn(checkpoint)
@@ -115,8 +115,8 @@ package final class Finality: Sendable {
         return known
     }
 
-    /// This node's lines on a checkpoint of its log: as the log, and as a member unless the newest
-    /// block is dated ahead of its clock.
+    /// This node's signatures on a checkpoint of its log: as the log, and as a member unless the
+    /// newest block is dated ahead of its clock.
     private func ownLines(on checkpoint: Checkpoint) throws -> [Line] {
         if let own = shared.withLock({ $0.own }), own.checkpoint.size == checkpoint.size,
             own.at + Finality.signedFor > .now
@@ -159,18 +159,17 @@ package final class Finality: Sendable {
         return own
     }
 
-    /// What nodes that follow are to cosign: the newest checkpoint with each member's youngest
-    /// signature. A block is proved by the first ones; these say that the others are still there
-    /// when nothing is written.
+    /// The checkpoint for followers to cosign: the newest, with each member's latest signature.
+    /// Proofs use the first signatures; the latest show that members are alive on an idle ledger.
     ///
-    /// Until it is final, it stays the same while the log grows: each node asks at another moment,
-    /// and of many that are far away too few would cosign the same one.
+    /// It stays the same until it is final, even as the log grows. Nodes ask at different times, so
+    /// otherwise too few would cosign the same one.
     package func toCosign() throws -> Checkpoint {
         let newest = try newest()
         let name = signer.memberKey.name
         let tip = engine.head.tip
-        // Where the clock was set back, this node vouches for nothing new; while the log grows, the
-        // next checkpoint says it.
+        // Sign again only if the log has not grown and this member cosigned it, which it does not
+        // after its clock was set back.
         if orders, newest.size == tip.log.size,
             newest.signatures.contains(where: { $0.name == name })
         {
@@ -255,11 +254,10 @@ package final class Finality: Sendable {
         return try LogTree(size: size, tile: { try Tiles.read($0, $1, from: store) })?.root
     }
 
-    /// Takes the members' signatures that hold from a checkpoint of this node's own log. One that
-    /// is dated further ahead of this node's clock than the network's bound counts for nothing: its
-    /// signer's clock is wrong, or its signer is.
+    /// Adds the valid members' signatures from a checkpoint of this node's own log. One dated
+    /// further ahead of this node's clock than the network's bound is ignored.
     ///
-    /// - Throws: ``PeerRefusal``, where it is of another log.
+    /// - Throws: ``PeerRefusal``, if it is of another log.
     package func add(_ checkpoint: Checkpoint) throws {
         try requireOwn(checkpoint)
         _ = try merge(checkpoint, own: [])
@@ -274,11 +272,11 @@ package final class Finality: Sendable {
         }
     }
 
-    /// - Returns: the checkpoint with all lines that are known.
+    /// - Returns: the checkpoint with all known signatures.
     private func merge(_ checkpoint: Checkpoint, own: [Line]) throws -> Checkpoint {
         let voters = try self.voters.keys(size: checkpoint.size)
         let required = try self.voters.quorum(size: checkpoint.size).required(of: voters.count)
-        // An old checkpoint is of fewer members than there are.
+        // An old checkpoint may predate some current members.
         let members = try self.voters.keys(size: .max)
         let logKeys = try logKeys(size: checkpoint.size)
         let drift = try engine.state.parameters().driftMaxMs
@@ -289,7 +287,7 @@ package final class Finality: Sendable {
             if let line = own.first(where: { isOfKey($0.signature) }) { return line }
             // Whoever signs again adds a line. Only the last is checked: there may be hundreds.
             guard let signature = checkpoint.signatures.last(where: isOfKey) else { return nil }
-            // Peers repeat each other's lines. A cosignature begins with its time.
+            // Peers repeat each other's signatures. A cosignature begins with its time.
             let time = signature.bytes.dropLast(64).reduce(0) { $0 << 8 | UInt64($1) }
             let isKnown = known.contains(signature)
             guard let seconds = isKnown ? time : key.verify(checkpoint.with(signature)),
@@ -325,7 +323,7 @@ package final class Finality: Sendable {
         return merged
     }
 
-    /// Puts younger signatures in the place of older ones.
+    /// Keeps each signer's latest signature and time.
     private func refresh(_ checkpoint: Checkpoint, _ lines: [Line], _ shared: inout Shared) {
         if checkpoint.size > shared.youngest?.size ?? 0 {
             shared.youngest = Checkpoint(
@@ -347,7 +345,7 @@ package final class Finality: Sendable {
     private func majorityHeard(_ voters: [NoteKey], _ shared: Shared) -> UInt64? {
         let others = voters.filter { $0.name != signer.memberKey.name }
         let times = others.compactMap { shared.heard[$0.name] }.sorted(by: >)
-        // A member that is alone is the majority; one that was struck is no part of it.
+        // A lone member is a majority by itself; a removed one does not count.
         let isStruck = others.count == voters.count
         let needed = voters.count / 2 + (isStruck ? 1 : 0)
         guard needed > 0 else { return shared.heard[signer.memberKey.name] }
@@ -380,8 +378,8 @@ package final class Finality: Sendable {
         return (log.map { [$0] } ?? []) + members
     }
 
-    /// The log's own line is made by the member whose node orders: with another one's in its place
-    /// nobody would cosign. Where etcd orders, each node makes its own.
+    /// The keys for the log's own signature: only the ordering node's member's, or this member's if
+    /// etcd orders. Nobody would cosign under another's.
     private func logKeys(size: UInt64) throws -> [NoteKey] {
         let identity = engine.keys.identity
         if isSignedByAll { return try voters.logKeys(of: identity.member, size: size) }

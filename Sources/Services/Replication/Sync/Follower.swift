@@ -26,13 +26,13 @@ package final class Follower: Sendable {
 
     private static let pauseMsMin = 100
     private static let pauseMsMax = 3_000
-    /// After so long without a word, where there should be one every two seconds, this machine or
-    /// the connection stood still: what is under way is no news any more.
+    /// Silence after which the stream counts as stale; heartbeats come every two seconds, so this
+    /// machine or the connection must have stalled.
     private static let silenceMsMax: UInt64 = 10_000
-    /// Of the slowest connection that can be followed, 10 kB a second: a large block is on its way
-    /// for longer than anybody may be silent, and would be the same the next time.
+    /// The slowest supported connection, 10 kB a second. It extends the silence limit for a large
+    /// block, which would otherwise time out on every retry.
     private static let bytesPerMs = 10
-    /// How long blocks that have come take to be applied, where another one waits for them.
+    /// Longest wait for received blocks to be applied.
     private static let appliedMsMax = 5_000
 
     package init(
@@ -48,7 +48,7 @@ package final class Follower: Sendable {
         last = Mutex((engine.head.tip.height, engine.head.tip.hash))
     }
 
-    /// How following goes.
+    /// The follower's current status.
     package var status: FollowStatus {
         let tip = engine.head.tip
         var status = shared.withLock { $0.status }
@@ -93,7 +93,7 @@ package final class Follower: Sendable {
                 return note("the network has moved to etcd")
             } catch let contradiction as Contradicted {
                 ordering.disconnected()
-                // Whoever is in between and has a stolen key, also a replaced one, can contradict.
+                // Confirm the peer first: an attacker with a stolen or old key could fake a fork.
                 do {
                     try await transport.confirm()
                     return await contradicted(contradiction)
@@ -115,7 +115,7 @@ package final class Follower: Sendable {
         }
     }
 
-    /// The newest block here as the other node signed it, where that says that it is not so far.
+    /// The ordering node's signed header for this node's tip, if it now reports a lower height.
     private func lost() -> SignedHeader? {
         let (tip, headerBytes) = engine.head
         let status = shared.withLock { $0.status }
@@ -155,7 +155,7 @@ package final class Follower: Sendable {
             throw NodeError(.damaged, "block \(head.header.height) came after block \(height)")
         }
         guard head.header.previous == hash else { throw Contradicted(head, at: height) }
-        // Every receipt has a signed header: whoever shows one need not have made the block.
+        // Write receipts contain signed headers, so anybody could pair one with a false batch.
         guard Domain.batch.digest(block.batchBytes) == head.header.batch else {
             throw NodeError(
                 .damaged,
@@ -172,9 +172,9 @@ package final class Follower: Sendable {
         last.withLock { $0 = (head.header.height, head.hash) }
     }
 
-    /// Whether the node that orders has signed a header, as far as that can be known yet: a block
-    /// that is still to be applied may bring the key. Without it, no block is taken; a sign of life
-    /// from further on says how far that is, and nothing else.
+    /// Whether the ordering node signed a header, as far as is known yet: an unapplied block may
+    /// bring its key. A block needs a verified signature; an unverifiable heartbeat from further
+    /// ahead only reports that node's height.
     private func isSigned(_ head: SignedHeader, isBlock: Bool) async throws -> Bool {
         let isOfLedger =
             head.header.network == engine.network && head.header.channel == engine.channel
@@ -217,9 +217,8 @@ package final class Follower: Sendable {
         }
     }
 
-    /// Notes a block that is dated longer ago than the network's bound, where it came as it was
-    /// made: not while this node catches up, or is slower than the other one. One from the future
-    /// is no matter of this: it is cosigned once its time has come.
+    /// Records a block that is older than the network's drift bound on arrival, unless this node is
+    /// catching up or lagging. A future-dated block is simply cosigned once its time has come.
     private func checkTime(_ header: Header) throws {
         let now = clock()
         let isUpToDate = engine.head.tip.height == last.withLock { $0.height }
@@ -242,7 +241,7 @@ package final class Follower: Sendable {
         halt(height: height, evidence: evidence.flatMap { self.evidence.write($0) })
     }
 
-    /// A sign of life: the other node's newest header, which this node may hold already.
+    /// Handles a heartbeat: the other node's newest header, which this node may already have.
     private func heard(
         _ head: SignedHeader, _ confirm: () async throws -> Void
     ) async throws {
@@ -264,7 +263,7 @@ package final class Follower: Sendable {
         }
         if !shared.withLock({ $0.status.isConnected }) {
             do { try await confirm() } catch {
-                // A block that has come and is not applied yet may say whose key it is.
+                // A received but unapplied block may introduce the peer's key.
                 guard height > engine.head.tip.height else { throw error }
                 _ = await engine.heads.wait(above: height - 1, atMostMs: Follower.appliedMsMax)
                 try await confirm()

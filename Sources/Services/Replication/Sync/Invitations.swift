@@ -3,10 +3,10 @@ package import LedgerRuntime
 import NodeSupport
 import Synchronization
 
-/// `DIR/keys/invitations`: the invitations that this node made, and who knocked with them.
+/// `DIR/keys/invitations`: this node's invitations, and the join requests made with them.
 ///
-/// The secrets are not kept, only their digests. An invitation is bound to whoever knocks with it
-/// first: the same may come back, another may not.
+/// Only digests of the secrets are kept. An invitation is bound to its first user, who alone may
+/// use it again.
 package final class Invitations: Sendable {
     private let path: String
     private let network: Digest
@@ -92,7 +92,7 @@ package final class Invitations: Sendable {
         package let admit: [UInt8]
     }
 
-    /// Who has knocked and is not yet a member, in the order of their invitations.
+    /// Join requests that are not yet admitted, in the order of their invitations.
     package func requests() throws -> [Request] {
         try list.withLock(\.entries).compactMap { entry in
             guard entry.hasAdmit, let member = Identifier(entry.admit.member.id),
@@ -106,10 +106,10 @@ package final class Invitations: Sendable {
         }
     }
 
-    /// Takes a knock.
+    /// Handles a join request.
     ///
     /// - Parameter transportKey: the key that TLS proved.
-    /// - Returns: the guest's member id, and whether the ledger has admitted it.
+    /// - Returns: the applicant's member id, and whether the ledger has admitted it.
     /// - Throws: ``PeerRefusal``: `invitation-…`, `knock-invalid`.
     package func knock(
         _ knock: JoinRequest, transportKey: PublicKey

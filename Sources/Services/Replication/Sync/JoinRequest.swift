@@ -4,8 +4,7 @@ package import LedgerCore
 import NodeSupport
 package import struct LedgerCore.Digest
 
-/// What a guest says of itself at the door: the member it wants to be, with a signature by each of
-/// the keys that it names.
+/// An applicant's description of the member it wants to be, signed by each key that it names.
 package struct JoinRequest: Sendable {
     package let secret: Digest
     package let admit: WireAdmitMember
@@ -32,7 +31,7 @@ package struct JoinRequest: Sendable {
         administrator = [UInt8](wire.administrator)
     }
 
-    /// Signs a guest's description with its keys.
+    /// Signs an applicant's description with its keys.
     static func bytes(
         secret: Digest, network: Digest, admit: [UInt8], keys: NodeKeys, administrator: SigningKey
     ) throws -> [UInt8] {

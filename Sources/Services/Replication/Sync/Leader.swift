@@ -23,7 +23,7 @@ package struct Leader: Sendable {
         logKeys.contains { $0.verify(checkpoint) != nil }
     }
 
-    /// A checkpoint that this node signed, with one line of its own alone; `nil` where none holds.
+    /// The checkpoint with just one valid signature by this node; `nil` if it has none.
     func signed(_ checkpoint: Checkpoint) -> Checkpoint? {
         for signature in checkpoint.signatures {
             var alone = checkpoint

@@ -2,23 +2,22 @@ package import EtcdOrdering
 package import LedgerCore
 package import Ordering
 
-/// How this node reaches the node that orders. The transport itself (TLS, HTTP) is handed in: this
-/// target knows no network.
+/// How this node reaches the ordering node. The transport (TLS, HTTP) is injected, since this
+/// target has no networking.
 package struct PeerTransport: Sendable {
     /// Streams blocks from a height on, and goes on with new ones as they come: hands each message
     /// to `take` until that or the connection fails.
     package var follow:
         @Sendable (_ from: UInt64, _ take: @Sendable ([UInt8]) async throws -> Void) async throws
             -> Void
-    /// Refuses unless whoever streams them is the node that orders, by the ledger as this node has
-    /// it now. Until it has caught up it may not know the other's newest key; blocks are signed
-    /// besides.
+    /// Throws unless the streaming peer is the ordering node, by the current local ledger. Until it
+    /// has caught up, this node may not know the peer's newest key; blocks are signed anyway.
     package var confirm: @Sendable () async throws -> Void
-    /// Hands a submission in for ordering.
+    /// Sends a submission for ordering.
     package var submit: @Sendable (_ submission: [UInt8]) async -> FollowedOrdering.Forwarded
     /// The newest checkpoint and the newest final one, as signed notes.
     package var checkpoints: @Sendable () async throws -> (newest: String, final: String?)
-    /// Hands a cosigned note in.
+    /// Sends a cosigned note.
     package var cosign: @Sendable (_ note: String) async throws -> Void
     /// Shows the node that orders a block that it signed and does not have any more.
     package var showLost: @Sendable (_ block: SignedHeader) async throws -> Void
@@ -57,8 +56,8 @@ package struct FollowStatus: Sendable {
     package var heardMs: UInt64 = 0
     /// Why it cannot be followed at the moment; `nil` while all is well.
     package var problem: String?
-    /// Whether its newest block came as it was made and was dated longer ago than the network's
-    /// bound: it is not cosigned while that is so.
+    /// Whether its newest block was older than the network's drift bound when it arrived live; it
+    /// is not cosigned meanwhile.
     package var isNewestMisdated = false
     /// Such blocks since the start.
     package var misdated = MisdatedBlocks()
@@ -77,7 +76,7 @@ package struct FollowStatus: Sendable {
 }
 
 extension FollowStatus {
-    /// With etcd in the place of the node that orders.
+    /// The status when etcd orders.
     package init(_ status: ConsortiumStatus, height: UInt64) {
         self.init(
             isConnected: status.isConnected, leaderHeight: status.height ?? 0, height: height,
@@ -85,8 +84,8 @@ extension FollowStatus {
     }
 }
 
-/// Blocks that were dated too long ago when they came: a checkpoint of a later block covers them,
-/// so that they have to stay known.
+/// Blocks that were dated too far back on arrival. They are remembered because a later checkpoint
+/// covers them anyway.
 package struct MisdatedBlocks: Sendable {
     package private(set) var count = 0
     /// The newest of them, and how old it was when it came.

@@ -3,8 +3,8 @@ import LedgerCore
 import NodeSupport
 import Synchronization
 
-/// `DIR/peer/signatures`: what the node that orders signed, for each block that it served. With a
-/// later signature over something else it becomes evidence.
+/// `DIR/peer/signatures`: the ordering node's signature for each block that it served, which
+/// becomes evidence if it later signs a conflicting one.
 ///
 /// Slots of 80 bytes by height: node (16), signature (64); zero where there is none. Not synced: a
 /// power cut may lose the last ones, and with them evidence, never detection.
