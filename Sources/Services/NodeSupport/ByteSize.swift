@@ -1,4 +1,4 @@
-/// Sizes as people read them.
+/// Formats byte counts for display.
 package enum ByteSize {
     /// In decimal units: "512 bytes", "1.5 MB", "37 GB".
     package static func text(_ bytes: UInt64) -> String {

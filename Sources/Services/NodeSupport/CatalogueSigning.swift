@@ -12,7 +12,7 @@ package enum CatalogueSigning {
             verify: verify(keys))
     }
 
-    /// Checks a catalogue signature: what was signed, and the signature.
+    /// Returns a function that checks a catalogue signature, given the bytes and the signature.
     package static func verify(_ keys: NodeKeys) -> @Sendable ([UInt8], [UInt8]) -> Bool {
         let key = keys.firstStamp.publicKey
         return { bytes, signature in

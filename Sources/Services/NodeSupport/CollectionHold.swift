@@ -1,10 +1,10 @@
 import Glibc
 
-/// Keeps a node from removing fragments while they are copied: a shared lock on `DIR/providers`.
+/// Pauses orphan collection while fragments are copied: a shared lock on `DIR/providers`.
 package final class CollectionHold: Sendable {
     private let descriptor: Int32
 
-    /// Waits for a round of collection that is under way.
+    /// Takes the lock, waiting for a running collection round to end.
     package init(_ directory: DataDirectory) throws {
         let path = directory.path + "/providers"
         descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
@@ -14,12 +14,12 @@ package final class CollectionHold: Sendable {
         }
     }
 
-    /// Lets collection go on.
+    /// Lets collection resume.
     package func release() { _ = flock(descriptor, LOCK_UN) }
 
     deinit { if descriptor >= 0 { close(descriptor) } }
 
-    /// What collection holds for a round; `nil` while a backup is made.
+    /// Takes the exclusive lock for a collection round; `nil` while a backup runs.
     package static func forRound(_ directory: DataDirectory) -> DataDirectoryLock? {
         let descriptor = open(directory.path + "/providers", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else { return nil }

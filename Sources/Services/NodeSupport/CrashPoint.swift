@@ -44,7 +44,7 @@ package enum CrashPoint: String, CaseIterable, Sendable {
 
     private static let countdown = Atomic(1)
 
-    /// Passes this place.
+    /// Kills the process if this point is armed and its count is reached.
     package func pass() {
         guard CrashPoint.armed == self else { return }
         if CrashPoint.countdown.subtract(1, ordering: .relaxed).newValue == 0 {

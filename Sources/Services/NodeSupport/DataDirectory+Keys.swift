@@ -4,13 +4,13 @@ extension DataDirectory {
     /// The file of the node's keys.
     package var keysFile: NodeKeysFile { NodeKeysFile(path: nodeKeys) }
 
-    /// Reads the node's keys; asks for passphrase or PIN where they are under one.
+    /// Reads the node's keys, asking for the passphrase or PIN if they are protected.
     package func openKeys() throws -> NodeKeysFile.Opened { try keysFile.open(secrets) }
 
-    /// Puts the node's keys under another protection. A node that runs on them goes on.
+    /// Changes how the node's keys are protected. A running node keeps running.
     ///
     /// - Parameter new: the new passphrase, or the token's PIN.
-    /// - Returns: whether a node runs, and has yet to take note.
+    /// - Returns: whether a node is running and has yet to pick up the change.
     package func protectKeys(as protection: KeyProtection, new: SecretSource) throws -> Bool {
         let lock: DataDirectoryLock?
         do {

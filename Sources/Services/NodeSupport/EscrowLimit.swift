@@ -1,22 +1,21 @@
-/// Bounds of what is handed over.
+/// Size limits of key escrow.
 package enum EscrowLimit {
-    /// Bytes of a file in one request: an answer of a peer may have 1 MiB.
+    /// File bytes per request, because a peer response is limited to 1 MiB.
     package static let pieceBytes = 512 * 1024
-    /// Anything else that is said: parts are 1.2 kB each.
+    /// Largest other escrow message: key shares are 1.2 kB each.
     package static let messageBytes = 64 * 1024
-    /// Of a holder, with an emergency set.
+    /// Largest response from a holder, which may include an emergency set.
     package static let answerBytes = 1 << 20
-    /// An emergency set, with room for all parts' digests.
+    /// Largest emergency set, with the digests of all key shares.
     package static let setBytes = 1 << 20
-    /// Names by which one is found: of a patient's identifiers, a file each.
+    /// Most lookup names of an emergency set: one file for each patient identifier.
     package static let names = 16
-    /// What own writes still have, beside what they leave free, where no more is kept for others: a
-    /// gigabyte at most, however much somebody has them leave.
+    /// Free space above the reserve that only local writes may use, at most 1 GiB.
     package static func room(beside reserveBytes: UInt64) -> UInt64 {
         min(31 * reserveBytes, 1 << 30)
     }
-    /// A keys' file that one holder takes: some twenty million versions.
+    /// Largest key file that a holder accepts: about twenty million versions.
     package static let fileBytes: UInt64 = 4 << 30
-    /// Deposits of one member that a holder keeps until it hears which one counts.
+    /// Most deposits per member that a holder keeps until it learns which is current.
     package static let deposits = 4
 }

@@ -1,7 +1,7 @@
 package import LedgerCore
 
-/// How a holder's administrator lets a member's keys go: by an attribute that the ledger shows to
-/// every member, `escrow-MEMBER=KEY`, on a person of the holder.
+/// The ledger attribute by which a holder's administrator releases a member's escrowed keys:
+/// `escrow-MEMBER=KEY`, set on one of the holder's people and visible to all members.
 package enum EscrowRelease {
     /// How the names of all these attributes begin.
     package static let prefix = "escrow-"
@@ -9,6 +9,6 @@ package enum EscrowRelease {
     /// The attribute's name.
     package static func attribute(of owner: Identifier) -> String { "\(prefix)\(owner)" }
 
-    /// What people call the key of whoever recovers, and compare over another channel.
+    /// The fingerprint of the recovering party's key, which people compare out of band.
     package static func name(of key: [UInt8]) -> Digest { Domain.escrow.digest(key) }
 }

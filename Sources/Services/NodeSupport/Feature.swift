@@ -15,7 +15,7 @@ package final class FeatureServices: Sendable {
     /// Adds a service, which takes part in each extension point whose protocol it conforms to.
     package func add(_ service: some Sendable) { services.withLock { $0.append(service) } }
 
-    /// The service of a feature that is registered before the one that asks.
+    /// The service of this type. Its feature must be registered before the caller's.
     package subscript<Service: Sendable>(type: Service.Type) -> Service {
         let found = services.withLock { $0 }.first { Swift.type(of: $0) == type }
         guard let service = found as? Service else {

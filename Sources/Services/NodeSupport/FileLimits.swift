@@ -9,7 +9,7 @@ package struct FileLimits: Sendable {
     package var provenBytesMax = 128 * 1024 * 1024
     /// Unfinished uploads at once, at some 1 KB each; further ones are refused.
     package static let uploadsMax = 512
-    /// Of these, one person's: nobody else could end them.
+    /// Unfinished uploads per person, since nobody else can cancel them.
     package static let onesUploadsMax = 128
 
     package init() {}

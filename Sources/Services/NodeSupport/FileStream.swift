@@ -33,7 +33,7 @@ package final class FileStream: Sendable {
         }
     }
 
-    /// The next bytes, at most so many; none at the end.
+    /// Reads at most `count` bytes; empty at the end of the file.
     package func read(_ count: Int) throws -> [UInt8] {
         var failed = false
         let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, used in
@@ -48,7 +48,7 @@ package final class FileStream: Sendable {
         return bytes
     }
 
-    /// Bytes from a place on, at most so many; none behind the end.
+    /// Reads at most `count` bytes from `offset`; empty past the end of the file.
     package func piece(at offset: UInt64, _ count: Int) throws -> [UInt8] {
         guard let place = off_t(exactly: offset), lseek(descriptor, place, SEEK_SET) >= 0 else {
             throw FileStream.failure("cannot read", path)
@@ -56,7 +56,7 @@ package final class FileStream: Sendable {
         return try read(count)
     }
 
-    /// Exactly so many bytes; `nil` where the file ends before.
+    /// Reads exactly `count` bytes; `nil` if the file ends first.
     package func whole(_ count: Int) throws -> [UInt8]? {
         var bytes = [UInt8]()
         while bytes.count < count {

@@ -1,7 +1,7 @@
 import Synchronization
 
-/// A bounded queue between two stages of the pipeline: the one before waits while it is full, the
-/// one after takes everything that waits.
+/// A bounded queue between two pipeline stages: the producer waits while it is full, and the
+/// consumer takes all queued elements at once.
 package final class Handoff<Element: Sendable>: Sendable {
     private let limit: Int
     private let state = Mutex(State())

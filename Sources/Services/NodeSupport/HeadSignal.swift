@@ -14,20 +14,20 @@ package final class HeadSignal: Sendable {
     /// The height of the newest applied block.
     package var height: UInt64 { state.withLock { $0.height } }
 
-    /// A block was applied.
+    /// Advances to the height of a block that was applied.
     package func move(to height: UInt64) {
         state.change { $0.height = max($0.height, height) }
     }
 
-    /// Something came that is counted in the place of blocks.
+    /// Advances by one, for signals that count events other than blocks.
     package func step() { state.change { $0.height += 1 } }
 
-    /// Nobody waits any longer.
+    /// Wakes all waiters; later waits return at once.
     package func close() {
         state.change { $0.isClosed = true }
     }
 
-    /// Waits until there is a block above `height`, at most so long.
+    /// Waits up to `ms` for a block above `height`.
     ///
     /// - Returns: whether there is one.
     package func wait(above height: UInt64, atMostMs ms: Int) async -> Bool {

@@ -4,11 +4,10 @@ package import Identity
 package import LedgerCore
 import Synchronization
 
-/// The certificate that a node shows at each moment: issued anew when two thirds of its life are
-/// over, or where its key or its authority was replaced, by whoever asks for it then, while the
-/// node runs.
+/// A node's current certificate, reissued on access once two thirds of its lifetime have passed or
+/// its key or authority was replaced.
 ///
-/// Its key is the node's transport key, which is on the ledger. Connections that stand keep the
+/// Its key is the node's transport key, which is on the ledger. Open connections keep the
 /// certificate with which they were made.
 package final class NodeCertificates: Sendable {
     /// A node's keys, and the certificate of its member's authority, DER, as they are now.
@@ -22,10 +21,10 @@ package final class NodeCertificates: Sendable {
 
     fileprivate struct State {
         let newest: NodeCertificate
-        /// Its first moment, and the one from which on there is to be another one.
+        /// When it becomes valid, and when it is due for renewal.
         let beginMs: UInt64
         let renewalMs: UInt64
-        /// What it was made with.
+        /// The key and authority that it was issued with.
         let transport: Data
         let authority: [UInt8]
     }
@@ -49,7 +48,7 @@ package final class NodeCertificates: Sendable {
         state = Mutex(try State(node, hosts, keys(), atMs: clock()))
     }
 
-    /// The same for keys that stay as they are.
+    /// Issues the first certificate for keys that never change.
     package convenience init(
         keys: NodeKeys, authority: [UInt8], node: Identifier, hosts: [String],
         clock: @escaping @Sendable () -> UInt64
@@ -57,13 +56,13 @@ package final class NodeCertificates: Sendable {
         try self.init(node: node, hosts: hosts, clock: clock) { (keys, authority) }
     }
 
-    /// The one to show now. Once the authority's own has ended, it ends with that, and peers refuse
-    /// it by name.
+    /// The certificate to present now. It expires with the authority's at the latest, and peers
+    /// then refuse it as expired.
     package var current: NodeCertificate {
         let now = clock()
         let keys = keys()
         return state.withLock { state in
-            // Before its beginning, where the clock was ahead when it was issued, nobody takes it.
+            // It is not yet valid if the clock was ahead when it was issued.
             let isOld =
                 now < state.beginMs || now >= state.renewalMs
                 || state.authority != keys.authority
@@ -79,7 +78,7 @@ extension NodeCertificates.State {
         _ node: Identifier, _ hosts: [String], _ keys: (keys: NodeKeys, authority: [UInt8]),
         atMs now: UInt64
     ) throws {
-        // A node starts also after the end of its authority, which only a running one replaces.
+        // The node must start even if its authority has expired: only a running node renews it.
         let last = try MemberCertificate(der: keys.authority).notAfter.addingTimeInterval(-1)
         newest = try NodeCertificate(
             keys: keys.keys, authority: keys.authority, node: node, hosts: hosts,

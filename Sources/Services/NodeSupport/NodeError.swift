@@ -9,7 +9,7 @@ package struct NodeError: Error, Sendable {
     package let hint: String?
     /// What validation found, for FHIR's OperationOutcome.
     package let issues: [Issue]
-    /// The record and version that stand in the way, where a stamped write met one.
+    /// The existing record and version that a signed write conflicted with.
     package var existing: (record: String, version: UInt32)?
 
     /// What kind of failure it is; each has one HTTP status.
@@ -22,7 +22,7 @@ package struct NodeError: Error, Sendable {
         case notAcceptable = "not-acceptable"
         case conflict = "conflict"
         case gone = "gone"
-        /// The log never had what a checkpoint says that it had.
+        /// The log does not contain the history that a checkpoint commits to.
         case rolledBack = "rolled-back"
         case preconditionFailed = "precondition-failed"
         case tooLarge = "too-large"
@@ -46,13 +46,12 @@ package struct NodeError: Error, Sendable {
         self.issues = issues
     }
 
-    /// So long a reader waits for records that do not open: each may take half a minute.
+    /// How long a read of several records skips unreadable ones: each may take 30 seconds.
     private static let unreadFor = Duration.seconds(10)
 
-    /// Whether whoever reads several records gets the others without this one: it is damaged, or
-    /// out of reach.
+    /// Whether a read of several records may skip this one, which is damaged or unreachable.
     ///
-    /// - Parameter start: since when they wait.
+    /// - Parameter start: when the read began.
     package func isOfOne(since start: ContinuousClock.Instant) -> Bool {
         [.damaged, .unavailable].contains(code)
             && ContinuousClock.now < start + NodeError.unreadFor

@@ -1,24 +1,24 @@
 package import Identity
 
-/// How notices reach those who asked for them. The client itself is handed in, and with it the
-/// guard that keeps it from addresses inside the operator's network.
+/// Delivers notifications to subscribers. The HTTP client is injected, along with its guard against
+/// addresses inside the operator's network.
 package struct NoticeTransport: Sendable {
     /// Posts a notice and gives the answer's status.
     package var post: @Sendable (NoticeCall) async throws -> Int
-    /// Writes to an address that there is something; `nil`: this node sends no mail.
+    /// Emails an address that a notification is waiting; `nil` if this node sends no mail.
     package var mail: (@Sendable (_ address: String) async throws -> Void)?
 
     package init(post: @escaping @Sendable (NoticeCall) async throws -> Int) { self.post = post }
 }
 
-/// One notice on its way to somebody's server.
+/// One webhook request to a subscriber's server.
 package struct NoticeCall: Sendable {
-    /// As its person wrote it: nobody has looked at it yet.
+    /// As the subscriber entered it, not yet validated.
     package let url: String
     package let body: [UInt8]
-    /// What the person's server wants to see in `Authorization`; empty: nothing.
+    /// The `Authorization` header value; empty for none.
     package let authorization: String
-    /// How long the person's server has to answer.
+    /// The response timeout.
     package let seconds: UInt32
     /// Signs the request with the node's stamp key (RFC 9421): gives the fields to add.
     package let sign: @Sendable (SignedRequestParts) throws -> [(name: String, value: String)]
@@ -35,6 +35,6 @@ package struct NoticeCall: Sendable {
     }
 
     package static let mediaType = "application/fhir+json"
-    /// As long as any server has.
+    /// The longest response timeout.
     package static let secondsMax: UInt32 = 10
 }

@@ -1,14 +1,14 @@
 import Synchronization
 
-/// Something that this node leaves be until a person has looked: a file says why, and counts for as
-/// long as it is there, also over restarts. Whoever removes it has decided.
+/// Suspends an activity until an operator has reviewed it. A file holds the reason, and the hold
+/// lasts, across restarts, until the operator removes that file.
 package final class OperatorHold: Sendable {
-    /// What is left be, as in "not cosigning".
+    /// The suspended activity, such as "witnessing".
     package let what: String
     /// What to do about it.
     package let hint: String
     private let path: String
-    /// A reason that could not be written, as on a full disk: it counts all the same.
+    /// A reason that could not be written, as on a full disk. The hold still applies.
     private let unwritten = Mutex<String?>(nil)
 
     private static let reasonBytesMax = 4_096
@@ -19,7 +19,7 @@ package final class OperatorHold: Sendable {
         self.hint = "\(hint); then remove \(path)"
     }
 
-    /// Why it is left be; `nil` where it is not.
+    /// The reason for the hold; `nil` if there is no hold.
     package var reason: String? {
         unwritten.withLock { unwritten in
             if let reason = unwritten {

@@ -1,10 +1,10 @@
 package import Identity
 package import LedgerCore
 
-/// How this node reaches services outside of the network: witnesses, timestamp authorities, and
-/// where staff have their accounts. The client itself is handed in: this target knows no HTTP.
+/// How this node reaches external services: witnesses, timestamp authorities and identity
+/// providers. The client is injected because this target has no HTTP dependency.
 package struct OutsideTransport: Sendable {
-    /// `authorization` goes along as that field; `nil`: nothing does.
+    /// A POST request; `authorization` is the optional `Authorization` header.
     package typealias Post =
         @Sendable (
             _ url: String, _ mediaType: String, _ body: [UInt8], _ limitBytes: Int,
@@ -13,10 +13,10 @@ package struct OutsideTransport: Sendable {
 
     /// Posts a body and gives whatever answer comes, at most `limitBytes` of it.
     package var post: Post
-    /// Reads a document at an address that an application's operator named, at most `limitBytes` of
-    /// it; `nil`: none is read. The client guards the operator's own network.
+    /// Fetches at most `limitBytes` from a URL that an application's operator chose; `nil` disables
+    /// this. The client guards against addresses inside the node operator's network.
     package var read: (@Sendable (_ url: String, _ limitBytes: Int) async throws -> OutsideAnswer)?
-    /// How people are told; `nil`: nobody is.
+    /// Delivers notifications; `nil` disables them.
     package var notices: NoticeTransport?
 
     package init(post: @escaping Post) { self.post = post }
@@ -26,7 +26,7 @@ package struct OutsideTransport: Sendable {
 package struct OutsideAnswer: Sendable {
     package let status: Int
     package let body: [UInt8]
-    /// For how long it may be kept, where it says so.
+    /// How long the response may be cached, if it says so.
     package let keptSeconds: UInt64?
 
     package init(status: Int, body: [UInt8], keptSeconds: UInt64? = nil) {
@@ -56,12 +56,12 @@ package struct TimestampPlan: Sendable {
     package var intervalMs: UInt64
     /// How long a block may stand without a timestamp.
     package var windowMs: UInt64
-    /// What happens beyond that: whether writes are refused.
+    /// Whether writes are refused once that window is exceeded.
     package var isRequired: Bool
 
     /// Once an hour: public authorities ask for moderation.
     package static let intervalMsUsual: UInt64 = 3_600_000
-    /// An authority that is away for a few hours is not yet news.
+    /// Four hours, which tolerates a short outage of the authority.
     package static let windowMsUsual: UInt64 = 4 * 3_600_000
 
     package init(

@@ -2,16 +2,16 @@ package import Identity
 package import LedgerCore
 import Synchronization
 
-/// What one member or person may leave here of what is kept for long, so that nobody fills the disk
-/// or takes everybody's room: many receipts at once, and one a second after that. Questions, acts
-/// about keys and members, and emergencies count as so many receipts.
+/// Limits how many audit events one member or person can make this node store, so that nobody fills
+/// the disk: a large burst, then one a second. Queries, key and membership commands, and
+/// break-glass events each count as a number of audit events.
 package struct RateLimiter {
     static let most = 16_384
     private let atOnce: Int
     private let pause: Duration
-    /// When each may leave `atOnce` at once again.
+    /// When each source's full burst is available again.
     private var rested: [Identifier: ContinuousClock.Instant] = [:]
-    /// Beyond so many, those are forgotten that may.
+    /// Beyond this many sources, those whose full burst is available are forgotten.
     private static let restedMax = 65_536
 
     package init(atOnce: Int = RateLimiter.most, pause: Duration = .seconds(1)) {
@@ -19,11 +19,11 @@ package struct RateLimiter {
         self.pause = pause
     }
 
-    /// What one other member leaves in the list of each patient: more than people there read of
-    /// one, and little enough that the patient finds everything else.
+    /// The limit on another member's events in one patient's audit log: above normal use, but too
+    /// low to bury the other entries.
     package static var ofPatient: RateLimiter { RateLimiter(atOnce: 4_096, pause: .seconds(600)) }
 
-    /// Gives how many of those that came are taken.
+    /// Returns how many of `count` events are allowed, and charges them.
     package mutating func take(
         _ count: Int, of source: Identifier, at now: ContinuousClock.Instant
     ) -> Int {
@@ -35,15 +35,15 @@ package struct RateLimiter {
         return taken
     }
 
-    /// Takes those of a request. On a full disk nothing is read, so that whoever is no staff leaves
-    /// no more than a member does.
+    /// Charges a request's audit events. Local staff are exempt; others are limited because a full
+    /// disk stops all reads.
     ///
-    /// - Throws: `NodeError.busy` where it is too much by now.
+    /// - Throws: `NodeError.busy` if the limit is exceeded.
     package mutating func take(_ count: Int, of caller: Caller, at member: Identifier) throws {
         let isStaff =
             caller.member == member
             && !caller.roles.allSatisfy { $0 == .patient || $0 == .guardian }
-        // Another member has as many people as it likes.
+        // Other members are limited as a whole, since they can enrol any number of people.
         let source = caller.member == member ? caller.person : caller.member
         guard !isStaff, !takes(count, of: source) else { return }
         throw NodeError(
@@ -55,7 +55,7 @@ package struct RateLimiter {
     package mutating func takes(_ count: Int, of source: Identifier) -> Bool {
         let before = rested[source]
         guard take(count, of: source, at: .now) < count else { return true }
-        // What is refused uses nothing up: whoever tries again and again would never be heard.
+        // A refusal costs nothing, or a client that keeps retrying would never succeed.
         rested[source] = before
         return false
     }

@@ -1,7 +1,7 @@
 import FoundationEssentials
 package import LedgerCore
 
-/// `DIR/keys/added`: which node this is, where an administrator added it to a member.
+/// `DIR/keys/added`: the identity of a node that was added to an existing member.
 package struct AddedNode: Sendable {
     package let description: WireNodeDescription
     /// The node with which the member began.
@@ -47,8 +47,8 @@ package struct AddedNode: Sendable {
 
 extension DataDirectory {
     var addedNode: String { keys + "/added" }
-    /// There while another node of the member is the primary.
+    /// Marker file, present while another node of the member is the primary.
     package var replicaMarker: String { path + "/replica" }
-    /// There if the primary is to refuse writes while no replica is in sync.
+    /// Marker file that makes the primary refuse writes while no replica is in sync.
     package var replicaRequired: String { path + "/replica-required" }
 }

@@ -1,6 +1,6 @@
 import Vault
 
-/// What `DIR/providers.json` says of packs that nobody uses.
+/// The cold storage settings in `DIR/providers.json`.
 struct ColdSettings: Decodable {
     private let afterDays: Int?
     private let dataShards: Int?
@@ -19,11 +19,11 @@ struct ColdSettings: Decodable {
         returns = try values.decodeIfPresent(Bool.self, forKey: .coldReturns)
     }
 
-    /// The tier of these providers; `nil` where there is none.
+    /// The configured cold tier; `nil` if there is none.
     ///
     /// - Parameters:
-    ///   - tiers: what is said of each provider, by name.
-    ///   - code: how other packs are cut.
+    ///   - tiers: each backend's tier, by name.
+    ///   - code: the erasure code of hot packs.
     /// - Throws: `VaultError.refused` for settings that do not go together.
     func tier(_ tiers: [String: String], code: ErasureCode) throws -> ColdTier? {
         guard tiers.values.allSatisfy({ ["hot", "cold"].contains($0) }) else {

@@ -25,7 +25,7 @@ package struct DataDirectory: Sendable {
     package var nodeKeys: String { keys + "/node.keys" }
     /// The keystore of the vault.
     package var keyrings: String { keys + "/keyrings" }
-    /// What the query index's key follows from, beside the storage root key.
+    /// The secret from which, with the storage root key, the search index key is derived.
     package var indexKey: String { keys + "/index.key" }
     package var replays: String { keys + "/replays" }
     package var invitations: String { keys + "/invitations" }
@@ -35,63 +35,63 @@ package struct DataDirectory: Sendable {
     package var evidence: String { path + "/evidence" }
     package var witness: String { path + "/witness" }
     package var timestamps: String { path + "/timestamps" }
-    /// Where backups of this node lie.
+    /// The list of this node's backup locations.
     package var backups: String { path + "/backups" }
-    /// Versions that went with the disk on which this node was before.
+    /// The list of versions that were lost, such as those newer than a restored backup.
     package var lost: String { path + "/lost" }
-    /// Who keeps this member's keys: as its operator wants it, and what was handed out.
+    /// The operator's escrow plan; `escrowState` records what was deposited.
     package var escrowPlan: String { keys + "/escrow.plan" }
     package var escrowState: String { keys + "/escrow.state" }
-    /// Other members' keys that this node keeps for them, sealed, and its parts of what opens them.
+    /// Other members' encrypted keys in escrow here; `escrowParts` has this node's key shares.
     package var escrow: String { path + "/escrow" }
     package var escrowParts: String { keys + "/escrow" }
     /// Emergency sets of other members' patients that this node keeps for them.
     package var heldSets: String { keys + "/sets" }
-    /// How far this member's own are with others, and whose have to go there anew.
+    /// Delivery state of this member's emergency sets; `setsOwed` lists those to send again.
     package var setsState: String { keys + "/sets.state" }
     package var setsOwed: String { keys + "/sets.owed" }
-    /// What this node destroyed for good, with its signature.
+    /// Signed receipts for what this node has erased.
     package var erasures: String { path + "/erasures" }
     /// Fragments that this node keeps for other members, a folder for each.
     package var hosted: String { path + "/hosted" }
-    /// What was opened in emergencies.
+    /// The break-glass journal.
     package var emergency: String { path + "/emergency" }
-    /// The same, where the first journal is damaged.
+    /// The fallback journal, used if the first is damaged.
     package var emergencySecond: String { emergency + "/second" }
     package var cache: String { path + "/cache" }
-    /// Receipts of reads: their journal, and what follows from it.
+    /// The audit log and the map derived from it.
     package var access: String { path + "/access" }
     package var accessLog: String { access + "/log" }
     package var accessMap: String { access + "/map" }
-    /// Receipts of what is read without the node, until it takes them over.
+    /// Audit events of offline reads, until the node imports them.
     package var accessBeside: String { access + "/beside" }
-    /// There from a restore until the ledger has a root over the journal that it brought.
+    /// Marker file, present from a restore until the ledger has a root over the restored audit log.
     package var accessRestored: String { access + "/restored" }
-    /// Who is told outside of the node, and how far.
+    /// Notification subscriptions and their delivery positions.
     package var notices: String { path + "/notices" }
     /// When entries of the directory of people and places changed.
     package var entryTimes: String { path + "/directory" }
-    /// What passkeys said that were used here.
+    /// The usage history of each passkey that was used at this node.
     package var passkeys: String { path + "/passkeys" }
     package var wallets: String { path + "/wallets" }
     package var administratorWallet: String { wallets + "/administrator.wallet" }
     package var log: String { path + "/log" }
-    /// There from a restore until it is known that no other member is ahead.
+    /// Marker file, present from a restore until no other member is known to be ahead.
     package var restored: String { path + "/restored" }
     /// When this node last heard from a majority of the members.
     package var heard: String { path + "/heard" }
     package var genesis: String { path + "/genesis.cairn" }
-    /// Where fragments are kept, where an operator has said so.
+    /// Optional configuration of the storage backends.
     package var providersFile: String { path + "/providers.json" }
-    /// Where staff have their accounts, where an operator has said so.
+    /// Optional configuration of single sign-on for staff.
     package var accountsFile: String { path + "/accounts.json" }
     /// Applications that may ask for tokens.
     package var clientsFile: String { path + "/clients.json" }
-    /// What people let applications do while they are away.
+    /// Offline OAuth grants that people gave to applications.
     package var grants: String { path + "/grants" }
     /// This member's own rules of what is sensitive.
     package var sensitivityFile: String { path + "/sensitivity.txt" }
-    /// What this node began with, where it did not begin with block 0.
+    /// The snapshot that this node started from, if it did not start at block 0.
     package var snapshot: String { path + "/snapshot.cairn" }
 
     /// Directory providers of an embedded network: one for each fragment of 4+2.
@@ -110,8 +110,7 @@ package struct DataDirectory: Sendable {
         for folder in providers { try FileSystem.makeDirectory(folder, mode: 0o700) }
     }
 
-    /// Hands a file over to the node's user: root may have written it, and the node could not read
-    /// it then.
+    /// Gives a file to the data directory's owner, so that the node can read what root wrote.
     package func giveToNode(_ file: String) {
         var folder = stat()
         guard stat(path, &folder) == 0 else { return }
@@ -165,7 +164,7 @@ package enum FileSystem {
     /// Whether there is a file or folder of that name.
     package static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 
-    /// Whether there is none for certain, and not one that cannot be looked at.
+    /// Whether the path definitely does not exist, as opposed to being inaccessible.
     package static func isAbsent(_ path: String) -> Bool {
         access(path, F_OK) != 0 && errno == ENOENT
     }
@@ -177,10 +176,10 @@ package enum FileSystem {
         return one.st_dev == other.st_dev && one.st_ino == other.st_ino
     }
 
-    /// How the name of a file ends that is being written, and is none yet.
+    /// Suffix of a temporary file that is still being written.
     package static let draftSuffix = ".new"
 
-    /// Makes a folder where it is missing; its parents must exist, but for the last one.
+    /// Creates a folder and any missing parents.
     package static func makeDirectory(_ path: String, mode: UInt32) throws {
         if mkdir(path, mode) == 0 || errno == EEXIST { return }
         if errno == ENOENT, let slash = path.lastIndex(of: "/"), slash != path.startIndex {
@@ -265,10 +264,10 @@ package enum FileSystem {
         try syncParent(of: path)
     }
 
-    /// Makes the names in a folder and in those below it durable.
+    /// Syncs a folder and all its subfolders.
     package static func syncFolders(_ path: String) throws {
         let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        // A file: its bytes are its writer's matter.
+        // Not a folder: whoever wrote the file syncs it.
         guard descriptor >= 0 || errno != ENOTDIR else { return }
         guard descriptor >= 0 else { throw failure("cannot open", path) }
         defer { close(descriptor) }
@@ -276,7 +275,7 @@ package enum FileSystem {
         guard fsync(descriptor) == 0 else { throw failure("cannot write", path) }
     }
 
-    /// Makes the name of a file durable.
+    /// Syncs the parent folder, which makes the file's name durable.
     package static func syncParent(of path: String) throws {
         let parent = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
         let descriptor = open(parent.isEmpty ? "/" : parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
@@ -305,7 +304,7 @@ package enum FileSystem {
         try syncParent(of: path)
     }
 
-    /// Removes a folder and all that is in it, as far as it goes.
+    /// Removes a folder recursively, ignoring errors.
     package static func removeTree(_ path: String) {
         for name in (try? names(in: path)) ?? [] {
             if unlink("\(path)/\(name)") != 0 { removeTree("\(path)/\(name)") }

@@ -5,18 +5,17 @@ package import Identity
 package import LedgerCore
 import StandardContracts
 
-/// What a member's name and its network look like at the first start.
+/// The settings with which the first start founds a network.
 package struct FoundingPlan: Sendable {
     package var network: String
     package var member: String
     package var passphrase: String?
     package var sample: Bool
-    /// Whose law the member is under: ISO 3166-1 alpha-2, or empty.
+    /// The member's jurisdiction: ISO 3166-1 alpha-2, or empty.
     package var jurisdiction = ""
-    /// For how long members read copies of each other's records without hearing from a majority;
-    /// `nil` for an hour.
+    /// How long a node serves shared copies without hearing from a majority; `nil` for an hour.
     package var silenceMaxMs: UInt64?
-    /// On what staff share records with other members.
+    /// The basis on which staff may share records with other members.
     package var sharing = PolicyEnvironment.Model.optOut
     /// Roles that the network defines, each with the built-in one whose permissions it has.
     package var roles: [String: Role] = [:]
@@ -135,7 +134,7 @@ package enum Founding {
         return node
     }
 
-    /// The founding administrator also practises, until that role is taken away.
+    /// The founding administrator, who also starts with the practitioner role.
     package static func administrator(
         _ id: Identifier, _ member: Identifier, _ key: WalletKey
     ) throws -> WirePersonDescription {

@@ -3,7 +3,7 @@ package import Identity
 package import LedgerCore
 import Synchronization
 
-/// What a node is, read from its data directory: the network, its own ids, its keys.
+/// A node's network, ids and keys, read from its data directory.
 package struct NodeIdentity: Sendable {
     package let genesis: Genesis
     package let node: Identifier
@@ -35,14 +35,14 @@ package struct NodeIdentity: Sendable {
     /// The certificate of the member's authority, DER.
     package var authority: [UInt8] { keys.certificate ?? firstAuthority }
 
-    /// When that ends, in ms since 1970: then other members' nodes turn this one away.
+    /// When that certificate expires, in ms since 1970. Peers then refuse this node.
     package var authorityEndMs: UInt64? {
         (try? MemberCertificate(der: authority)).map {
             UInt64(max(0, $0.notAfter.timeIntervalSince1970 * 1_000))
         }
     }
 
-    /// The certificates that the node shows now: issued with its newest keys.
+    /// The node's certificates, issued with its newest keys.
     ///
     /// - Parameters:
     ///   - hosts: names and addresses under which it is reached.
@@ -56,17 +56,16 @@ package struct NodeIdentity: Sendable {
         }
     }
 
-    /// The keys, and what they are sealed under in their file. All copies of this identity see what
-    /// is set here.
+    /// The keys, and the root key that encrypts their file. Shared by all copies of this value.
     package var opened: NodeKeysFile.Opened {
         get { held.opened.withLock { $0 } }
         nonmutating set { held.opened.withLock { $0 = newValue } }
     }
 
-    /// The node that orders: the network's founder's.
+    /// The founder's node, which orders transactions under `local` ordering.
     package var leader: Identifier? { genesis.body.nodes.first.flatMap { Identifier($0.id) } }
 
-    /// Reads it back.
+    /// Reads the identity from a data directory.
     package static func open(_ directory: DataDirectory) throws -> NodeIdentity {
         let bytes = try FileSystem.read(directory.genesis, limitBytes: WireLimit.genesisBytes)
         let genesis: Genesis
@@ -103,7 +102,7 @@ package struct NodeIdentity: Sendable {
             hint: "the keys and the genesis file must match; restore both from the same backup")
     }
 
-    /// What a node is whose member joined later; `nil` where the directory holds no such.
+    /// The identity of a node whose member joined after genesis; `nil` for any other node.
     private static func joined(
         _ directory: DataDirectory, _ genesis: Genesis, _ opened: NodeKeysFile.Opened
     ) throws -> NodeIdentity? {

@@ -2,8 +2,8 @@ import FHIR
 import FoundationEssentials
 import Vault
 
-/// Changes `DIR/providers.json` as a person would; a running node takes it in within a second or
-/// two. What is not changed stays as it was written.
+/// Edits `DIR/providers.json`, preserving the other settings. A running node picks up the change
+/// within a second or two.
 package struct ProvidersEdit: Sendable {
     /// A provider's entry: names and values, these as JSON.
     private typealias Entry = [(name: String, value: [UInt8])]
@@ -12,11 +12,11 @@ package struct ProvidersEdit: Sendable {
 
     package init(_ directory: DataDirectory) { self.directory = directory }
 
-    /// Adds a provider, once a fragment could be put there and read back. Another member's node is
-    /// asked by this node alone, and its log says what that answers.
+    /// Adds a storage backend after writing and reading back a test fragment. Peers are not tested
+    /// here: only the running node can call them, and it logs the result.
     ///
-    /// - Parameter settings: as they stand in the file, `name` among them.
-    /// - Throws: `NodeError`: `conflict` for what the file cannot say; `unavailable`.
+    /// - Parameter settings: the entry's JSON members, including `name`.
+    /// - Throws: `NodeError`: `conflict` for invalid settings, `unavailable` if the test fails.
     package func add(_ settings: [(name: String, value: String)]) async throws {
         var file = try read()
         file.entries.append(
@@ -57,7 +57,7 @@ package struct ProvidersEdit: Sendable {
 
     /// Takes a provider out of the file.
     ///
-    /// - Throws: `NodeError.conflict` while fragments lie there.
+    /// - Throws: `NodeError.conflict` until the backend is drained.
     package func remove(_ name: String) throws {
         var file = try read()
         let index = try file.index(of: name, directory)
@@ -75,7 +75,7 @@ package struct ProvidersEdit: Sendable {
         try write(text)
     }
 
-    /// How far a running node, or one that ran, is with a provider that is to be emptied.
+    /// The progress of draining a storage backend.
     package enum DrainState: Hashable, Sendable {
         /// No node has begun yet.
         case waiting
@@ -83,7 +83,7 @@ package struct ProvidersEdit: Sendable {
         case drained
     }
 
-    /// Reads how far it is.
+    /// Reads a backend's drain progress.
     package func state(of name: String) -> DrainState {
         let state = ScrubState.read(directory.path)
         if state.drained.contains(name) { return .drained }
@@ -91,7 +91,7 @@ package struct ProvidersEdit: Sendable {
         return .draining(percent: Int(drain.progress * 100), moved: drain.moved)
     }
 
-    /// The file taken apart, without its providers.
+    /// The parsed file: top-level settings and backend entries.
     private struct File {
         var settings: Entry = []
         var entries: [Entry] = []
@@ -135,7 +135,7 @@ package struct ProvidersEdit: Sendable {
                 "\(directory.path) is not a node's data directory: genesis.cairn is missing",
                 hint: "specify a node's data directory with --data DIR")
         }
-        // What cannot be used is told in its own words.
+        // Validate first, so that an invalid file gets a specific error.
         _ = try ProvidersFile.configuration(directory)
         guard FileSystem.exists(directory.providersFile) else {
             return File(

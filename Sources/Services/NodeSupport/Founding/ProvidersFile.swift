@@ -3,8 +3,8 @@ import LedgerCore
 import S3Backend
 package import Vault
 
-/// `DIR/providers.json`: where a node keeps fragments, and where it may. Without that file it keeps
-/// them in six folders of its data directory. docs/operations/storage.md says what stands in it.
+/// `DIR/providers.json`: a node's storage backends and residency policy. Without the file, the node
+/// uses six folders in its data directory. The format is in docs/operations/storage.md.
 package struct ProvidersFile: Decodable {
     /// One provider: a directory, a bucket with its endpoint, or another member's node.
     struct Entry: Decodable {
@@ -20,7 +20,7 @@ package struct ProvidersFile: Decodable {
         let credentials: String?
         let peer: String?
         let member: String?
-        /// Whether its fragments go elsewhere.
+        /// Whether its fragments are being moved to other backends.
         let draining: Bool
 
         private enum Key: String, CodingKey, CaseIterable {
@@ -93,7 +93,7 @@ package struct ProvidersFile: Decodable {
         }
     }
 
-    /// A key that is not known; a mistyped one must not pass silently.
+    /// An invalid or unknown setting; a mistyped key must not pass silently.
     private struct Problem: Error { let text: String }
 
     private struct AnyKey: CodingKey {
@@ -112,10 +112,10 @@ package struct ProvidersFile: Decodable {
 }
 
 extension ProvidersFile {
-    /// How a node's vault is configured: by its file, or as usual.
+    /// The vault configuration from the file, or the default if there is no file.
     ///
-    /// - Parameter text: what the file shall say, where it does not yet.
-    /// - Throws: `NodeError.conflict` for a file that says nothing usable.
+    /// - Parameter text: proposed content to use instead of the file's.
+    /// - Throws: `NodeError.conflict` for an invalid file.
     package static func configuration(
         _ directory: DataDirectory, reading text: [UInt8]? = nil
     ) throws -> VaultConfiguration {
@@ -157,8 +157,8 @@ extension ProvidersFile {
         return configuration
     }
 
-    /// Refuses two names of one place: a scrub would take what lies there under one for copies of
-    /// what lies there under the other, and remove both.
+    /// Refuses two backends with the same location: a scrub would take each one's fragments for
+    /// surplus copies of the other's, and remove both.
     private static func requirePlaces(_ providers: [any StorageBackend]) throws {
         var names: [String: String] = [:]
         for provider in providers {
@@ -187,7 +187,7 @@ extension ProvidersFile {
         return try read(directory).tokenIndex.flatMap { holder($0, among: configuration) }
     }
 
-    /// The same for a node that hands its token index over: it goes where fragments may.
+    /// Like `tokenHolder`, but also applies the residency policy.
     ///
     /// - Throws: `NodeError.conflict` where the residency policy excludes the holder.
     package static func allowedTokenHolder(
@@ -206,8 +206,8 @@ extension ProvidersFile {
         (configuration.providers.first { $0.name == name } as? PeerProvider)?.forPostings
     }
 
-    /// The folders directly below `DIR/providers` in which a node keeps fragments, relative to DIR,
-    /// and whether these are leaving.
+    /// The backend folders directly below `DIR/providers`, relative to DIR, and whether each is
+    /// draining.
     package static func folders(
         _ directory: DataDirectory
     ) throws -> [(path: String, isDraining: Bool)] {
@@ -250,7 +250,7 @@ extension ProvidersFile {
 }
 
 extension ProvidersFile.Entry {
-    /// Longest name: it stands in every catalogue record, in metrics and logs.
+    /// Longest name, which appears in every catalogue record, in metrics and in logs.
     private static let nameBytesMax = 64
 
     fileprivate func provider(_ directory: DataDirectory) throws -> any StorageBackend {
@@ -303,8 +303,8 @@ extension ProvidersFile.Entry {
         return PeerProvider(name: name, address: peer, member: member, jurisdiction: jurisdiction)
     }
 
-    /// Without a slash at its end, which would make it another place than the same folder. Refuses
-    /// what a backup leaves out though it lies where backups look.
+    /// Resolves a path and strips trailing slashes, so that a folder has one spelling. Refuses
+    /// folders nested deeper in `DIR/providers`, which backups would skip.
     private func folder(_ path: String, _ directory: DataDirectory) throws -> String {
         let place = DataDirectory(resolved(path, directory)).path
         let start = "\(directory.path)/providers/"
@@ -317,7 +317,7 @@ extension ProvidersFile.Entry {
         return place
     }
 
-    /// Paths begin at the data directory.
+    /// Resolves a relative path against the data directory.
     private func resolved(_ path: String, _ directory: DataDirectory) -> String {
         path.hasPrefix("/") ? path : "\(directory.path)/\(path)"
     }

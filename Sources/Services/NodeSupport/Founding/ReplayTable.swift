@@ -3,15 +3,15 @@ package import Identity
 import LedgerCore
 import Synchronization
 
-/// `DIR/keys/replays`: signatures admitted before their time, so that none of them passes again
-/// after a restart.
+/// `DIR/keys/replays`: accepted future-dated signatures, so that none can be replayed after a
+/// restart.
 ///
 /// A file of fixed size, so that a full disk cannot stop it: slots of 56 bytes, each the second of
 /// `created` (8, big-endian), who signed (32) and the nonce (16); a slot whose second is past is
 /// free. A slot torn by a power cut names some other second or nonce and does no harm.
 package final class ReplayTable: Sendable {
-    /// One workstation running ahead signs a few requests a second, and an application proves who
-    /// it is for each token: five minutes of some dozens a second fit.
+    /// Enough for five minutes at some dozens a second: workstations with a fast clock sign a few
+    /// requests a second, and applications one assertion per token.
     package static let slotsStandard = 16_384
     private static let slotBytes = 56
 
@@ -22,8 +22,8 @@ package final class ReplayTable: Sendable {
         var signers: [Digest]
         var next = 0
 
-        /// A free slot; `nil` where there is none, or a quarter is this signer's: nobody keeps
-        /// others from signing.
+        /// A free slot; `nil` if there is none or the signer already holds a quarter of them, so
+        /// that one signer cannot lock others out.
         func slot(for signer: Digest, nowSeconds: Int64) -> Int? {
             let isFree: (Int) -> Bool = { seconds[$0] < nowSeconds }
             let own = seconds.indices.count { !isFree($0) && signers[$0] == signer }
@@ -35,7 +35,7 @@ package final class ReplayTable: Sendable {
     }
 
     private let state: Mutex<State>
-    /// What was found at the start.
+    /// The unexpired entries found at startup.
     package let remembered: [ReplayGuard.Remembered]
 
     /// Opens the table, made where it is missing. Slots from before `startSeconds` are free.

@@ -1,12 +1,12 @@
 package import FHIR
 
-/// `DIR/sensitivity.txt`: which codes of its own a member takes for sensitive, beside those that
-/// come with the program. It is read at a start.
+/// `DIR/sensitivity.txt`: a member's own sensitive codes, added to the built-in ones. It is read at
+/// startup.
 package enum SensitivityFile {
     /// Some ten thousand codes.
     private static let bytesMax = 1 << 20
 
-    /// The program's rules with the member's; these alone where there is no such file.
+    /// The built-in rules, plus the member's if the file exists.
     package static func read(_ directory: DataDirectory) throws -> SensitivityTable {
         let path = directory.sensitivityFile
         guard FileSystem.exists(path) else { return .shared }

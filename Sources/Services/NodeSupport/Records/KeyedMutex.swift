@@ -1,10 +1,10 @@
 import Synchronization
 
-/// Lets the writes of one resource go one after another, so that each is planned on what the one
-/// before it wrote. Without that, all but one of those that are planned side by side are refused.
+/// Serialises the writes to each resource, so that each is planned on the previous one's result.
+/// Otherwise all but one of several concurrent writes would be refused.
 ///
-/// The contracts do not rely on it: whoever writes past it is refused or planned anew. What waits
-/// is the requests under way, which the gateway bounds.
+/// The contracts do not rely on it: a write that bypasses it is refused or replanned. The gateway's
+/// request limit bounds the number of waiters.
 package final class KeyedMutex: Sendable {
     /// By resource; present while a write has its turn.
     private let waiting = Mutex<[String: [CheckedContinuation<Void, Never>]]>([:])
@@ -14,14 +14,13 @@ package final class KeyedMutex: Sendable {
         fileprivate let turns: KeyedMutex
         fileprivate let resources: [String]
 
-        /// Lets the next ones go. Called once.
+        /// Releases the locks. Call it once.
         package func end() {
             for resource in resources { turns.pass(resource) }
         }
     }
 
-    /// Waits for the turn on all of `resources` (`Type/id`). They are taken in one order by
-    /// everybody, so that no two wait for each other.
+    /// Locks all of `resources` (`Type/id`), in sorted order to avoid deadlock.
     package func take(_ resources: some Sequence<String>) async -> Turn {
         let sorted = Set(resources).sorted()
         for resource in sorted { await wait(resource) }

@@ -10,10 +10,9 @@ package final class SpaceGuard: Sendable {
 
     /// Space that is kept back: what the stores may still need for accepted work.
     package static let reserveBytesDefault: UInt64 = 32 * 1024 * 1024
-    /// Less than so much beside the reserve is little. Local copies give way before it comes to
-    /// that.
+    /// Free space above the reserve that counts as low. Cached copies are evicted before that.
     package static let littleBytes: UInt64 = 512 * 1024 * 1024
-    /// How long one look at the file system is good for.
+    /// How long a free-space reading is cached.
     private static let freshMs: UInt64 = 100
 
     package init(
@@ -41,7 +40,7 @@ package final class SpaceGuard: Sendable {
         }
     }
 
-    /// The same for what others send: own writes go on where no more of that is taken.
+    /// Like `check`, for data from other members, which is refused before local writes are.
     package func checkForOthers() throws {
         try check(forBytes: EscrowLimit.room(beside: reserveBytes))
     }
