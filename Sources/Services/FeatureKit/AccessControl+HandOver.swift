@@ -4,7 +4,7 @@ package import Contracts
 package import LedgerCore
 
 extension AccessControl {
-    /// Writes into a patient's access log that a member is told of a record outside of a share.
+    /// Records in a patient's audit log that a record was disclosed to a member without a share.
     package func logHandOver(
         of record: Identifier, about subject: Identifier?, to member: Identifier,
         for purpose: PurposeOfUse

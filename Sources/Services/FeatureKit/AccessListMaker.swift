@@ -7,7 +7,7 @@ import Proofs
 import RecordStore
 
 extension CairnNode {
-    /// A patient as receipts name them.
+    /// The subject id by which audit events refer to a patient.
     ///
     /// - Throws: `NodeError.notFound`.
     package func subject(ofPatient id: String) throws -> Identifier {
@@ -23,12 +23,12 @@ extension CairnNode {
         try records.index.current(record: record).flatMap { $0.isPrivate ? nil : $0.reference }
     }
 
-    /// A patient whom receipts name, as `Patient/id`; `nil` where they are not here any more.
+    /// The `Patient/id` of an audit event's subject; `nil` if the patient is no longer here.
     package func reference(ofSubject subject: Identifier) throws -> String? {
         try records.index.records(ofSubject: subject, type: "Patient").first?.reference
     }
 
-    /// The patient whom a record is about, both as FHIR names them; `nil` where one is not here.
+    /// The `Patient/id` that a record (`Type/id`) is about; `nil` if either is not here.
     package func patient(ofRecord reference: String) throws -> String? {
         let parts = reference.split(separator: "/").map(String.init)
         guard parts.count == 2,
@@ -39,13 +39,12 @@ extension CairnNode {
     }
 
     private static let listPauseMs = 50
-    /// Where lists of many years are put together: no request waits for them.
+    /// The thread for scanning years of audit events, so that other requests do not wait.
     static let lists = SerialThread("cairn.lists")
 
-    /// A page of those among a patient's receipts that are wanted, the newest first: all of them
-    /// may have to be read for it.
+    /// A page of a patient's matching audit events, newest first. It may have to scan all of them.
     ///
-    /// - Parameter before: as the page before said it.
+    /// - Parameter before: the cursor from the previous page.
     package func searchReceipts(
         of subject: Identifier, newest count: Int, before: UInt64?,
         where isWanted: (WireAccessReceipt) throws -> Bool
@@ -55,15 +54,15 @@ extension CairnNode {
         }
     }
 
-    /// A file with everything that was read of a patient at this node up to now, that shows by
-    /// itself that nothing is left out: docs/guides/audit-log.md.
+    /// A file of all reads of a patient's records at this node, with a proof of completeness. See
+    /// docs/guides/audit-log.md.
     ///
     /// - Parameters:
     ///   - subject: the patient, as `Sidecar.patient` names them.
-    ///   - isTheirs: whether it is for the patient, who sees some later, or who acts for them.
-    ///   - classes: of data that a guardian does not see.
+    ///   - isTheirs: whether it is for the patient or their guardian, who see some events late.
+    ///   - classes: sensitivity classes hidden from a guardian.
     ///   - showsReaders: whether it says who read.
-    /// - Throws: `NodeError.unavailable` where no root over it got onto the ledger in time.
+    /// - Throws: `NodeError.unavailable` if no root covering the events reaches the ledger in time.
     package func accessList(
         of subject: Identifier, isTheirs: Bool = false, hiding classes: Choice<Sensitivity> = .none,
         showsReaders: Bool = true
@@ -72,7 +71,7 @@ extension CairnNode {
         let key = StateKey.accessRoot(of: identity.node).bytes
         let end = ContinuousClock.now + .milliseconds(ProofMaker.waitMs)
         while true {
-            // Of a root that is a moment old, until the state with this one is sealed.
+            // The proof may show an older audit root until the next state root is computed.
             let proof = try await proofs.proof(ofState: key)
             let file = try await withTaskExecutorPreference(CairnNode.lists) {
                 try access.log.list(

@@ -10,7 +10,7 @@ import RecordStore
 package import Replication
 import Synchronization
 
-/// Which of a node's parts depend on whether it orders or follows.
+/// The parts of a node that depend on whether it orders or follows.
 extension CairnNode {
     /// Whether this node joined, and so never orders by itself.
     package var follows: Bool { identity.membership != nil }
@@ -20,8 +20,7 @@ extension CairnNode {
         leaderFollower.flatMap { consortium.isOrdering ? nil : $0 }
     }
 
-    /// Where this node stands against whoever orders, another node or etcd; `nil` where it orders
-    /// itself.
+    /// This node's progress in following the ordering node or etcd; `nil` if it orders itself.
     package var followStatus: FollowStatus? {
         consortium.status.map { FollowStatus($0, height: engine.heads.height) } ?? follower?.status
     }
@@ -37,8 +36,8 @@ extension CairnNode {
         }
     }
 
-    /// Waits until the ledger, as it is here, knows this node's member: before that, nobody can
-    /// sign in. Gives up once nothing more comes.
+    /// Waits until the local ledger has this node's member, since nobody can sign in before that.
+    /// Gives up after 30 seconds without a new block.
     package func waitForAdmission() async {
         var height: UInt64
         repeat {
@@ -51,21 +50,21 @@ extension CairnNode {
         _ identity: NodeIdentity, tip: LedgerTip, state: LedgerState, forwarding: Forwarding,
         clock: @escaping @Sendable () -> UInt64, isHeld: Bool = false
     ) throws -> (service: any OrderingService, followed: FollowedOrdering) {
-        // After its longest window, nothing that was handed in can be accepted any more.
+        // A submission cannot be accepted after the longest validity window.
         let followed = FollowedOrdering(
             startHeight: tip.height + 1, keepMs: try state.parameters().windowMaxMs, clock: clock,
             forward: { await forwarding.submit($0) })
         guard identity.membership == nil, try Consensus.etcd(state.overlay) == nil else {
             return (followed, followed)
         }
-        // While it is held, not even an empty block is made, to seal.
+        // A held ledger must not make even an empty block to publish a state root.
         let local = LocalOrdering(
             startHeight: tip.height + 1, lastSealedMs: tip.isSealed ? tip.timeMs : 0,
             lastBatchSealed: tip.isSealed || isHeld, clock: clock, check: { _ in .accept })
         return (HandoverOrdering(from: local, to: followed), followed)
     }
 
-    /// Blocks may use part of what own writes keep back: they go on after those have ended.
+    /// Blocks may use three quarters of the disk reserve, so they continue after local writes stop.
     static func hasSpaceForBlocks(
         _ configuration: NodeConfiguration, _ clock: @escaping @Sendable () -> UInt64
     ) -> @Sendable () -> Bool {
@@ -97,7 +96,7 @@ extension CairnNode {
             evidence: EvidenceFolder(path: directory.evidence), clock: clock)
     }
 
-    /// Takes a submission of another member's node in for ordering.
+    /// Accepts a submission from another member's node for ordering.
     ///
     /// - Throws: ``PeerRefusal`` where this node does not order, or the submission is not that
     ///   node's; `NodeError` where it cannot be taken at the moment.
@@ -106,8 +105,8 @@ extension CairnNode {
             throw PeerRefusal(.notOrdering, "this node is a follower, not the ordering node")
         }
         if let held = engine.held { throw held }
-        // As with own writes: where others' took the last space, the state could not be written,
-        // and this node would stop.
+        // As for local writes: if submissions used the last disk space, the state could not be
+        // written and this node would stop.
         do { try records.committer.space.check() } catch {
             throw OrderingProblem.error(.full(retryAfterMs: 0))
         }
@@ -126,16 +125,16 @@ extension CairnNode {
         }
     }
 
-    /// Takes note that another member's node follows from a height on. That it is ahead of this one
-    /// it has to show: `take(lost:from:)`.
+    /// Notes that another member's node follows from a height. A peer that claims to be ahead must
+    /// prove it with `take(lost:from:)`.
     package func noteFollower(_ peer: PeerDirectory.Node, from height: UInt64) {
         guard !follows, height <= engine.head.tip.height + 1 else { return }
         guard restored.heard(peer.member) else { return }
         if let lacked = secrets.lacked { engine.hold(because: lacked) } else { engine.letGo() }
     }
 
-    /// Stops where another member's node shows a block that this one signed and has lost: nothing
-    /// may be ordered in its place. Nobody's mere word stops the ledger.
+    /// Halts if a peer presents a block that this node signed but has lost, because nothing may be
+    /// ordered in its place. A claim without the signed header never halts the ledger.
     package func take(lost bytes: [UInt8], from peer: PeerDirectory.Node) throws {
         let wire = try Wire.decode(
             WireSignedHeader.self, from: bytes, what: "signed header",
@@ -153,14 +152,14 @@ extension CairnNode {
         engine.halt(because: RestoredLedger.lost(peer.id, from: height + 1, head: head))
     }
 
-    /// A header, with who signed it.
+    /// Largest encoded header with its signature.
     package static let signedHeaderBytesMax = 2 * WireLimit.headerBytes
 
     /// Takes a cosigned note of another member's node.
     package func take(note text: String) throws { try finality.add(try Checkpoint(note: text)) }
 }
 
-/// The way to whoever orders, once it is known.
+/// Forwards submissions to the ordering service, once that is known.
 final class Forwarding: Sendable {
     typealias Forward = @Sendable ([UInt8]) async -> FollowedOrdering.Forwarded
 
@@ -177,8 +176,8 @@ final class Forwarding: Sendable {
 }
 
 extension CairnNode {
-    /// Why others do not know this node by the keys that it has; `nil` where they do, and while it
-    /// has yet to catch up: an older ledger names older keys.
+    /// The error if this node's keys differ from those on the ledger; `nil` if they match, or while
+    /// it is catching up, since an older ledger has older keys.
     package var unknownKeys: NodeError? {
         if let status = followStatus {
             guard status.isConnected, status.height >= status.leaderHeight else { return nil }
@@ -188,14 +187,14 @@ extension CairnNode {
 }
 
 extension CairnNode {
-    /// Why records are neither read nor written here yet; `nil` where they are.
+    /// Why this node does not serve or write records yet; `nil` if it does.
     package var sealedRecords: NodeError? {
         let sealed = restored.sealed {
             guard let status = followStatus else { return nil }
             return status.isConnected && status.height >= status.leaderHeight
                 && observers.allSatisfy { $0.isDone(through: status.leaderHeight) }
         }
-        // Where it is known by now that blocks are lost, that says more.
+        // Prefer the more specific error if the ledger has halted over lost blocks.
         return sealed.map { engine.halted ?? $0 } ?? role?.unavailable
     }
 }

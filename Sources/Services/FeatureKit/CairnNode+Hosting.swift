@@ -8,7 +8,7 @@ extension CairnNode {
     /// The largest call of another member's node.
     package static let fragmentCallBytesMax = HostedFragments.callBytesMax
 
-    /// What a call brought: read when it is sent.
+    /// The reply to a fragment call, read only when it is sent.
     package struct FragmentReply: Sendable {
         /// In bytes.
         package let count: Int
@@ -23,10 +23,10 @@ extension CairnNode {
         }
     }
 
-    /// Whether it keeps any.
+    /// Whether this node hosts fragments for other members.
     package var hostsFragments: Bool { hosted != nil }
 
-    /// Bytes that lie here, by their members.
+    /// Hosted bytes, by member.
     package var hostedBytes: [Identifier: Int] { hosted?.usedBytes ?? [:] }
 
     /// Does what another member's node asks about its own fragments.

@@ -4,7 +4,7 @@ package import NodeSupport
 import Replication
 import Synchronization
 
-/// A node's parts that speak to those outside of the network.
+/// The parts of a node for external witnesses and timestamp authorities.
 extension CairnNode {
     /// What signs checkpoints of the node's channel.
     static func signer(
@@ -43,6 +43,6 @@ extension CairnNode {
 }
 
 extension CairnNode {
-    /// What this node may be leaving be until its operator has looked.
+    /// The holds that may be waiting for this node's operator.
     package var holds: [OperatorHold] { witness.sizes.isEmpty ? [] : [witness.restored] }
 }

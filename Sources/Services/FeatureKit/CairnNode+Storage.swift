@@ -20,7 +20,7 @@ extension CairnNode {
         _ storage: VaultConfiguration, _ configuration: NodeConfiguration, _ identity: NodeIdentity
     ) throws -> Vault {
         let directory = configuration.directory
-        // An empty one would take its place, and open nothing.
+        // Otherwise an empty keystore would be created, which decrypts nothing.
         if !FileSystem.exists(directory.keyrings), FileSystem.exists(directory.catalogue),
             try !FileSystem.names(in: directory.catalogue).isEmpty
         {
@@ -36,7 +36,7 @@ extension CairnNode {
             earlierRootKeys: identity.keys.earlierStorageRoots,
             signer: CatalogueSigning.signer(identity.keys))
         do {
-            // What came out of a backup may be older than the keys.
+            // A restored catalogue may be older than the keys.
             let isRestored = FileSystem.exists(directory.restored)
             if isRestored { try vault.acceptCatalogue() }
             try vault.requireNewestCatalogue()
@@ -66,8 +66,7 @@ extension CairnNode {
 }
 
 extension CairnNode {
-    /// Members with whom any of the records is shared, who keep this member's keys, and who holds
-    /// its token index.
+    /// The members that hold copies of the records, this member's escrowed keys or its token index.
     private func holders(of rows: [VersionRow]) throws -> [RecordPlaces.Holder] {
         let state = engine.state
         var found = try services.all((any RecordHolderSource).self).flatMap {

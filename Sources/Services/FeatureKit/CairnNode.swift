@@ -25,9 +25,9 @@ package final class CairnNode: Sendable {
     package let reader: LedgerReader
     package let checkpoints: CheckpointSigner
     package let finality: Finality
-    /// The checkpoint that this node shows, and its outside witnesses.
+    /// The checkpoint that this node publishes, and its external witnesses.
     package let publication: Publication
-    /// Timestamps from outside over it.
+    /// External timestamps over that checkpoint.
     package let timestamps: Timestamps
     /// This node as a witness of other logs.
     package let witness: Witness
@@ -43,13 +43,13 @@ package final class CairnNode: Sendable {
     let leaderFollower: Follower?
     /// Ordering on etcd, once the ledger says so, and the other nodes' addresses.
     package let consortium: Consortium
-    /// Whether it is its member's primary; `nil` without a feature that says so.
+    /// Whether this node is the primary or a replica; `nil` if no feature provides roles.
     package let role: (any NodeRole)?
     package let proofs: ProofMaker
     package let people: PeopleDirectory
-    /// What was sealed and never accepted.
+    /// Collects versions that were stored but never accepted by the ledger.
     package let orphans: OrphanCollector
-    /// What looks after the fragments at the providers.
+    /// Maintains the fragments at the storage backends.
     package let upkeep: StorageUpkeep
     /// Who may do what with whose records.
     package let access: AccessControl
@@ -69,7 +69,7 @@ package final class CairnNode: Sendable {
     private let lock: DataDirectoryLock
     let vault: Vault
     let hosted: HostedFragments?
-    /// What finds patients where the index is lost; `nil` where nobody holds it.
+    /// Finds patients if the search index is lost; `nil` if no peer holds the token index.
     package let tokens: TokenIndex?
     private let index: RecordIndex
     private let indexer: Indexer
@@ -91,7 +91,7 @@ package final class CairnNode: Sendable {
         let lock = try directory.lock()
         // No process but this one takes requests from here on.
         let lockedSeconds = Int64(clamping: clock() / 1_000)
-        // Before anything is founded: what an operator wrote may have mistakes.
+        // Validate the operator's configuration files before founding anything.
         let storage = try ProvidersFile.configuration(directory)
         _ = try SensitivityFile.read(directory)
         let isNew = !FileSystem.exists(directory.genesis)
@@ -232,8 +232,8 @@ package final class CairnNode: Sendable {
             group.addTask(executorPreference: SerialThread("cairn.secrets")) {
                 [secrets, vault, index] in
                 await secrets.run { storageRootKey in
-                    // It knows beforehand whether there is space. The keystore would be written
-                    // anew each time that this is tried again.
+                    // The index goes first because it checks for space beforehand. Otherwise each
+                    // retry would rewrite the keystore.
                     try index.renew(storageRootKey: storageRootKey)
                     try vault.renew(storageRootKey: storageRootKey)
                 }
@@ -255,10 +255,10 @@ package final class CairnNode: Sendable {
     /// Fragments that reads found missing or damaged and made again, since the start.
     package var mendedFragments: Int { vault.mendedFragments }
 
-    /// Versions that the ledger has and no search finds: nothing, or too little, is left of them.
+    /// The number of versions on the ledger that cannot be rebuilt, and so are not searchable.
     package var lostVersions: Int { index.lost.count }
 
-    /// What passkeys said that were used here.
+    /// The usage history of each passkey that was used at this node.
     package var passkeys: PasskeyTable { engine.passkeys }
 
     /// Takes nothing more; `run` ends when all that was accepted is done.
@@ -286,7 +286,7 @@ package final class CairnNode: Sendable {
             finality: finality)
     }
 
-    /// What lies between two states of the log, for auditors.
+    /// Provides auditors with the log between two checkpoints.
     package var audit: AuditSource {
         AuditSource(
             genesis: identity.genesis, channel: CairnNode.channel, engine: engine, reader: reader,

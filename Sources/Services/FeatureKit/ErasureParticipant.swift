@@ -1,6 +1,6 @@
 package import LedgerCore
 
-/// A service that holds data about records outside of vault and index, or tells of their erasure.
+/// A service that holds data about records outside the vault and index, or announces their erasure.
 ///
 /// Every feature that stores patient data must take part. Any step may be repeated after a crash.
 package protocol ErasureParticipant: Sendable {
@@ -8,8 +8,8 @@ package protocol ErasureParticipant: Sendable {
     func willErase(_ erasure: WireErasureState) async
     /// Removes its data about records whose keys are destroyed. Their index rows still exist.
     func erase(_ records: [Identifier], for erasure: Digest) throws
-    /// Returns once nothing that it keeps, here or elsewhere, opens what was erased. The member
-    /// reports the erasure on the ledger only after that.
+    /// Returns once nothing that it keeps, here or elsewhere, can decrypt the erased records. The
+    /// member reports the erasure on the ledger only after that.
     ///
     /// - Throws: `ErasurePending` while it waits for other members.
     func confirmErased() async throws

@@ -6,7 +6,7 @@ package import Proofs
 package struct FeatureStores: Sendable {
     /// Sorted by path.
     package let folders: [StoreFolder]
-    /// The one that belongs to no feature.
+    /// The store of OAuth grants, which belongs to no feature.
     let grants: StoreFolder
 
     /// Nothing is read or created yet.
@@ -59,7 +59,7 @@ extension FeatureStores: HealthSource {
 extension DataVerifier {
     /// Checks a node with these features: their index entries and their stores too.
     ///
-    /// - Parameter peers: how nodes are reached that keep fragments; without it those are damage.
+    /// - Parameter peers: reaches nodes that host fragments; without it those count as damaged.
     package init(
         _ directory: DataDirectory, features: [any Feature.Type], peers: FragmentPeers? = nil
     ) {

@@ -2,19 +2,19 @@ import Identity
 package import LedgerCore
 import NodeSupport
 
-/// `DIR/grants`: what people let applications do while they are away, a file for each.
+/// `DIR/grants`: offline OAuth grants, one file each.
 package struct GrantFiles: GrantStore {
-    /// No backup or replica has them: what somebody has ended since would go on again.
+    /// Never backed up or replicated, because a restore would revive revoked grants.
     static let declaration = StoreDeclaration("grants", .local)
 
     private let store: FeatureStore<[UInt8]>
 
-    /// Those of a node.
+    /// Opens a node's grants.
     package init(_ node: CairnNode) {
         store = FeatureStore(node.services[FeatureStores.self].grants, encode: { $0 }) { $0 }
     }
 
-    /// A damaged one grants nothing, and keeps no node from starting. `/readyz` reports it.
+    /// All readable grants. A damaged one is skipped and reported at `/readyz`.
     package func all() throws -> [Identifier: [UInt8]] {
         var grants: [Identifier: [UInt8]] = [:]
         for name in try store.names() {

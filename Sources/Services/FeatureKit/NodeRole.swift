@@ -11,7 +11,7 @@ package protocol NodeRole: Sendable {
     var isPrimary: Bool { get }
     /// Why records are not served here; `nil` where they are.
     var unavailable: NodeError? { get }
-    /// Those that it was given when it joined. At a replica they follow the primary's.
+    /// The stores passed to `RoleProvider.join`. At a replica they mirror the primary's.
     var stores: FeatureStores { get }
 
     /// Returns `false` if the task was cancelled first.

@@ -3,14 +3,13 @@ package import Identity
 package import LedgerCore
 package import NodeSupport
 
-/// Something that happened and concerns somebody. It names nobody, and says nothing of what is in a
-/// record.
+/// An event that concerns a person. It contains no names and no record content.
 package struct Notice: Hashable, Sendable {
     /// What happened, with the words for it. A feature adds its own in an extension.
     package struct Kind: Hashable, Sendable {
         /// Its name in the API and in stored events.
         package let rawValue: String
-        /// Whether it stays until somebody has done something.
+        /// Whether it stays until somebody acts on it.
         package let isAwaited: Bool
         /// The sentence in the console's inbox.
         package let headline: String
@@ -36,7 +35,7 @@ package struct Notice: Hashable, Sendable {
 
     package let kind: Kind
     package let atMs: UInt64
-    /// The id of what it is about; each kind says of what.
+    /// The id of its subject, whose type depends on the kind.
     package let about: String
 
     package init(kind: Kind, atMs: UInt64, about: String) {
@@ -58,8 +57,8 @@ package protocol NoticeSource: Sendable {
 
     /// The entry that a transaction of the contract makes or changes.
     func entry(of transaction: UnverifiedTransaction) throws -> Digest?
-    /// The last time at which there is something to tell of an entry, in ms since 1970:
-    /// `UInt64.max` while it is open, `nil` if there is no such entry.
+    /// The last time at which an entry can produce a notice, in ms since 1970: `UInt64.max` while
+    /// it is open, `nil` if there is no such entry.
     func lastNoticeMs(of id: Digest) throws -> UInt64?
     /// What a caller is told of an entry now; `nil` if it does not concern them.
     func notice(of id: Digest, to caller: Caller) async throws -> Notice?
@@ -67,11 +66,11 @@ package protocol NoticeSource: Sendable {
 
 /// A feature that defines kinds of notices.
 package protocol NoticeKindProvider: Feature {
-    /// All of them, so that `cairn inbox` has their words.
+    /// All of its kinds, so that `cairn inbox` can display them.
     static var noticeKinds: [Notice.Kind] { get }
 }
 
 extension Caller {
-    /// Whether they look after what others opened in emergencies, and decide about appeals.
+    /// Whether the caller reviews break-glass access and decides appeals.
     package var reviewsEmergencies: Bool { holds(.privacyOfficer) || holds(.administrator) }
 }

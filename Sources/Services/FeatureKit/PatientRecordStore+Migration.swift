@@ -59,7 +59,7 @@ extension PatientRecordStore {
         let turn = await records.turns.take([key])
         defer { turn.end() }
         if let known = try find(key).last { return known.row.record }
-        // It lies beside the patients' random names. No FHIR id has a slash.
+        // The secret is stored among the patients' random ids. No FHIR id has a slash.
         let secret = try records.vault.keystore.patient(named: "private/migration") { nil }
         let derived = Digest.sha256(secret.bytes + key.utf8).bytes.prefix(Identifier.size)
         let record = NodeRecords.id(from: try Identifier(field: Data(derived), of: "record"))

@@ -12,7 +12,7 @@ import SearchIndex
 package protocol PatientRecordValue: Codable, Sendable {
     /// Tells its store from all others, such as "peer-message". It is stored, so it never changes.
     static var kind: String { get }
-    /// Its name, its patient and what finds it.
+    /// Its name, patient and search keys.
     var filing: PatientFiling { get }
 }
 
@@ -26,7 +26,7 @@ package struct PatientFiling: Sendable {
     package var sources: [Identifier]
     /// What `all(withKey:)` finds it by.
     package var keys: [String]
-    /// Decides its key scope, and whether a share that names it takes it along.
+    /// Decides its key scope, and whether a share that names the record includes it.
     package var sensitivity: Choice<Sensitivity>
 
     package init(
@@ -89,15 +89,15 @@ package struct PatientRecordStore<Value: PatientRecordValue>: Sendable {
     /// All of this member's values, the oldest first.
     package func all() async throws -> [Entry] { try await load(Value.kind) }
 
-    /// Those that have a search key, the oldest first.
+    /// The values with a given search key, the oldest first.
     ///
-    /// - Parameter newest: how many at most, of those that were added last.
+    /// - Parameter newest: keeps only this many of the most recently added.
     package func all(withKey key: String, newest: Int = .max) async throws -> [Entry] {
         try await requireReady()
         return try await open(Array(rows(withKey: key).suffix(newest)))
     }
 
-    /// Those that are filed under the patient whom `Sidecar.patient` calls so, the oldest first.
+    /// The values filed under a subject id (`Sidecar.patient`), the oldest first.
     package func all(ofSubject subject: Identifier) async throws -> [Entry] {
         try await load(Value.kind, [.subject(anyOf: [subject])])
     }
@@ -207,12 +207,13 @@ package struct PatientRecordStore<Value: PatientRecordValue>: Sendable {
             keys: [Value.kind, Self.key(name: filing.name)] + filing.keys.map(Self.searchKey),
             sources: sources, data: try JSONEncoder().encode(value).base64EncodedString(),
             subject: subject, sensitivity: filing.sensitivity)
-        // An erasure may have come between.
+        // A source may have been erased during the write.
         if try sources.contains(where: isErased) { eraser.lookAgain() }
         return row
     }
 
-    /// One, unless a write that seemed to fail was accepted after its repetition began.
+    /// The entries of a name: at most one, unless a write that seemed to fail was accepted after
+    /// its retry began.
     private func named(_ name: String) async throws -> [Entry] {
         try await load(Self.key(name: name))
     }

@@ -5,12 +5,12 @@ import NodeSupport
 import RecordStore
 import Synchronization
 
-/// Has private records erased that a feature removed, or whose patient or source was erased.
+/// Erases private records that a feature removed, or whose patient or source was erased.
 ///
 /// It only puts the erasure on the ledger, in the node's name. That is carried out like any other.
 final class PrivateRecordEraser: Sendable {
     private struct State {
-        /// Erasures that no private record follows any more.
+        /// Erasures that have no dependent private records left.
         var settled = Set<Digest>()
         /// Goes up when `settled` is emptied.
         var round = 0
@@ -21,7 +21,7 @@ final class PrivateRecordEraser: Sendable {
     private let queue: RetryQueue<Int>
     private let state = Mutex(State())
 
-    /// Well within one intent.
+    /// Records per erasure, well within the limit of one intent.
     private static let recordsMax = 8_192
     /// Each erasure rewrites the index, so removals in quick succession share one.
     private static let pause = Duration.seconds(2)
@@ -31,10 +31,10 @@ final class PrivateRecordEraser: Sendable {
         queue = RetryQueue("erase-removed-records", context.services)
     }
 
-    /// A record was removed.
+    /// Called when a record was removed.
     func wake() { queue.add(0) }
 
-    /// A record was written that follows an erasure.
+    /// Called when a record was written whose source is already erased.
     func lookAgain() {
         state.withLock { ($0.settled, $0.round) = ([], $0.round + 1) }
         wake()
@@ -60,7 +60,7 @@ final class PrivateRecordEraser: Sendable {
         }
     }
 
-    /// Those that no legal hold keeps, and that wait for no officer's decision.
+    /// The records that are under no legal hold and await no privacy officer's decision.
     private func unguarded(_ found: [FoundRecord]) throws -> [Identifier] {
         guard !found.isEmpty else { return [] }
         let held = try records.state.holds().map(\.1)
@@ -121,7 +121,7 @@ extension PrivateRecordEraser: BlockObserver {
 }
 
 extension PrivateRecordEraser: ErasureParticipant {
-    /// No erasure is attested while records remain that are about to follow it.
+    /// An erasure is not attested while dependent records are still to be erased.
     func confirmErased() throws {
         guard state.withLock({ $0.isRunning }), try NodeRecords.areActive(records.state.overlay),
             try !unguarded(orphans()).isEmpty

@@ -1,6 +1,6 @@
 package import LedgerCore
 
-/// Where sealed records lie.
+/// Where a set of encrypted records is stored.
 package struct RecordPlaces: Sendable {
     /// A provider that has fragments of them.
     package struct Backend: Sendable {
@@ -12,7 +12,7 @@ package struct RecordPlaces: Sendable {
         package let bytes: Int
     }
 
-    /// Another member that has something of them, or of what opens or finds them.
+    /// Another member that holds copies of the records, their keys or the token index.
     package struct Holder: Sendable {
         /// `copies`, `keys` in escrow, or the `token index`.
         package let has: String
@@ -24,7 +24,7 @@ package struct RecordPlaces: Sendable {
     package let versions: Int
     package let packs: Int
     package let providers: [Backend]
-    /// The member whose node has keys, search entries and copies, and whose law it is under.
+    /// The member whose node has the keys, search entries and copies, and its jurisdiction.
     package let member: Identifier
     package let jurisdiction: String?
     package let holders: [Holder]

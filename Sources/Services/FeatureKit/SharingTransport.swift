@@ -7,11 +7,11 @@ import Synchronization
 package struct SharingTransport: Sendable {
     /// Who is at the other end.
     package var peer: @Sendable () async throws -> PeerDirectory.Node
-    /// Says how far this node has come with what the other shares; gives what comes next.
+    /// Sends this node's progress on the peer's shares, and returns the next batch.
     package var fetch: @Sendable (_ progress: [UInt8]) async throws -> [UInt8]
-    /// Hands over what this node shares with the other; gives how far that has come.
+    /// Sends a batch of this node's shares, and returns the peer's progress.
     package var hand: @Sendable (_ batch: [UInt8]) async throws -> [UInt8]
-    /// Says whose names this node has; gives whose the other has.
+    /// Exchanges the members' staff listings with the peer.
     package var list: @Sendable (_ news: [UInt8]) async throws -> [UInt8]
     /// Posts to any other peer route; `nil` where the peer network reaches that node.
     package var post: (@Sendable (_ path: String, _ body: [UInt8]) async throws -> [UInt8])?

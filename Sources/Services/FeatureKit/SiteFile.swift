@@ -9,7 +9,7 @@ package protocol SiteFileOwner: Feature {
 package struct SiteFile: Sendable {
     /// In the data directory.
     package let name: String
-    /// Whether it may hold a password, so that backups have it encrypted.
+    /// Whether it may hold a password, in which case backups encrypt it.
     package let isSecret: Bool
 
     /// Declares one.

@@ -4,10 +4,10 @@ import NodeSupport
 package import RecordStore
 import Vault
 
-/// The providers of a node: how they have answered, and what lies at those that are folders.
+/// The health of a node's storage backends, and the usage of those that are folders.
 package struct StorageReport: Sendable {
     package let providers: [Backend]
-    /// Fragments of a pack, and how many of them give it back.
+    /// Fragments per pack, and how many are needed to rebuild it.
     package let fragments: Int
     package let needed: Int
     /// Free on the disk of the data directory; `nil` where the system does not say.
@@ -23,10 +23,9 @@ package struct StorageReport: Sendable {
         package let isPeer: Bool
         /// Whether its folder can be read, or its newest request was answered.
         package fileprivate(set) var isThere: Bool
-        /// What was counted, of folders.
+        /// Its fragment count and size; only for folders that were scanned.
         package fileprivate(set) var counted: (fragments: Int, bytes: UInt64)?
-        /// Since the start: fragments whose bytes were not what their name says, those that it had
-        /// lost, and calls that failed.
+        /// Counts since startup: corrupt fragments, missing fragments and failed calls.
         package let wrong: Int
         package let missing: Int
         package let failures: Int
@@ -34,7 +33,7 @@ package struct StorageReport: Sendable {
         package let lastFragment: String?
         /// Why the newest call failed.
         package let problem: String?
-        /// Whether fragments leave it for others, and whether none is left.
+        /// Whether it is being drained, and whether that is complete.
         package fileprivate(set) var isDraining = false
         package fileprivate(set) var isDrained = false
         /// `folder` of this machine, `bucket`, or `node` of another member.
@@ -45,7 +44,7 @@ package struct StorageReport: Sendable {
         isPeer ? "node" : isFolder ? "folder" : "bucket"
     }
 
-    /// Files that are counted at one provider: some seconds of looking at most.
+    /// Most files counted per backend, which limits a scan to a few seconds.
     package static let filesMax = 500_000
 
     /// - Parameter counting: looks into folders, which takes some microseconds a file.
@@ -64,7 +63,7 @@ package struct StorageReport: Sendable {
                 lastFragment: standing.lastFragment, problem: standing.problem)
             provider.isDraining = scrub.draining?.providers.contains(standing.name) ?? false
             provider.isDrained = scrub.drained.contains(standing.name)
-            // Whoever counts in a folder that hangs does not come back.
+            // Skip a failing folder, since scanning it could hang.
             if counting, standing.isNear, standing.problem == nil {
                 provider.counted = StorageReport.count(standing.place)
                 provider.isThere = provider.counted != nil

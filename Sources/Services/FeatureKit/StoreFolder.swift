@@ -83,7 +83,7 @@ package final class StoreFolder: Sendable {
     func change(_ name: Identifier, to content: () throws -> [UInt8]?) throws {
         try mirror.withLock { mirror in
             let file = try content().map { try encrypted($0, as: name) }
-            // A replica may remove: what it erases, the primary erases too.
+            // A replica may remove files, because the primary erases the same ones.
             if file != nil, declaration.kind == .shared, mirror?.isPrimary == false {
                 throw NodeError(
                     .unavailable, "this node is a replica; nothing was stored",
@@ -140,7 +140,7 @@ package final class StoreFolder: Sendable {
         try FileSystem.syncParent(of: path)
     }
 
-    /// Has the changes from now on passed to replicas.
+    /// Passes all later changes to replicas.
     package func attach(_ mirror: (any StoreMirror)?) { self.mirror.withLock { $0 = mirror } }
 }
 
