@@ -4,7 +4,7 @@ import RecordStore
 import Synchronization
 
 extension LostVersions {
-    /// Names them in a report, but for those that are gone on purpose.
+    /// Adds a warning to the report for each lost version that was not erased.
     func tell(
         _ report: inout VerificationReport, unless isErased: (_ record: Identifier) throws -> Bool
     ) rethrows {

@@ -5,8 +5,8 @@ import LedgerRuntime
 package import NodeSupport
 
 extension NodeCertificates {
-    /// Certificates that go into proofs. They name no host that is reached (RFC 2606): connections
-    /// are made under others.
+    /// Certificates for proofs. They use a host name under `.invalid` (RFC 2606), so they are not
+    /// valid for connections.
     package static func forProofs(
         _ identity: NodeIdentity, clock: @escaping @Sendable () -> UInt64
     ) throws -> NodeCertificates {
@@ -25,9 +25,8 @@ extension ProofMaker {
             && [UInt8](member.description_p.authority) == identity.authority
     }
 
-    /// What this member's authority says of those whose word a transaction is: of this node, where
-    /// it handed the transaction in, and of the member's people who stamped it. Of others it cannot
-    /// say anything.
+    /// Certificates from this member's authority for a transaction's signers: this node, if it
+    /// submitted the transaction, and this member's people. It cannot certify anybody else.
     func certificates(of found: LedgerReader.Found) throws -> [WireProvenCertificate] {
         var proven = [WireProvenCertificate]()
         if found.submission.node == identity.node {
@@ -39,7 +38,7 @@ extension ProofMaker {
         let authority = try CertificateAuthority(
             certificate: try MemberCertificate(der: identity.authority),
             key: identity.keys.authority)
-        // Certificates know no parts of a second.
+        // Certificate times have whole seconds.
         let moment = Date(timeIntervalSince1970: Double(found.header.timeMs / 1_000))
         var seen = Set<Digest>()
         for id in found.transaction.stamps.map(\.key) where seen.insert(id).inserted {

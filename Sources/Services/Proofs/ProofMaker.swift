@@ -15,7 +15,7 @@ package struct ProofMaker: Sendable {
     package let reader: LedgerReader
     package let publication: Publication
     package let records: Records
-    /// What this member's authority says of this node, for proofs alone.
+    /// This node's certificates, used only in proofs.
     package let nodeCertificates: NodeCertificates
 
     package init(
@@ -40,10 +40,10 @@ package struct ProofMaker: Sendable {
     /// The proof file of one version of a record; of its newest where `version` is `nil`.
     ///
     /// - Parameters:
-    ///   - opening: whether content and secret go along, for whoever may read them.
-    ///   - state: whether what the state holds of the record goes along, which tells whether the
-    ///     version is the newest.
-    ///   - since: an earlier size of the log, from which the proof's checkpoint is to go on.
+    ///   - opening: whether to include the content and its commitment secret.
+    ///   - state: whether to include the record's state entry, which shows whether the version is
+    ///     the newest.
+    ///   - since: an earlier log size from which to prove consistency.
     package func proof(
         of record: Identifier, version: UInt32?, opening: Bool, state: Bool = false,
         since: UInt64? = nil
@@ -84,7 +84,7 @@ package struct ProofMaker: Sendable {
         return ProofFile.bytes(proof)
     }
 
-    /// A version with what opens its commitment, where it may be read.
+    /// A version's content and commitment secret, if it may be read.
     private func opened(
         _ row: VersionRow
     ) async throws -> (content: [UInt8], secret: Digest) {
@@ -98,12 +98,12 @@ package struct ProofMaker: Sendable {
         return (opened.content, opened.secret)
     }
 
-    /// The proof file of what the state holds under a key, also of its holding nothing.
+    /// The proof file for a state entry, or for its absence.
     ///
     /// - Parameters:
     ///   - key: of the entry; `StateEntryKind` makes it.
-    ///   - height: after which block; without it the newest state that a header has the root of.
-    ///     The state of the newest root at or below that height is shown.
+    ///   - height: selects the newest state root at or below this height; `nil` for the newest root
+    ///     in any header.
     ///   - since: as for a record.
     package func proof(
         ofState key: [UInt8], height: UInt64? = nil, since: UInt64? = nil
@@ -117,8 +117,8 @@ package struct ProofMaker: Sendable {
         return ProofFile.bytes(proof)
     }
 
-    /// What every proof rests on: genesis, membership, checkpoint. And whether no membership came
-    /// after that.
+    /// The common part of every proof (genesis, membership, checkpoint), and whether membership is
+    /// unchanged since the checkpoint.
     private func base(
         _ checkpoint: Checkpoint, _ tiles: TileReader, since: UInt64?
     ) throws -> (proof: WireProof, isNewest: Bool) {
@@ -175,19 +175,19 @@ package struct ProofMaker: Sendable {
         let leaf: UInt64
     }
 
-    /// The seal of a transaction's block: the log's leaf after the block's transactions.
+    /// The header leaf of a transaction's block, which follows the block's transactions in the log.
     private func seal(of found: LedgerReader.Found) throws -> Seal {
         Seal(headerBytes: found.headerBytes, leaf: found.header.logSize)
     }
 
     private func genesisSeal() throws -> Seal { try seal(ofBlock: 0) }
 
-    /// The block before each activation: what follows its seal in the log runs the new versions.
+    /// The header leaf of the block before each activation; later leaves use the new versions.
     private func activations() throws -> [Seal] {
         try reader.state.contracts().begun.map { try seal(ofBlock: $0 - 1) }
     }
 
-    /// Its header is there also where the block is not, as on a node that began with a snapshot.
+    /// A block's header leaf. It exists even without the block, as after starting from a snapshot.
     private func seal(ofBlock height: UInt64) throws -> Seal {
         guard let headerBytes = try reader.headerBytes(height) else {
             throw NodeError(.damaged, "the chain has no block \(height)")

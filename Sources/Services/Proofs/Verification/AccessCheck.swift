@@ -4,8 +4,8 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 
-/// Whether the receipts of reads are whole: every batch opens, no number is left out, and the root
-/// on the ledger is theirs.
+/// Checks the audit log: every batch decrypts, no number is missing, and the root on the ledger
+/// matches.
 struct AccessCheck {
     let directory: DataDirectory
     let identity: NodeIdentity
@@ -44,7 +44,7 @@ struct AccessCheck {
         }
         guard let root, let known = Digest(root.root), try !map.had(known) else { return }
         let receipts = try map.head.receipts
-        // Without that mark nobody restored anything: receipts are gone, or are others.
+        // Without the restore marker, a mismatch means that events were removed or altered.
         if FileSystem.exists(directory.accessRestored) {
             report.warn(
                 AccessCheck.part, directory.accessLog,

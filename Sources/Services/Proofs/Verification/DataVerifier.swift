@@ -63,7 +63,7 @@ package struct DataVerifier: Sendable {
         do {
             return try NodeIdentity.open(directory)
         } catch let error as KeyFileError {
-            // Nobody has opened them: that says nothing about the data.
+            // A failure to unlock the keys says nothing about the data.
             if error.isOfOpening { throw error }
             report.damage("keys", error.path, error.message)
         } catch {
@@ -113,8 +113,8 @@ package struct DataVerifier: Sendable {
 }
 
 extension DataVerifier {
-    /// Whether copies of other members' records can be rebuilt. What they are committed to was
-    /// compared when they came.
+    /// Checks that copies of other members' records can be rebuilt. Their commitments were verified
+    /// on arrival.
     private func check(
         _ copies: [HeldCopy], _ inspector: VaultInspector, _ report: inout VerificationReport
     ) async throws {
@@ -129,7 +129,7 @@ extension DataVerifier {
             } catch {
                 let place = "copy of record \(copy.record) version \(copy.version)"
                 if try inspector.keysLeft(of: [locator]).isEmpty { return }
-                // As a crash leaves it, or a backup that is older than the keys.
+                // This happens after a crash, or with a backup that is older than the keys.
                 if error as? VaultError == .unnamed(locator) {
                     report.warn(
                         "records", place,

@@ -2,11 +2,11 @@ import LedgerCore
 import RecordStore
 import Vault
 
-/// Versions whose records were erased: nothing may be left of them, and nothing is missed.
+/// Checks that nothing is left of erased versions, and keeps them from counting as missing.
 struct ErasedCheck {
     /// What the chain committed and nobody erased.
     private(set) var living: [Identifier: CommittedVersion] = [:]
-    /// Records that this node has yet to finish with: keys, rows and packs may be half gone.
+    /// Records whose erasure is unfinished here: keys, rows and packs may be partly gone.
     private(set) var underWay: Set<Identifier> = []
     private var gone: [Identifier: CommittedVersion] = [:]
 

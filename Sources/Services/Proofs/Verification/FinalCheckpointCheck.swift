@@ -22,8 +22,8 @@ struct FinalCheckpointCheck {
         self.checkpoint = checkpoint
     }
 
-    /// Called after each block. The one that reaches the checkpoint's size has left the members and
-    /// the quorum that count for it.
+    /// Called after each block. The checkpoint is checked against the members and quorum in force
+    /// after the block that reaches its size.
     func run(
         after block: ExecutedBlock, _ state: LedgerState, _ report: inout VerificationReport
     ) throws {

@@ -21,7 +21,7 @@ struct IndexCheck {
         }
     }
 
-    /// Those by which the index says that all records are indexed.
+    /// The search parameters for which the index claims to be complete.
     var parameters: SearchParameters { (try? opened.get())?.state.indexedParameters ?? .standard }
 
     /// - Parameter erasing: records of which rows may be there or not.
@@ -95,7 +95,7 @@ struct IndexCheck {
         }
     }
 
-    /// An index that says of no block that it holds it must hold nothing.
+    /// An index without an applied height must be empty.
     private func checkEmpty(_ copy: IndexCopy, _ report: inout VerificationReport) throws {
         var records = 0
         _ = try copy.index.forEachRecord { _ in records += 1 }
@@ -124,7 +124,7 @@ struct IndexCheck {
     /// What is wrong with a record's rows; `nil` where nothing is.
     ///
     /// - Parameters:
-    ///   - isCurrent: whether search rows say what this program reads out of the content.
+    ///   - isCurrent: whether the search rows should match what this release extracts.
     ///   - indexed: entry names of the custom parameters that searches use.
     private static func compare(
         _ record: IndexedRecord, _ expected: [CheckedVersion], isCurrent: Bool,
@@ -134,7 +134,7 @@ struct IndexCheck {
             return "the record is in the index but not on the chain"
         }
         let row = newest.row
-        // Where another record had its id before, it goes by its first locator.
+        // If another record already had its FHIR id, the record uses its first locator as its id.
         let names = [row.fhirID, "\(first.row.locator)"]
         guard record.row.type == row.type, names.contains(record.row.fhirId),
             record.row.version == UInt64(row.version), record.row.locator == row.locator,

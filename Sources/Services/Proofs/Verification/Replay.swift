@@ -25,7 +25,7 @@ struct Replay {
         self.directory = directory
     }
 
-    /// What the blocks lead to.
+    /// The replayed state.
     var state: LedgerState { LedgerState(store: memory) }
 
     private var execution: Execution {
@@ -71,8 +71,8 @@ struct Replay {
         applied.close()
     }
 
-    /// Builds what a node that began with a snapshot began with, and compares the blocks that
-    /// snapshot and chain both have.
+    /// Imports the snapshot that the node started from, if any, and compares the blocks that are in
+    /// both snapshot and chain.
     private mutating func begin(_ records: [ChainRecord], _ report: inout VerificationReport) {
         guard FileSystem.exists(directory.snapshot) else { return }
         let places = Dictionary(uniqueKeysWithValues: records.map { ($0.height, $0) })
@@ -135,7 +135,7 @@ struct Replay {
         try state.erasure(of: record).flatMap { try state.erasure($0) }
     }
 
-    /// Whether this node's member wrote it: other members' records lie with them.
+    /// Whether this node's member wrote it; other members store their own records.
     private func isOwn(_ transaction: UnverifiedTransaction) throws -> Bool {
         try state.authorsMember(transaction.intent.author) == identity.member
     }

@@ -57,13 +57,13 @@ struct StateCheck {
     }
 }
 
-/// The stored entries of one kind beside those that the chain leads to, both in order.
+/// Compares the stored entries of one kind with the replayed ones, both in key order.
 private struct EntryComparison {
     private let expected: [(key: [UInt8], value: [UInt8])]
-    /// Pages of a seal that was begun: some of them may be stored before a block names them.
+    /// Pages of a state root still being computed, which may be stored before a block names them.
     private var ahead: [[UInt8]: [UInt8]] = [:]
-    /// Whether an entry may be gone, by its place: an old version of a page, one that is none, or a
-    /// value that only states before the newest root need.
+    /// For each expected entry, whether it may be absent: an old version of a page, an empty page,
+    /// or a value that only states before the newest root need.
     private var mayLack: [Bool]
     private var position = 0
     private var wrong: [UInt8]?
@@ -108,7 +108,7 @@ private struct EntryComparison {
         return .continue
     }
 
-    /// The first entry that is missing, altered or too many.
+    /// The key of the first missing, altered or extra entry.
     var firstWrong: [UInt8]? {
         if let wrong { return wrong }
         return expected.indices[position...].first { !mayLack[$0] }.map { expected[$0].key }

@@ -35,9 +35,9 @@ package struct VerificationReport: Sendable {
     /// Sealed versions that the ledger does not name, or not yet; each is collected once its window
     /// has ended.
     package var orphans = 0
-    /// Where a node began that did not begin with block 0.
+    /// The snapshot that a node started from.
     package struct Beginning: Hashable, Sendable {
-        /// The state that was taken as the snapshot has it; later blocks were run again.
+        /// The height of the state taken from the snapshot; later blocks were replayed.
         package let stateHeight: UInt64
         /// Blocks before it are known by their headers alone.
         package let firstBody: UInt64

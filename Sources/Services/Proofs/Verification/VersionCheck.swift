@@ -65,15 +65,15 @@ struct VersionCheck {
     }
 }
 
-/// A version that was rebuilt and holds.
+/// A version that was rebuilt and matches its commitment.
 struct CheckedVersion {
     let committed: CommittedVersion
     let row: VersionRow
     let patient: Identifier?
-    /// Whether the index alone says whom it is about.
+    /// Whether an earlier release missed its patient, so that only the index records them.
     let isOverlooked: Bool
     let access: AccessedData
-    /// Digest over what searches find it by: kept instead of the entries, which are many.
+    /// Digest of its search entries, kept instead of them to save memory.
     let entries: Digest
 
     init(committed: CommittedVersion, indexed: IndexedVersion, isOverlooked: Bool) {
