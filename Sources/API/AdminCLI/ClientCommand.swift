@@ -101,7 +101,7 @@ struct ClientAddCommand: AsyncParsableCommand {
     func run() async throws {
         let keys = try keys.map(Self.publicKeys) ?? []
         try file.change { registry in
-            // What people let it do goes on where it is replaced, and not where it was removed.
+            // Replacing a client keeps its grants; removing and re-adding it does not.
             let known = registry.client(id)
             let registration = known == nil ? "\(Fresh.identifier())" : known?.registration
             registry.clients.removeAll { $0.id == id }

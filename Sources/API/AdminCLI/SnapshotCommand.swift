@@ -66,7 +66,7 @@ struct SnapshotExportCommand: AsyncParsableCommand {
             }
         }
         try file.finish()
-        // What a broken connection left out shows here.
+        // Read the file back to detect a truncated download.
         let summary: SnapshotWalk.Summary
         do {
             var walk = try SnapshotWalk(

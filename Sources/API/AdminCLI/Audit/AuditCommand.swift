@@ -129,7 +129,7 @@ struct AuditDiffCommand: AsyncParsableCommand {
         }
     }
 
-    /// The log has another state than a checkpoint that was given: only sizes are refused so.
+    /// The failure for a log that contradicts a given checkpoint; heights are never refused so.
     private static func contradicted(_ code: String, _ message: String) -> CommandFailure {
         let reason: AuditRefusal.Reason =
             code == NodeError.Code.rolledBack.rawValue ? .rolledBack : .fork
@@ -168,7 +168,7 @@ struct AuditPlace {
     }
 }
 
-/// Takes the node's answer apart as it comes.
+/// Parses and checks the node's response as it streams in.
 final class AuditWork: Sendable {
     private let known: AuditDiff.Known
     private let state: Mutex<State>

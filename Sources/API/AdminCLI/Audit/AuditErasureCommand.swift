@@ -90,7 +90,7 @@ struct HolderAnswer: Sendable {
     let nonce: Identifier
     let result: Result<[UInt8], ClientError>
 
-    /// In all, of a server that cannot tell yet.
+    /// Total attempts for a server that cannot answer yet.
     private static let attemptsMax = 2
 
     /// Asks each server, with a nonce of its own.

@@ -3,7 +3,7 @@ import CairnClient
 import FHIR
 import LedgerCore
 
-/// A comparison for a person or a script.
+/// Prints an audit report as text or JSON.
 enum AuditOutput {
     /// Events printed without `--json`; all of them go into the JSON.
     private static let eventsMax = 100

@@ -3,7 +3,7 @@ import CairnClient
 import FHIR
 import LedgerCore
 
-/// A checked certificate for a person or a script.
+/// Prints a verified erasure certificate as text or JSON.
 enum ErasureOutput {
     /// Records printed without `--json`; all of them go into the JSON.
     private static let recordsMax = 100

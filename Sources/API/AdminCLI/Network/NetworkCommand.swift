@@ -172,7 +172,7 @@ enum Admission {
         "\(request.member)  \(request.name)  authority \(request.authorityFingerprint)"
     }
 
-    /// Shows who it is, asks, stamps the command and hands it in.
+    /// Asks for confirmation if `asks`, then signs and submits the admission.
     static func admit(
         _ request: JoinRequest, _ acting: Acting, _ client: CairnHTTPClient, _ wallet: Wallet,
         asks: Bool
@@ -198,7 +198,7 @@ enum Admission {
             return try await acting.act(
                 request.command, status, client, wallet, what, about: about)
         }
-        // One administrator's stamp is enough there, and more are not understood.
+        // Version 1 of the members contract takes exactly one administrator's signature.
         guard acting.out == nil, acting.policy == nil else {
             throw CommandFailure(
                 .refused, "one-stamp",

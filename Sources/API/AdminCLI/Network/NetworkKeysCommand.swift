@@ -33,7 +33,7 @@ struct NetworkKeysCommand: AsyncParsableCommand {
     func run() async throws {
         let asJSON = output.json
         try await server.withClient { client, _ in
-            // The log's own key stands among them, and is trusted for nothing.
+            // Drop the log's own key, which verifiers do not trust.
             let keys = try await client.discover().checkpointKeys.filter {
                 (try? NoteKey(text: $0))?.algorithm == .cosignature
             }

@@ -205,11 +205,10 @@ struct ProposalAnswer: ParsableArguments {
         return digest
     }
 
-    /// Stamps a command of the approvals contract, hands it in, and tells where the proposal
-    /// stands.
+    /// Signs and submits a command of the approvals contract, and prints the proposal's status.
     ///
-    /// - Parameter lastsMs: how long the stamp holds, from `nowMs` on. One that holds a moment
-    ///   longer than the proposal's policy has time counts for nothing.
+    /// - Parameter lastsMs: how long the signature is valid from `nowMs`. It does not count if that
+    ///   extends past the deadline of the proposal's policy.
     func give(
         _ command: [UInt8], _ client: CairnHTTPClient, _ wallet: Wallet,
         nowMs: UInt64? = nil, lastsMs: UInt64 = StampBuilder.afterMs

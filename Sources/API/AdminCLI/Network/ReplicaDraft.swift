@@ -23,7 +23,7 @@ struct ReplicaDraft {
     /// Some thousand nodes.
     private static let addressBytesMax = 4 << 20
 
-    /// Checks all that could keep the replica from working, and draws its keys.
+    /// Checks the replica's prerequisites, generates its keys and creates the draft.
     init(of source: DataDirectory, at target: DataDirectory) throws {
         (self.source, self.target) = (source, target)
         draft = DataDirectory("\(target.path).adding-\(node)")

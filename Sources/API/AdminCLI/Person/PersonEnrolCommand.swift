@@ -46,7 +46,7 @@ struct PersonEnrolCommand: AsyncParsableCommand {
         guard walletPublic != nil || !key.isEmpty || !role.isEmpty else {
             throw ValidationError("specify --wallet-public, or --role for a person without a key")
         }
-        // Whoever has a key has an id: it stands in their wallet.
+        // The person's id is in the wallet that holds the key, so it cannot be generated here.
         guard key.isEmpty || person != nil else { throw ValidationError("--key requires --person") }
         if let person { _ = try PeopleChange.person(person) }
         guard key.allSatisfy({ KeyText.parse($0) != nil }) else {

@@ -115,7 +115,7 @@ struct PersonRevokeKeyCommand: AsyncParsableCommand {
         let (change, person) = (change, try PeopleChange.person(person))
         try await change.server.withClient { client, wallet in
             let command = PeopleCommand.revokeKey(person: person, key: key)
-            // Before version 3 it takes an administrator, also for one's own.
+            // Before version 3, revoking even one's own key requires an administrator.
             let status = try await client.contracts(channel: change.channel.channel)
             try await change.hand(
                 in: command, client, wallet, version: status.runs("people", 3) ? 3 : nil)

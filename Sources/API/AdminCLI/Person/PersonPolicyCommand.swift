@@ -108,11 +108,10 @@ struct PersonPolicyCommand: AsyncParsableCommand {
         }
     }
 
-    /// As `Tier` counts them.
+    /// Indexed by `Tier`'s raw value.
     private static let tiers = ["token", "bound", "key"]
 
-    /// Says anew what an option names, and nothing else: what protects patients does not end
-    /// because somebody speaks of another thing.
+    /// Changes only the settings that were specified, so that no protection is lost by omission.
     private func change(_ policy: inout WireAccessPolicy) throws {
         if let treatingOnly { policy.needsRelationship = treatingOnly }
         if let silenceSeconds { policy.staleMs = UInt64(silenceSeconds) * 1_000 }
@@ -128,7 +127,7 @@ struct PersonPolicyCommand: AsyncParsableCommand {
         }
     }
 
-    /// Days for all laws, and others for some, by their codes.
+    /// Parses `--delay-duties`: the default delay in days, and overrides by statute code.
     static func delays(_ text: String) throws -> (days: UInt32, others: [WireDutyDelay]) {
         var days: UInt32?
         var others: [String: UInt32] = [:]
@@ -161,7 +160,7 @@ struct PersonPolicyCommand: AsyncParsableCommand {
 }
 
 extension CairnHTTPClient {
-    /// What the member of who asks demands of its staff.
+    /// The staff access policy of the caller's member.
     fileprivate func ownPolicy() async throws -> WireAccessPolicy {
         let answer = try await send(ClientRequest(.get, "/api/v1/people/me"))
         let text = try JSONDocument(parsing: answer.body).root["memberPolicy"]?.string

@@ -2,8 +2,8 @@ import CLIKit
 import CairnClient
 
 extension PeopleChange {
-    /// Hands in a word about an attribute, by the version that knows authorities where the ledger
-    /// runs it.
+    /// Submits an attribute grant or revocation, using version 4, which supports authorities, if it
+    /// is active.
     func vouch(_ command: PeopleCommand, for name: String) async throws {
         let change = self
         try await server.withClient { client, wallet in

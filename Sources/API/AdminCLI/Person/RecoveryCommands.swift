@@ -128,10 +128,10 @@ struct PersonRecoverCommand: AsyncParsableCommand {
 }
 
 extension PeopleChange {
-    /// How long the others have.
+    /// How long the others have to approve.
     private static let proposalLastsMs: UInt64 = 7 * 86_400_000
 
-    /// Has a command wait for the stamps of others.
+    /// Submits a command as a proposal for others to sign.
     func propose(
         _ command: PeopleCommand, _ client: CairnHTTPClient, _ wallet: Wallet
     ) async throws {

@@ -52,7 +52,7 @@ struct SecretsProtectCommand: AsyncParsableCommand {
     @OptionGroup package var keys: KeyOptions
     @OptionGroup package var output: OutputOptions
 
-    /// The node looks several times a second.
+    /// Ample, since the node polls several times a second.
     private static let waitMs = 10_000
 
     init() {}
@@ -94,7 +94,7 @@ struct SecretsProtectCommand: AsyncParsableCommand {
             [("protection", protection.name)])
     }
 
-    /// Until the node that runs has taken the new root secret over.
+    /// Waits until the running node has picked up the new root secret.
     private static func wait(_ directory: DataDirectory) async throws {
         let end = ContinuousClock.now + .milliseconds(waitMs)
         while try directory.keysFile.isHandedOver() {

@@ -96,7 +96,7 @@ struct SecretsRotateCommand: AsyncParsableCommand {
         }
     }
 
-    /// Waits until the node is done, and gives it what it needs, each once.
+    /// Waits for the rotation, submitting each ledger command that the node needs once.
     private static func wait(
         _ renewal: KeyRenewal, _ give: (KeyRenewal.Need) async throws -> Void
     ) async throws {

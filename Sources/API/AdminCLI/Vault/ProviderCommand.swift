@@ -152,7 +152,7 @@ struct ProviderDrainCommand: AsyncParsableCommand {
     init() {}
 
     private static let pauseMilliseconds = 200
-    /// After this no node runs, or it cannot take the file in.
+    /// If draining has not begun by then, no node is running or it refused the file.
     private static let waitSeconds = 15
 
     func run() async throws {

@@ -10,7 +10,7 @@ struct QRCode {
     /// Light modules around a code, without which readers do not find it (ISO/IEC 18004).
     private static let margin = 4
 
-    /// `nil` where the text has no room in one code. Digits and capital letters take the least.
+    /// `nil` if the text does not fit in one code. Digits and capitals are the most compact.
     init?(_ text: String) {
         // A quarter of it may be lost: paper is folded, and gets wet.
         guard let code = QRcode_encodeString(text, 0, QR_ECLEVEL_Q, QR_MODE_8, 1) else {

@@ -16,7 +16,7 @@ struct WalletRestoreCommand: ParsableCommand {
                 + CommandStatus.discussion(
                     examples: "  cairn wallet restore scanned.txt --out ada.wallet --passphrase"))
 
-    /// A wallet with all the keys that it can have takes a tenth of it.
+    /// Ten times the size of a wallet with the most keys.
     private static let fileBytesMax = 16 * 1024
 
     @Argument(help: "The file with the digits.")

@@ -78,7 +78,7 @@ enum KeyText {
         "\(key.scheme.name):\(Base64.encodeURL(key.bytes))"
     }
 
-    /// The key as others' software names it.
+    /// The key's `did:key` identifier.
     static func did(_ key: WalletPublicKey) -> String? {
         parse(text(key)).flatMap { DIDKey.text($0.scheme, $0.bytes) }
     }
@@ -97,7 +97,7 @@ enum KeyText {
         case "webauthn": scheme = .webauthn
         default: return nil
         }
-        // A passkey without its page would never hold.
+        // A passkey cannot be verified without its relying party.
         guard (party != nil) == (scheme == .webauthn) else { return nil }
         return try? PublicKey(scheme: scheme, bytes: bytes, relyingParty: party)
     }
