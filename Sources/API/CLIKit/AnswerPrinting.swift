@@ -25,7 +25,7 @@ package enum AnswerPrinting {
             case .array:
                 lines += array(name, value, indent: indent)
             case .string:
-                // A note is several lines of its own.
+                // Multi-line values, such as a signed note, are indented below their name.
                 let parts = (value.string ?? "").split(separator: "\n").map(String.init)
                 if parts.count > 1 {
                     lines.append("\(space)\(name):")
@@ -47,7 +47,7 @@ package enum AnswerPrinting {
             let words = elements.map { $0.string ?? String(decoding: $0.rawBytes, as: UTF8.self) }
             return ["\(space)\(name): \(words.isEmpty ? "none" : words.joined(separator: ", "))"]
         }
-        // Each under the name, its first line marked.
+        // List the objects below the name, each starting with a dash.
         return ["\(space)\(name):"]
             + elements.flatMap { element in
                 let inner = lines(element, indent: indent + 4)

@@ -101,7 +101,7 @@ package struct CommandFailure: Error, Sendable, Hashable {
     }
 }
 
-/// Ends a command with a status after it has told all there is to tell.
+/// Ends a command with a status, without printing an error.
 package struct QuietExit: Error {
     package let status: CommandStatus
 
@@ -112,7 +112,7 @@ package struct QuietExit: Error {
 }
 
 extension CommandFailure {
-    /// Does something with a node's folder, and tells its errors as the commands for backups do.
+    /// Runs `body`, converting a `NodeError` as the backup commands do.
     package static func telling<Result>(_ body: () throws -> Result) throws -> Result {
         do { return try body() } catch let error as NodeError {
             throw CommandFailure(backup: error)
@@ -121,8 +121,7 @@ extension CommandFailure {
 }
 
 extension CommandFailure {
-    /// What stops a backup or a restore: damage is a failed check, all else can be mended by
-    /// another command line.
+    /// Converts a backup or restore error: damage is a failed check, anything else a usage error.
     package init(backup error: NodeError) {
         self.init(
             error.code == .damaged ? .checkFailed : .usage, error.code.rawValue, error.message,

@@ -19,8 +19,8 @@ package enum CommandAudience: String, Sendable, CaseIterable {
 
 /// What this program consists of.
 package enum Installation {
-    /// The software's version, said here only: by `--version`, by what a server says of itself, and
-    /// as the release that an activation names.
+    /// The software's version, defined only here. `--version`, the server's discovery documents and
+    /// contract activations use it.
     package static let release = "0.6.0"
 
     /// The features of the running command. The argument parser makes commands without arguments,

@@ -10,7 +10,7 @@ package enum CommandRun<Root: ParsableCommand> {
         let status = await Installation.$current.withValue(features) {
             await carryOut(arguments, asJSON: asJSON)
         }
-        // A file that is cut off must not pass for a whole one.
+        // Fail if writing the output failed, so that truncated output is not taken for complete.
         guard status == .done, let failure = Output.failure else { return status }
         return tell(failure, asJSON: asJSON)
     }
@@ -54,7 +54,7 @@ package enum CommandRun<Root: ParsableCommand> {
         let names = Root.configuration.subcommands.map { $0._commandName }
         let name = arguments.first.flatMap { names.contains($0) ? $0 : nil }
         let help = name.map { "`cairn \($0) --help`" } ?? "`cairn --help`"
-        // The parser's lists come in lines.
+        // Join the parser's multi-line lists into one line.
         var message = Root.message(for: error).split(whereSeparator: \.isNewline)
             .map { String($0.drop { $0 == " " }) }.joined(separator: " ")
         if name == nil, let first = arguments.first, !first.hasPrefix("-") {

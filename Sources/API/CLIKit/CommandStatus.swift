@@ -1,11 +1,11 @@
 /// How a command ended.
 package enum CommandStatus: Int32, Sendable {
     case done = 0
-    /// What was asked to be checked does not hold.
+    /// A verification failed.
     case checkFailed = 1
     /// The command line, or a file that it names, cannot be used.
     case usage = 2
-    /// The server will not.
+    /// The server refused the request.
     case refused = 3
     /// Nobody answers, or the server failed.
     case server = 4

@@ -4,7 +4,8 @@ package import Identity
 package import LedgerCore
 
 extension ConsentAct {
-    /// Stamps it, also by a witness, and hands it in; gives the transaction's id.
+    /// Signs it, with the witness's wallet too if given, and submits it. Returns the transaction
+    /// id.
     package func submit(
         _ client: CairnHTTPClient, _ wallet: Wallet, witness: String?, _ channel: String
     ) async throws -> Digest {

@@ -9,14 +9,14 @@ import Synchronization
     package import Darwin
 #endif
 
-/// A large file on its way to disk: under its name once it is whole and durable.
+/// Streams a large file to disk, giving it its final name only once it is complete and durable.
 package final class FileStreaming: Sendable {
     private let path: String
     private let draft: String
     private let replaces: Bool
     private let descriptor: Mutex<CInt>
 
-    /// Begins it.
+    /// Creates the temporary file.
     ///
     /// - Parameter replaces: whether it takes the place of a file of that name; without it there
     ///   must be none.
@@ -27,7 +27,7 @@ package final class FileStreaming: Sendable {
             throw CommandFailure.usage(
                 "\(path) already exists", hint: "choose another path, or move the existing file")
         }
-        // A device such as /dev/null would be gone for everybody on this machine.
+        // Renaming over a device such as /dev/null would remove it for the whole system.
         guard !isThere || status.st_mode & S_IFMT == S_IFREG else {
             throw CommandFailure.usage(
                 "\(path) is not a regular file and cannot be replaced", hint: "choose another path")
@@ -60,7 +60,7 @@ package final class FileStreaming: Sendable {
 
     /// Makes it durable and gives it its name.
     ///
-    /// - Parameter linking: gives a file a second name.
+    /// - Parameter linking: creates a hard link.
     package func finish(
         linking: (UnsafePointer<CChar>, UnsafePointer<CChar>) -> CInt = link
     ) throws {
@@ -79,7 +79,7 @@ package final class FileStreaming: Sendable {
     ) -> Bool {
         if replaces { return rename(draft, path) == 0 }
         if linking(draft, path) == 0 { return true }
-        // The file systems of sticks know one name for each file.
+        // Fall back to rename on file systems without hard links, as on USB sticks.
         return errno != EEXIST && access(path, F_OK) != 0 && rename(draft, path) == 0
     }
 
@@ -102,7 +102,7 @@ package final class FileStreaming: Sendable {
     }
 }
 
-// The C library's, beside functions of the same names above.
+// Wrappers for the C functions that the methods above shadow.
 private func openFile(_ path: String, _ flags: CInt, _ mode: mode_t) -> CInt {
     open(path, flags, mode)
 }

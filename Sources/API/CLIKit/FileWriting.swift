@@ -3,9 +3,9 @@ import Identity
 
 /// Files that commands write and read: whole or not at all.
 package enum FileWriting {
-    /// Writes over whatever file is there, but for secret keys.
+    /// Replaces any existing file, unless that contains secret keys.
     ///
-    /// - Parameter isPrivate: it tells of a patient, and is for its owner alone.
+    /// - Parameter isPrivate: makes the file readable only by its owner, as for patient data.
     package static func write(_ bytes: [UInt8], to path: String, isPrivate: Bool = false) throws {
         guard !SecretFile.hasKeys(path) else {
             throw CommandFailure.usage(

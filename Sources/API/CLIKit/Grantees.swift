@@ -12,8 +12,7 @@ package struct Grantee: Sendable {
     package let name: String
     /// The member where they are.
     package let member: Identifier
-    /// What they are: roles and attributes of people, with who vouches for these; how many are in a
-    /// team.
+    /// Descriptions: a person's roles and attested attributes, or a team's size.
     package let words: [String]
 
     /// `nil` where the resource is not as the directory writes it.
@@ -79,9 +78,9 @@ extension CairnHTTPClient {
         return found
     }
 
-    /// The one person or care team that a part of their name means.
+    /// The one person or care team that matches a partial name.
     ///
-    /// - Parameter member: where they are; `nil`: at the caller's, or else wherever.
+    /// - Parameter member: the member to search; `nil` for all, preferring the caller's.
     package func grantee(
         named name: String, isTeam: Bool, at member: Identifier?
     ) async throws -> Grantee {
@@ -106,7 +105,7 @@ extension CairnHTTPClient {
         return found[0]
     }
 
-    /// The member of who asks.
+    /// The caller's member.
     package func ownMember() async throws -> Identifier {
         let answer = try await send(ClientRequest(.get, "/api/v1/people/me"))
         let root = try JSONDocument(parsing: answer.body).root

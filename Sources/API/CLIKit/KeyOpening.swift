@@ -2,7 +2,7 @@ package import ArgumentParser
 import Identity
 package import NodeSupport
 
-/// Who opens a node's keys: an option of the commands that work on its folder.
+/// The option for unlocking a node's keys, for commands that work on its data directory.
 package struct KeyOptions: ParsableArguments {
     @Option(
         help: """
@@ -19,7 +19,7 @@ package struct KeyOptions: ParsableArguments {
 }
 
 extension DataDirectory {
-    /// A node's folder, and where passphrase or PIN comes from should its keys be under one.
+    /// A node's data directory, with the source of the passphrase or PIN for its keys.
     package static func ofNode(_ path: String, secretsFrom file: String? = nil) -> DataDirectory {
         var directory = DataDirectory(path)
         let file = file ?? Environment.value("CAIRN_SECRETS_FROM")
@@ -28,7 +28,7 @@ extension DataDirectory {
     }
 }
 
-/// Asks for what opens a node's keys.
+/// Prompts for the passphrase or PIN of a node's keys.
 package enum KeyOpening {
     static func typed(_ prompt: String) throws -> String {
         try WalletOpening.typed(
@@ -39,7 +39,7 @@ package enum KeyOpening {
                 """)
     }
 
-    /// What is to open them from now on.
+    /// Prompts for a new passphrase or PIN.
     package static func typedNew(_ prompt: String) throws -> String {
         try WalletOpening.typed(
             prompt, for: "a new passphrase or PIN is needed",

@@ -2,7 +2,7 @@ import ArgumentParser
 
 /// Options whose value is a list.
 package enum OptionList {
-    /// What stands between commas. An empty list would narrow nothing, and permit everything.
+    /// The comma-separated values. An empty list is refused, because it would permit everything.
     package static func parts(_ text: String?) throws -> [String] {
         guard let text else { return [] }
         let parts = text.split(separator: ",").map(String.init)

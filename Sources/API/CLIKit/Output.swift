@@ -21,7 +21,7 @@ package enum Output {
     /// JSON on lines of its own.
     package static func json(_ bytes: [UInt8]) { raw(TerminalText.json(bytes) + [0x0a]) }
 
-    /// To stderr, as it is: whoever calls has escaped what came from elsewhere.
+    /// Writes to stderr unescaped; the caller must escape untrusted text.
     package static func error(_ text: String) { write(STDERR_FILENO, Array(text.utf8)) }
 
     package static var isTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
@@ -32,11 +32,11 @@ package enum Output {
 
     private static let isLeft = Atomic(false)
 
-    /// Whether nobody reads standard output any more, as in `cairn search … | head`: whoever only
-    /// shows something can stop.
+    /// Whether the reader has closed standard output, as in `cairn search … | head`, so that a
+    /// command that only prints can stop.
     package static var isUnread: Bool { isLeft.load(ordering: .relaxed) }
 
-    /// Why a part of the output is missing where it went; `nil` where it is all there.
+    /// The failure if writing to standard output failed; otherwise `nil`.
     static var failure: CommandFailure? {
         let code = problem.load(ordering: .relaxed)
         guard code != 0 else { return nil }
@@ -62,7 +62,7 @@ package enum Output {
         }
     }
 
-    /// Where nobody reads any more, nothing is missing.
+    /// Records a write error. A closed pipe or descriptor is not a failure.
     private static func note(_ code: CInt) {
         switch code {
         case EPIPE: isLeft.store(true, ordering: .relaxed)

@@ -11,7 +11,7 @@ package struct PeopleChange: ParsableArguments {
 
     package init() {}
 
-    /// Stamps the command and hands it in.
+    /// Signs and submits the command.
     package func submit(_ command: PeopleCommand) async throws {
         try await server.withClient { client, wallet in
             try await hand(in: command, client, wallet)
@@ -19,8 +19,8 @@ package struct PeopleChange: ParsableArguments {
     }
 
     /// - Parameters:
-    ///   - version: of the contract, where another one than the command's first is meant.
-    ///   - about: what else to tell.
+    ///   - version: the contract version, if not the command's default.
+    ///   - about: extra fields to print.
     package func hand(
         in command: PeopleCommand, _ client: CairnHTTPClient, _ wallet: Wallet,
         version: UInt32? = nil, about: [(String, String)] = []

@@ -1,7 +1,6 @@
 import Synchronization
 
-/// Shows on stderr how far something long has come: on one line of a terminal, else when it
-/// changes.
+/// Shows progress on stderr: in place on a terminal, otherwise one line per change.
 package final class PercentDisplay: Sendable {
     private let what: String
     private let isSilent: Bool

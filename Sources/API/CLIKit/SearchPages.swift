@@ -12,9 +12,9 @@ package struct SearchPages {
     private var included: Set<String> = []
     /// What the server says of the search itself.
     private var warnings: [String] = []
-    /// The first page's.
+    /// The first page's links.
     private var links: [[UInt8]]?
-    /// Those without the one to the next page.
+    /// The same links without `next`.
     private var ownLinks: [[UInt8]] = []
     private var hasNext = false
 
@@ -69,14 +69,14 @@ package struct SearchPages {
             writer.key("total")
             writer.raw(total.utf8)
         }
-        // Nothing comes after all of the pages.
+        // A bundle of all pages has no `next` link.
         array("link", isWhole ? ownLinks : links ?? [], &writer)
         array("entry", entries, &writer)
         writer.endObject()
         Output.json(writer.bytes)
     }
 
-    /// That there is more than was shown; `nil` where that is all.
+    /// The note that more results exist; `nil` if all were shown.
     var note: String? {
         guard hasNext else { return nil }
         return total.map { "\(shown) of \($0) shown; --all shows the rest" }
@@ -109,7 +109,7 @@ package struct SearchPages {
 
 /// A resource on one line: type and id, a date, a few words.
 enum ResourceLine {
-    /// Characters of the words.
+    /// Longest description, in characters.
     static let textMax = 80
 
     static func text(_ resource: JSONView) -> String {
@@ -130,7 +130,7 @@ enum ResourceLine {
         for name in ["period", "effectivePeriod", "performedPeriod", "billablePeriod"] {
             if let date = resource[name]?["start"]?.string { return String(date.prefix(10)) }
         }
-        // `_elements` may have left the date out, and this one would be taken for it.
+        // `_elements` may have omitted the date, and `lastUpdated` would be mistaken for it.
         let isSubset = resource["meta"]?["tag"]?.elements.contains {
             $0["code"]?.string == "SUBSETTED"
         }

@@ -3,7 +3,7 @@ import Contracts
 
 /// Classes of sensitive data, as options name them.
 package enum SensitivityOption {
-    /// `none` says that there are none; an empty text is a script's variable that was not set.
+    /// Parses a list of classes, or `none`. Empty text is refused: it may be an unset variable.
     package static func bits(_ text: String) throws -> UInt32 {
         let words = text == "none" ? [] : text.split(separator: ",").map(String.init)
         let codes = Set(words).sorted()

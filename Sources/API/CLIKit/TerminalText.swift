@@ -24,7 +24,7 @@ package enum TerminalText {
             }
         }
         guard text.isEmpty || !isPlain else { return text }
-        // A quotation mark stands between two quoted parts.
+        // Escape each single quote as '\''.
         let parts = text.split(separator: "'", omittingEmptySubsequences: false)
         return "'" + parts.joined(separator: #"'\''"#) + "'"
     }

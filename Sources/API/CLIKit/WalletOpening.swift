@@ -19,8 +19,7 @@ package enum WalletOpening {
         return try file.unlock(passphrase: try passphrase("passphrase of \(path): "))
     }
 
-    /// Somebody else's, who is there. Where CAIRN_PASSPHRASE is that of whoever runs the command,
-    /// the other one types theirs.
+    /// Opens another person's wallet. If CAIRN_PASSPHRASE does not fit, prompts them for theirs.
     static func openOther(_ path: String) throws -> Wallet {
         do {
             return try open(path)
@@ -51,7 +50,7 @@ package enum WalletOpening {
     /// Reads a line from the terminal itself, without echo.
     ///
     /// - Parameters:
-    ///   - what: cannot be opened where nobody can be asked.
+    ///   - what: the start of the error message if there is no terminal.
     ///   - hint: what to do then.
     package static func typed(
         _ prompt: String, for what: String = "the wallet is locked",

@@ -5,10 +5,10 @@ import FHIR
 package import Identity
 import LedgerCore
 
-/// What the commands share that concern the whole ledger: the majority of the members decides.
+/// Options and submission for commands that need a majority of the members.
 ///
-/// With one member the wallet's stamp suffices. With more, the act waits on the ledger as a
-/// proposal; where the ledger does not run approvals yet, its stamps are collected in a file.
+/// With one member the wallet's signature suffices. With more, the command waits on the ledger as a
+/// proposal or, if the approvals contract is not active, its signatures are collected in a file.
 package struct Acting: ParsableArguments {
     @Option(
         help: "With several members: collect their signatures in this file, within nine minutes.")
@@ -39,12 +39,12 @@ package struct Acting: ParsableArguments {
         }
     }
 
-    /// Stamps a command, and brings it about or on its way.
+    /// Signs a command, then submits it, proposes it or writes it to `--out`.
     ///
     /// - Parameters:
-    ///   - contract: whose command it is, and of which version.
-    ///   - what: what is said once it is done.
-    ///   - about: more members of the answer in JSON.
+    ///   - contract: the command's contract and version.
+    ///   - what: the success message.
+    ///   - about: extra fields of the JSON output.
     package func act(
         _ command: [UInt8], of contract: (name: String, version: UInt32) = ("members", 2),
         _ status: ContractsStatus, _ client: CairnHTTPClient, _ wallet: Wallet,
@@ -122,10 +122,10 @@ package enum PolicyOption {
         days`, counted from one minute before the proposal to allow for clock skew.
         """
 
-    /// Time that others have at least, in ms.
+    /// The minimum time that others must have to sign, in ms.
     private static let leastMs: UInt64 = 60_000
 
-    /// The policy that a text asks for; says at which place it cannot be read.
+    /// Parses a policy; a syntax error gives its position.
     ///
     /// - Parameter name: what the text is called in an error.
     package static func read(

@@ -11,7 +11,7 @@ package enum EtcdEndpoints {
             var url = text.lowercased().drop(while: \.isWhitespace)
             while url.last?.isWhitespace == true || url.last == "/" { url.removeLast() }
             guard Consensus.isEndpoint(String(url)) else {
-                // Not repeated: it may hold a password.
+                // Do not echo the URL, which may contain a password.
                 throw CommandFailure.usage(
                     "etcd endpoint \(endpoints.count + 1) is not of the form https://host:port",
                     hint: "separate URLs with commas, and leave out paths and user names")

@@ -13,7 +13,7 @@ package final class FragmentClients: Sendable {
 
     package init(hosts: [String]) { self.hosts = hosts }
 
-    /// As the node asks for them.
+    /// The transport that the node uses to reach them.
     package var peers: FragmentPeers { FragmentPeers { [self] in try way(to: $0, $1, $2) } }
 
     /// Runs `body`, then closes all connections.

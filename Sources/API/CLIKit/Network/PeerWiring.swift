@@ -4,7 +4,7 @@ package import Identity
 package import LedgerCore
 package import NodeSupport
 
-/// Ties the node, which knows no network, to the client that speaks to other nodes.
+/// Connects the node, which has no networking code, to the peer client.
 package enum PeerWiring {
     /// The certificates of somebody who is not on the ledger yet.
     package static func certificates(
@@ -20,7 +20,7 @@ package enum PeerWiring {
         return names.isEmpty ? ["localhost"] : names
     }
 
-    /// The certificates that a node shows, as its keys are.
+    /// A node's certificates, issued with its current keys.
     package static func certificates(_ identity: NodeIdentity, hosts: [String]) throws
         -> NodeCertificates
     {
