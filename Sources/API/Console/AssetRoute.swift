@@ -23,7 +23,7 @@ extension Handlers {
             isKnown
             ? Response.empty(.notModified, headers: headers)
             : Response.bytes(file.bytes, mediaType: file.mediaType, headers: headers)
-        // Asked for again each time, and answered with 304: a new version counts at once.
+        // Always revalidated (304), so that a new version takes effect at once.
         response.headers[.cacheControl] = "no-cache"
         return Response.guarded(response)
     }

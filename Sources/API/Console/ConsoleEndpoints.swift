@@ -7,7 +7,7 @@ import SignIn
 /// The console's own pages.
 package enum ConsoleEndpoints: EndpointProvider {
     package static let endpoints: [Endpoint] = [
-        // To a stranger's browser the start page is the log-in page.
+        // An unauthenticated browser gets the log-in page here.
         Endpoint(
             .get, "/", name: "home", permission: .everyone, traits: [.page], documentation: .home
         ) { try await $0.home($1) },

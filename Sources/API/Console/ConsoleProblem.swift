@@ -6,17 +6,17 @@ package import Identity
 import NodeSupport
 import SignIn
 
-/// Failures of pages, in the words of the error and in the page's form.
+/// Renders errors as console pages.
 package enum ConsoleProblem {
-    /// Whether somebody looks at a page, who should not get JSON.
+    /// Whether a browser is requesting a page, and so should get HTML instead of JSON.
     package static func isPage(_ request: Request, _ target: RequestTarget, _ routes: RouteTable)
         -> Bool
     {
         isPage(request, target, routes, isStart: false)
     }
 
-    /// Whether a browser comes to the start page, which logs strangers in. Any other program gets
-    /// the 401 of every path.
+    /// Whether a browser is requesting the start page, which shows the login form. Other
+    /// unauthenticated clients get 401, as for any path.
     package static func isStartPage(
         _ request: Request, _ target: RequestTarget, _ routes: RouteTable
     ) -> Bool {
@@ -32,7 +32,7 @@ package enum ConsoleProblem {
                 return false
             }
         case .unknown:
-            // A mistyped address; the paths of the interfaces answer programs.
+            // A mistyped URL gets a page, unless it is under an API prefix.
             let isOfPrograms = ["/fhir", "/directory", "/api", "/assets", "/peer", "/."].contains {
                 target.path.hasPrefix($0)
             }
@@ -47,7 +47,7 @@ package enum ConsoleProblem {
 
     /// The page in place of an answer that an API's client would get.
     ///
-    /// - Parameter sections: how to see what is asked for all the same.
+    /// - Parameter sections: other ways to get access.
     package static func page(
         _ error: any Error, _ answer: Response, _ outcome: Authenticator.Outcome?,
         network: String, accountLink: String?, sections: [PageSection], requestID: String,
@@ -90,8 +90,8 @@ package enum ConsoleProblem {
 }
 
 extension Handlers {
-    /// What stands on the page of a patient that is refused. It knows the address alone, and so is
-    /// the same whether there is somebody or not.
+    /// The sections of a refused patient page. They depend only on the URL, so they do not reveal
+    /// whether the patient exists.
     package func refusalSections(at target: RequestTarget, for caller: Caller?) -> [PageSection] {
         guard case .found(let route, let arguments) = routes.match(.get, path: target.path),
             route.operation == "patientPage", let id = arguments.first

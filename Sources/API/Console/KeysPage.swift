@@ -9,13 +9,13 @@ import LedgerCore
 import LedgerRuntime
 import SignIn
 
-/// GET /keys: with what somebody stamps, and who helps when it is lost.
+/// GET /keys: a person's signing keys and recovery plan.
 extension Handlers {
     func ownKeys(_ call: Call) async throws -> Response {
         try requireNoQuery(call)
         let person = try ledgerPerson(call)
         let stamping = try Stamping(person, node)
-        // Keys are removed here also where the list of applications cannot be read.
+        // Keys must be removable even if the list of applications cannot be read.
         let applications = (try? lastingApplications(of: person.id)) ?? []
         let nowMs = clock()
         let page = await page(call, title: "Your keys", kind: "keys")
@@ -76,7 +76,7 @@ enum KeysPage {
         }
     }
 
-    /// What goes on while somebody is away, where there is anything.
+    /// The applications with offline access, if there are any.
     static func write(_ applications: [Handlers.LastingApplication], to html: inout HTML) {
         guard !applications.isEmpty else { return }
         html.element("h2", "Applications with access while you are logged out")
@@ -110,7 +110,7 @@ enum KeysPage {
         }
     }
 
-    /// For devices without passkeys, and what somebody should know before they take it.
+    /// The browser-key option for devices without passkeys, with its warning.
     static func writeBrowserKey(_ html: inout HTML) {
         html.element("details") { html in
             html.element("summary", "No passkey on this device?")
@@ -128,7 +128,7 @@ enum KeysPage {
         }
     }
 
-    /// What happens when all of them are lost.
+    /// Describes how the person recovers from losing all keys.
     static func sentence(_ person: WirePersonState, nowMs: UInt64) -> String {
         let next = FHIRTime.minute(Int64(clamping: person.nextRecoveryMs))
         let changes =

@@ -12,7 +12,7 @@ import NodeSupport
 import RecordStore
 import Replication
 
-/// GET /network: who keeps the ledger together, how far each has cosigned, where fragments lie.
+/// GET /network: the members, how far each has cosigned, and this node's storage.
 extension Handlers {
     func network(_ call: Call) async throws -> Response {
         try requireNoQuery(call)
@@ -51,8 +51,8 @@ extension Handlers {
             })
     }
 
-    /// Fragments are counted for whoever looks after the node, and no other request waits for the
-    /// seconds that this may take.
+    /// Counts fragments only for administrators and auditors, on a separate thread because that may
+    /// take seconds.
     private func storage(for caller: Caller) async -> StorageReport {
         let home = node.identity.member
         let isTheirs =
@@ -64,7 +64,7 @@ extension Handlers {
         }
     }
 
-    /// The blocks before a height and at it, as their events tell of them, the oldest first.
+    /// The newest blocks up to a height, oldest first, in the JSON of block events.
     private func newestBlocks(to height: UInt64) throws -> [UInt8] {
         let first = height - min(height, NetworkPage.blocksShown - 1)
         let blocks = try (first...height).map { height in
@@ -221,7 +221,7 @@ enum NetworkPage {
             + (provider.jurisdiction.map { " (\($0))" } ?? "")
     }
 
-    /// When all fragments were looked over, and what was found.
+    /// The time and findings of the last scrub.
     private static func scrub(_ html: inout HTML, _ scrub: ScrubReport) {
         if let round = scrub.last, let endedMs = round.endedMs {
             let found = round.counts.filter {

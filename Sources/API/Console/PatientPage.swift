@@ -11,7 +11,7 @@ import LedgerRuntime
 import RecordStore
 import SignIn
 
-/// GET /patients/{id}: the answer first, then the frame that the timeline is drawn into.
+/// GET /patients/{id}: the summary, then the frame that the timeline is drawn into.
 extension Handlers {
     func patientPage(_ call: Call) async throws -> Response {
         try requireNoQuery(call)
@@ -95,7 +95,7 @@ extension Handlers {
 
 /// The parts of the page.
 enum PatientPage {
-    /// Where copies come from whose custodian's node is away, and what else it keeps.
+    /// The notice that this is an emergency data set, with what the full record contains.
     static func words(_ note: WireEmergencyNote) -> String {
         let all = note.manifest.map { "\($0.count) \($0.type)" }.joined(separator: ", ")
         return "That organisation's node is not responding. This is its emergency data set "
@@ -116,7 +116,7 @@ enum PatientPage {
         }
     }
 
-    /// Other records of somebody who was registered more than once: an allergy may stand there.
+    /// Links to the patient's other registrations, which may hold an allergy.
     ///
     /// - Parameter shown: the ids of Patients whose records this page includes.
     static func others(_ html: inout HTML, _ patient: JSONView, shown: [String]) {
@@ -137,7 +137,7 @@ enum PatientPage {
         }
     }
 
-    /// What patients have on their own page besides, and who acts for them.
+    /// The extra links that patients and their guardians get.
     static func ownLinks(_ html: inout HTML, _ patient: String) {
         html.element("p") { html in
             html.element("a", [("href", "/patients/\(patient)/access-log")], "Access log")

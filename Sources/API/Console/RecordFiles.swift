@@ -52,8 +52,8 @@ enum RecordFiles {
     /// Largest file that goes into a proof: a browser holds it a few times.
     static let provenBytesMax = 32 * 1024 * 1024
 
-    /// What a browser may show in place: told by the file's own first bytes, never by what
-    /// somebody said that it is.
+    /// The media type for inline display, detected from the first bytes and never taken from the
+    /// declared type; `nil` if the file must not be shown inline.
     static func shownType(_ first: some Collection<UInt8>) -> String? {
         let kinds: [(String, [UInt8])] = [
             ("application/pdf", Array("%PDF-".utf8)),
@@ -65,8 +65,8 @@ enum RecordFiles {
 }
 
 extension Handlers {
-    /// GET /patients/{id}/records/{type}/{rid}/files/{n}: to keep; with `show=1` in place, where
-    /// it is a PDF, PNG or JPEG.
+    /// GET /patients/{id}/records/{type}/{rid}/files/{n}: a download or, with `show=1`, a PDF, PNG
+    /// or JPEG shown inline.
     func patientFile(_ call: Call) async throws -> Response {
         let parameters = FHIRParameters(try call.parameters())
         try parameters.requireOnly(["show"])

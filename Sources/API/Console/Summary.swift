@@ -14,7 +14,7 @@ struct Summary {
         let more: String
         /// The members that keep it, or say the same.
         var sources: [Identifier] = []
-        /// Said to be dangerous: shown so, in words and form.
+        /// Whether it is highlighted as dangerous.
         var isGrave = false
     }
 
@@ -41,15 +41,15 @@ struct Summary {
     private(set) var news: [Line] = []
     /// Types of which the reader's roles show none.
     let hiddenTypes: [String]
-    /// Since when somebody waits for it.
+    /// When loading began, which limits the time spent on unreadable records.
     private let start = ContinuousClock.now
 
-    /// Lines that stand open; the others are one click away.
+    /// Lines shown per group; the rest are collapsed.
     static let shownMax = 6
-    /// Records of a type that are looked through: what lasts may be the first of them or the last.
+    /// Most records read per type. It is high because an active one may be of any age.
     private static let readMax = Timeline.recordsPerTypeMax
     private static let newsMax = 6
-    /// Of each type, to choose them from.
+    /// Records read per type to choose the news from.
     private static let newsReadMax = 24
     /// What counts as news: results, documents and what was done, not its paperwork.
     private static let newsTypes = [
@@ -71,7 +71,7 @@ struct Summary {
         Set((allergies + conflicts.joined() + problems + medication + news).flatMap(\.sources))
     }
 
-    /// - Returns: what cannot be read at the moment, in a line.
+    /// - Returns: a warning line if some records cannot be read.
     private func each(
         _ type: String, _ patient: Identifier, _ reader: RecordReader, onlyActive: Bool = false,
         _ body: (Opened) -> Void
@@ -86,7 +86,7 @@ struct Summary {
         return Summary.unread(unread)
     }
 
-    /// `nil` for what cannot be read at the moment: nobody misses the rest for it.
+    /// `nil` for a record that cannot be read now, so that the others are still shown.
     private func open(_ row: VersionRow, _ reader: RecordReader) async throws -> Opened? {
         do {
             let stored = try await reader.opened(row)
@@ -99,7 +99,7 @@ struct Summary {
         }
     }
 
-    /// Whoever decides by a list has to know that something is missing from it.
+    /// A warning line, because a clinician must know that a list is incomplete.
     private static func unread(_ rows: [VersionRow]) -> [Line] {
         guard let first = rows.first else { return [] }
         let what = rows.count == 1 ? "1 record" : "\(rows.count) records"
@@ -170,13 +170,13 @@ struct Summary {
         var places = [[String]: Int]()
         var unread = [Line]()
         for type in ["MedicationRequest", "MedicationStatement"] {
-            // Of many years there are thousands, and each takes its time to open.
+            // Only active ones: there may be thousands, and each must be decrypted.
             unread += try await each(type, patient, reader, onlyActive: true) { record in
                 let (resource, reading) = (record.resource, record.reading)
                 guard resource["status"]?.string == "active" else { return }
                 let dosage = resource["dosageInstruction"] ?? resource["dosage"]
                 let how = dosage?.first?["text"]?.filled
-                // The same again is a renewal. Another dose is none, nor is what has no name.
+                // Merge renewals: the same named medication with the same dosage.
                 let isSaid = reading.title != Reading.words(type) && (how != nil || dosage == nil)
                 let key = [reading.title, isSaid ? how ?? "" : record.reference]
                 if let place = places[key] {
@@ -200,7 +200,7 @@ struct Summary {
         for type in Summary.newsTypes {
             rows += try reader.newest(ofPatient: patient, type: type, atMost: Summary.newsReadMax)
         }
-        // Of what was stored last, what happened last: many years may be stored in one day.
+        // Sort by clinical time, because years of records may be imported in one day.
         var lines = [(key: String, line: Line)]()
         await reader.bring(rows)
         var unread = [VersionRow]()
@@ -212,7 +212,7 @@ struct Summary {
             let reading = record.reading
             if reading.mistake != nil { continue }
             let when = reading.time.start.map { FHIRTime.words(String($0.prefix(10))) }
-            // A sentence goes on with the date.
+            // Drop a final period, because the date follows.
             let finding = reading.finding.map { $0.hasSuffix(".") ? String($0.dropLast()) : $0 }
             let more = [finding, when].compactMap { $0 }.joined(separator: ", ")
             lines.append((reading.time.start ?? "", record.line(more)))

@@ -29,7 +29,7 @@ struct SummaryView {
     private let members: MemberNames
     /// The members whose records are missing.
     private let missing: [Identifier]
-    /// Where everything is this member's and nothing is missing, that goes without saying.
+    /// False if everything is this member's and nothing is missing.
     private let showsSources: Bool
 
     init(_ summary: Summary, missing: [MissingMember], _ members: MemberNames) {

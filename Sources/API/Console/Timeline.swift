@@ -10,9 +10,8 @@ import RecordStore
 /// A patient's records as points in time: compact, for a script that draws them.
 ///
 /// One array for each record: series, type, id, version, start, end, value, second value, text,
-/// flag and, for a copy, its place in `sources`. Series say what several records measure; times are
-/// milliseconds since 1970. The text of a value is what stands before it: "<" where less was there
-/// than can be measured.
+/// flag and, for a copy, its index in `sources`. A series groups records that measure the same
+/// thing; times are milliseconds since 1970. A measurement's text is its comparator, such as "<".
 struct Timeline {
     /// Lanes from top to bottom; types of one lane are drawn together.
     static let lanes: [(name: String, types: [String])] = [
@@ -61,8 +60,8 @@ struct Timeline {
         let unit: String
     }
 
-    /// What is drawn of one record. All of them are in memory together; the records themselves,
-    /// with the documents that are in them, could be more than there is.
+    /// What is drawn of one record. Only points are kept, because the records with their embedded
+    /// documents might not fit in memory.
     struct Point: Sendable {
         fileprivate let row: VersionRow
         fileprivate let series: Series
@@ -78,17 +77,17 @@ struct Timeline {
         /// The member that keeps the record, if it is a copy.
         fileprivate let custodian: Identifier?
 
-        /// Of a text that is drawn; the record has all of it.
+        /// Longest text that is drawn; longer ones are truncated.
         private static let textBytesMax = 256
 
-        /// One without a time stands where it was stored.
+        /// A record without a clinical time is placed at the time it was stored.
         init(_ row: VersionRow, _ resource: JSONView, custodian: Identifier?) {
             self.custodian = custodian
             let reading = Reading(resource: resource)
             let (start, end) = reading.time
             var pair = (first: resource["valueQuantity"], second: JSONView?.none)
             if pair.first == nil { pair = Timeline.pressure(resource) }
-            // It stays in the list, and is no value any more.
+            // A void record stays in the list, but its value is not plotted.
             if reading.mistake != nil { pair = (nil, nil) }
             let isMeasured = pair.first?["value"] != nil
             let lane = Timeline.lane(of: resource, row.type, isMeasured: isMeasured)
@@ -109,7 +108,7 @@ struct Timeline {
             flag = Timeline.flag(resource)
         }
 
-        /// One that cannot be read at the moment: it stands where it was stored.
+        /// A placeholder for an unreadable record, at the time it was stored.
         init(unread row: VersionRow, custodian: Identifier?) {
             self.row = row
             let lane = Timeline.lanes.firstIndex { $0.types.contains(row.type) }
@@ -135,7 +134,7 @@ struct Timeline {
     }
 
     private var series: [Series: Int] = [:]
-    /// Each of the newest record that brings one: laboratories change theirs.
+    /// Each series' reference range, from the newest record with one: laboratories change them.
     private var bands: [Int: (low: String?, high: String?, sinceMs: Int64)] = [:]
     private var order: [Series] = []
     private var types: [String: Int] = [:]
@@ -166,7 +165,7 @@ struct Timeline {
         items.integer(type(point.row.type))
         items.string(point.row.fhirID)
         items.integer(Int(point.row.version))
-        // A day begins when it does where somebody looks.
+        // Send a date as text, so that it begins at midnight in the viewer's time zone.
         if let day = point.day { items.string(day) } else { items.integer(Int(point.startMs)) }
         items.integer(Int(point.endMs))
         for value in point.values { items.raw((value ?? "null").utf8) }
@@ -201,7 +200,7 @@ struct Timeline {
         writer.endArray()
         writer.key("sources")
         writer.beginArray()
-        // Where all records are this member's, that goes without saying.
+        // Omit the sources if all records are this member's.
         for member in sources where sources.count > 1 { writer.string(members.list([member])) }
         writer.endArray()
         writer.key("series")
@@ -244,8 +243,7 @@ struct Timeline {
         return typeOrder.count - 1
     }
 
-    /// What is said beside the title: of problems and medication how they stand, else what was
-    /// found.
+    /// The text beside the title: the status of problems and medication, otherwise the finding.
     private static func words(_ reading: Reading, lane: Int) -> String {
         if let mistake = reading.mistake { return mistake }
         let goesOn = lanes[lane].name == "problems" || lanes[lane].name == "medication"
@@ -278,7 +276,7 @@ struct Timeline {
                 == true
     }
 
-    /// 1 where somebody called it abnormal, 2 where critical.
+    /// 1 if the interpretation is abnormal, 2 if critical, otherwise 0.
     private static func flag(_ resource: JSONView) -> Int {
         guard let said = resource["interpretation"], Reading(resource: resource).mistake == nil
         else { return 0 }
