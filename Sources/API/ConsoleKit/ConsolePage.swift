@@ -14,24 +14,24 @@ package struct ConsolePage {
     package let title: String
     /// Names the page to style sheet and scripts.
     package let kind: String
-    /// Of the session; scripts send it along with what changes something.
+    /// The session's CSRF token, which scripts send with every change.
     package var guardToken: String?
     package var caller: Caller?
     /// The caller in words.
     var who: WhoIsIn?
     /// The network's name.
     package let network: String
-    /// The address that `search` leads back to.
+    /// The text in the search box.
     var query: String = ""
     /// Data that the page's script fetches at once.
     var preload: String?
-    /// Whether others have given the caller a key that is good later: time to say no.
+    /// Whether others registered a key for the caller that is not valid yet and can be rejected.
     var hasWaitingKey = false
     /// Whether a passkey of the caller may have been copied.
     var hasDoubtedKey = false
     /// The node's time, by which scripts date what is signed: a workstation's clock may be wrong.
     package var nowMs: UInt64?
-    /// The newest block's: the ledger takes nothing that is stamped for long before it.
+    /// The newest block's time; the ledger refuses intents dated long before it.
     var ledgerMs: UInt64 = 0
     var links: [PageLink] = []
     /// Of this page, to mark it in the navigation bar.
@@ -219,7 +219,7 @@ extension Response {
         guarded(bytes(html, mediaType: self.html, status: status))
     }
 
-    /// The headers that keep what the console serves to the console.
+    /// Adds the security headers of console responses.
     package static func guarded(_ response: Response) -> Response {
         var response = response
         response.headers[.contentSecurityPolicy] = pagePolicy

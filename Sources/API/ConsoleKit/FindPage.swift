@@ -19,7 +19,7 @@ extension Handlers {
         try parameters.requireOnly(["q"])
         let words = parameters.value("q") ?? ""
         var (found, withheld, isAll) = try await found(words, try reader(call))
-        // Where no receipt can be kept nobody is shown, and an emergency stays within reach.
+        // If auditing fails, show no patients but still render the page, for break-glass access.
         var problem: NodeError?
         do { try await call.sight.settle() } catch let error as NodeError {
             (found, withheld, isAll, problem) = ([], nil, true, error)
@@ -57,8 +57,8 @@ extension Handlers {
             }, status: problem == nil ? .ok : .serviceUnavailable)
     }
 
-    /// Names, an identifier or a date of birth; without words, who was changed last. `isAll`:
-    /// whether nobody else can be found so, for a search ends where it takes too long.
+    /// Finds patients by name, identifier or date of birth; without words, the most recently
+    /// updated. `isAll` is false if there may be more, as after a search timed out.
     package func found(
         _ words: String, _ reader: RecordReader
     ) async throws -> (versions: [StoredVersion], withheld: NodeError?, isAll: Bool) {
@@ -84,7 +84,7 @@ extension Handlers {
         var withheld: NodeError?
         var isAll = true
         for set in sets {
-            // Nobody reads how many there are, and each would be judged for that.
+            // Skip the total: it is not shown, and would need an access decision per match.
             let query = try SearchQuery(
                 type: "Patient",
                 parameters: set + [("_count", "\(Self.patientsShown)"), ("_total", "none")],
@@ -105,7 +105,7 @@ extension Handlers {
 
 /// The parts of the page.
 package enum FindPage {
-    /// A search value in which nothing is a sign of FHIR's search language.
+    /// Escapes the special characters of FHIR search values.
     static func quoted(_ text: String) -> String {
         var quoted = ""
         for character in text {

@@ -7,7 +7,7 @@ struct FindWords: Sendable, Hashable {
     private(set) var dates: [String] = []
     private(set) var names: [String] = []
 
-    /// All words count: one that is left out would find somebody else.
+    /// Longer searches are refused, because dropping a word could match the wrong patient.
     static let wordsMax = 12
 
     private static let months = [

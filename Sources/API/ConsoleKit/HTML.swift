@@ -7,7 +7,7 @@ package struct HTML {
 
     init(capacityBytes: Int = 16 * 1024) { bytes.reserveCapacity(capacityBytes) }
 
-    /// Markup of this source.
+    /// Appends literal markup, unescaped.
     package mutating func raw(_ markup: StaticString) {
         markup.withUTF8Buffer { bytes.append(contentsOf: $0) }
     }
@@ -40,7 +40,7 @@ package struct HTML {
         open(name, attributes)
     }
 
-    /// A choice in a form, with what is asked above it.
+    /// A labelled drop-down list.
     package mutating func select(_ label: String, _ name: String, _ options: [(String, String)]) {
         element("label") { html in
             html.text(label)

@@ -70,8 +70,8 @@ extension Handlers {
         }
     }
 
-    /// What all features show from the caller's records in a slot. A record that cannot be read
-    /// costs only its feature's part.
+    /// What all features show from the caller's records in a slot. An unreadable record replaces
+    /// only that feature's section with an error.
     package func content(_ slot: ContentSlot, _ call: Call) async throws -> [PageSection] {
         var sections: [PageSection] = []
         for feature in node.features.all((any PageContributor.Type).self) {

@@ -1,6 +1,6 @@
 package import FHIR
 
-/// What FHIR's data types say to a person: sentences before codes.
+/// Display text for FHIR data types, preferring text over codes.
 extension JSONView {
     /// A CodeableConcept, or the first of several: its text, else a coding's display, else a code.
     package var concept: String? {
@@ -46,12 +46,12 @@ extension JSONView {
     /// A Quantity's unit as people write it.
     package var unit: String? { self["unit"]?.filled ?? self["code"]?.filled }
 
-    /// Uses of names, those first by which people are called: they marry, and newborns get one.
+    /// `HumanName.use` values in order of preference, current names first.
     private static let nameUses = [
         "official", "usual", "", "temp", "nickname", "anonymous", "maiden", "old",
     ]
 
-    /// A HumanName, or the one of several that counts.
+    /// A HumanName as text, or the preferred one of several.
     package var humanName: String? {
         var best: (rank: Int, text: String)?
         let uses = JSONView.nameUses
@@ -75,8 +75,8 @@ extension JSONView {
         return parts.isEmpty ? nil : parts.joined(separator: " ")
     }
 
-    /// A decimal without trailing zeros that nobody measured: the digits as sent, at most `places`
-    /// behind the point, or as many as leave three that count. 0.004 is not 0.
+    /// A decimal for display: as sent, or rounded to `places` decimals while keeping at least three
+    /// significant digits, so that 0.004 does not become 0.
     func decimal(places: Int) -> String? {
         guard let text = numberText else { return nil }
         let parts = text.split(separator: ".")
@@ -118,7 +118,7 @@ package struct Reading {
         return resource["title"]?.filled ?? resource["name"]?.humanName ?? Reading.words(type)
     }
 
-    /// What something is called that lies inside of the resource.
+    /// The name of a contained resource.
     private func contained(_ reference: JSONView) -> String? {
         guard let address = reference["reference"]?.filled, let inside = resource["contained"]
         else { return nil }
@@ -154,7 +154,7 @@ package struct Reading {
         return resource["conclusion"]?.filled ?? resource["reasonCode"]?.concept
     }
 
-    /// Why it does not count: somebody took it back, or it was found not to be so.
+    /// "entered in error" or "refuted" if the resource is void; otherwise `nil`.
     package var mistake: String? {
         let verification = resource["verificationStatus"]
         if resource["status"]?.string == "entered-in-error"
@@ -165,7 +165,7 @@ package struct Reading {
         return verification?.hasCode(["refuted"]) == true ? "refuted" : nil
     }
 
-    /// How it stands: active, completed, final.
+    /// Its status, such as active, completed or final.
     package var state: String? { resource["clinicalStatus"]?.code ?? resource["status"]?.filled }
 
     private static func value(of part: JSONView) -> String? {

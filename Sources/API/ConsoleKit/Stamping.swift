@@ -5,8 +5,8 @@ package import LedgerCore
 package import LedgerRuntime
 import NodeSupport
 
-/// What a page's script needs to stamp in the caller's name: who they are, and which keys the
-/// ledger has of them that a browser may hold. A passkey does not say its public key when it signs.
+/// What a page's script needs to sign as the caller: their id, and their registered keys that a
+/// browser may hold. A passkey does not reveal its public key when it signs.
 package struct Stamping {
     let network: Digest
     let person: Identifier

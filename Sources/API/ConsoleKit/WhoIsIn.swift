@@ -48,7 +48,8 @@ extension WhoIsIn {
 }
 
 extension Handlers {
-    /// Of others, the name under which they work here: a Patient is a record like any other.
+    /// A person's display name from their Practitioner. Their Patient is used only if `isOwn`,
+    /// because it is a protected record.
     package func name(of person: Identifier, isOwn: Bool) async -> String? {
         for type in ["Practitioner"] + (isOwn ? ["Patient"] : []) {
             guard let stored = try? await records.introduction(type, of: person),

@@ -18,7 +18,7 @@ package struct FormValues: Sendable {
     /// Several long texts in a script whose characters take nine bytes when encoded.
     private static let textBytesMax = 512 * 1024
     static let mediaType = "application/x-www-form-urlencoded"
-    /// The hidden field that identifies one filling-in of a form.
+    /// The hidden field that identifies one instance of a form.
     static let keyName = "form-key"
 
     private var values: [String: [String]] = [:]
@@ -79,7 +79,7 @@ package struct FormValues: Sendable {
             mediaType: type.map { String($0.output) } ?? "application/octet-stream", bytes: bytes)
     }
 
-    /// The same for every submission of one filling-in, so that a repeated one writes nothing.
+    /// The same for every submission of one form instance, so that a repeat writes nothing.
     package var idempotencyKey: String? {
         self[Self.keyName].flatMap { Identifier(hex: $0) }.map { "form-\($0)" }
     }

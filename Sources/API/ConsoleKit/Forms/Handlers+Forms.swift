@@ -42,7 +42,7 @@ extension Handlers {
         }
     }
 
-    /// Writes the entries of a transaction bundle as the caller, once for each filling-in.
+    /// Writes the entries of a transaction bundle as the caller, once per form instance.
     @discardableResult
     package func save(
         _ entries: [JSONObject], _ call: Call, _ values: FormValues
