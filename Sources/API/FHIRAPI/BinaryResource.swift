@@ -8,7 +8,7 @@ import RecordStore
 
 /// A file as FHIR's resource Binary, and such a resource as a file.
 package enum BinaryResource {
-    /// Without the data, and marked as such: who sent it back would empty the file.
+    /// The resource without its data, tagged SUBSETTED: writing it back would empty the file.
     static func summary(_ row: VersionRow, _ sidecar: Sidecar) -> [UInt8] {
         open(row, sidecar, isWhole: false) + Array("}".utf8)
     }
@@ -50,7 +50,7 @@ package enum BinaryResource {
         return writer.bytes
     }
 
-    /// The media type as a header can have it.
+    /// The stored media type, or `application/octet-stream` if it is not safe in a header.
     static func mediaType(_ sidecar: Sidecar) -> String {
         isPlain(sidecar.mediaType) ? sidecar.mediaType : Response.octets
     }

@@ -103,7 +103,7 @@ extension Handlers {
                 id: id, mediaType: mediaType, ifMatch: call.header(.ifMatch), request))
     }
 
-    /// The media type of a file whose request can be carried out.
+    /// Validates a file upload's parameters and headers, and returns its media type.
     private func fileType(_ call: Call) throws -> String {
         try FHIRParameters(try call.parameters()).requireOnly([])
         guard call.header(.ifNoneExist) == nil else {
@@ -126,7 +126,7 @@ extension Handlers {
 /// Where the bytes of a file go.
 private enum FileSink {
     case new(FileUpload)
-    /// Under the idempotency key of an earlier upload they are compared, not stored again.
+    /// A retry under an earlier idempotency key: the bytes are compared, not stored again.
     case repeated(RepeatedFile)
 
     func append(_ bytes: [UInt8]) async throws {

@@ -88,7 +88,7 @@ struct BundleAnswer {
                 entry.resource = try ResourceResponse.json(
                     try await reader.stored(by: outcome, row))
             } catch let error as NodeError where [.tooLarge, .busy].contains(error.code) {
-                // It was written all the same, and its location says where it is.
+                // The write succeeded, so return the entry without the resource.
             }
         }
         if preference == .outcome { entry.response?.outcome = OperationOutcome.json([]) }

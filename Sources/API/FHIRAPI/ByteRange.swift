@@ -23,7 +23,7 @@ enum ByteRange {
         case (let start?, let end):
             if let end, end < start { return nil }
             guard start < sizeBytes else { throw beyond }
-            // Compared before one is added: the last byte may be named as the largest number.
+            // Clamp before adding one, since the end may be `Int.max`.
             return start..<(min(end ?? sizeBytes - 1, sizeBytes - 1) + 1)
         }
     }
@@ -36,7 +36,7 @@ enum ByteRange {
     private static func number(_ text: Substring) -> Int?? {
         if text.isEmpty { return .some(nil) }
         guard text.utf8.allSatisfy({ (0x30...0x39).contains($0) }) else { return nil }
-        // No file is as long as a number beyond Int names.
+        // A number that overflows `Int` is beyond any file's end.
         return .some(Int(text) ?? .max)
     }
 }

@@ -5,8 +5,7 @@ import RecordStore
 
 /// Conditional reads (RFC 9110 section 13).
 enum Conditions {
-    /// Whether the client's copy is good: `If-None-Match` decides where it stands, else
-    /// `If-Modified-Since`.
+    /// Whether the client's copy is current, by `If-None-Match` or else `If-Modified-Since`.
     static func isUnchanged(_ row: VersionRow, _ call: Call) -> Bool {
         if let field = call.header(.ifNoneMatch) { return names(field, row.etag) }
         guard let field = call.header(.ifModifiedSince), let sinceMs = dateMs(field) else {
@@ -39,7 +38,7 @@ enum Conditions {
         "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
     ]
 
-    /// `Sun, 06 Nov 1994 08:49:37 GMT`; another form says nothing.
+    /// Parses a date such as `Sun, 06 Nov 1994 08:49:37 GMT`; `nil` for any other form.
     static func dateMs(_ text: String) -> Int64? {
         let parts = text.split(separator: " ")
         guard parts.count == 6, parts[5] == "GMT", parts[1].utf8.count == 2,

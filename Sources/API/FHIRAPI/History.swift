@@ -61,7 +61,7 @@ enum HistoryBundle {
                 etag: row.etag, lastModifiedMs: row.lastUpdatedMs))
     }
 
-    /// The end of a record, in the place of all its versions.
+    /// The single entry that replaces all versions of an erased record.
     private static func entry(_ erased: ErasedRecord, base: String) -> BundleWriter.Entry {
         BundleWriter.Entry(
             fullUrl: "\(base)/\(erased.reference)",
@@ -71,8 +71,8 @@ enum HistoryBundle {
                 outcome: ProblemResponse.bytes(NodeError(erased: erased.erasure), isFHIR: true)))
     }
 
-    /// What wrote the version. An id that the server gave is the record's own; under any other one,
-    /// the client put the first version there.
+    /// The method that wrote a version. A server-assigned id equals the record id, so any other id
+    /// means that the first version was a PUT.
     private static func method(_ row: VersionRow) -> BundleRequest.Method {
         if row.deleted { return .delete }
         return row.version == 1 && row.fhirID == row.record.description ? .post : .put

@@ -8,16 +8,16 @@ import Hummingbird
 import LedgerCore
 import NodeSupport
 
-/// How sensitive records are that are there already.
+/// Sensitivity labels of existing records.
 extension Handlers {
-    /// What an officer asks for: one record to be labelled by hand, or some patients' records to be
-    /// judged anew.
+    /// A privacy officer's request: label one record by hand, or reapply the rules to a batch of
+    /// patients.
     private enum Wanted: Sendable {
         case record(type: String, id: String, classes: Choice<Sensitivity>)
         case all(after: Identifier?)
     }
 
-    /// POST /api/v1/labels: which record it is stands in the body, for addresses are logged.
+    /// POST /api/v1/labels. The record is named in the body, because URLs get logged.
     func relabel(_ call: Call) async throws -> Response {
         try requireNoQuery(call)
         var request = try reader(call).request
@@ -87,7 +87,7 @@ extension Handlers {
             hint: #"send {"record": "Type/id", "classes": ["hiv"]}, or {"after": ""} for all"#)
     }
 
-    /// GET /api/v1/labels/{type}/{id}: who said when how sensitive a record is.
+    /// GET /api/v1/labels/{type}/{id}: the history of a record's sensitivity labels.
     func labels(_ call: Call) async throws -> Response {
         try requireNoQuery(call)
         var request = try reader(call).request

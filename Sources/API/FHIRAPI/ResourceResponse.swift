@@ -16,7 +16,7 @@ package enum ResourceResponse {
         return headers
     }
 
-    /// Says of a copy which member keeps the record, and of sensitive data what they are about.
+    /// Adds headers for a shared copy's custodian and for the record's sensitivity classes.
     static func marked(_ response: Response, _ sidecar: Sidecar) -> Response {
         var response = response
         if let origin = sidecar.origin {
@@ -45,8 +45,7 @@ package enum ResourceResponse {
         return Response.json(try json(), isFHIR: true, headers: headers)
     }
 
-    /// The resource as FHIR JSON. A raw file shows as a Binary without its data: that comes by
-    /// itself.
+    /// The resource as FHIR JSON. A raw file appears as a Binary without its data.
     package static func json(
         _ stored: StoredVersion, subset: ResourceSubset? = nil
     ) throws -> [UInt8] {

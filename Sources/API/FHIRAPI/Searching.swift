@@ -7,7 +7,7 @@ package import Hummingbird
 import NodeSupport
 import RecordStore
 
-/// Searches by GET, and by POST for what should stand in no URL.
+/// Searches by GET, and by POST to keep criteria out of URLs.
 extension Handlers {
     func search(_ call: Call) async throws -> Response {
         try call.body.requireNone()
@@ -19,7 +19,7 @@ extension Handlers {
         try await searchForm(call) { try await search(call, query: $0) }
     }
 
-    /// Hands over what a search by POST asks, in its address and its form, as one query.
+    /// Combines the URL query and form body of a POST search, and passes them to `search`.
     package func searchForm(
         _ call: Call, _ search: (_ query: String) async throws -> Response
     ) async throws -> Response {
@@ -98,7 +98,7 @@ extension Handlers {
     }
 }
 
-/// The links of a page. They repeat the query, and so go to the client alone.
+/// The links of a page. They repeat the query, so they must go only to the client.
 package struct SearchLinks {
     package let base: String
     /// As sent.
@@ -181,7 +181,7 @@ enum SearchBundle {
         return writer.finish()
     }
 
-    /// That there is more of the patient than any search finds.
+    /// The notice that some of the patient's documents are encrypted and cannot be searched.
     private static func unread(_ documents: Int) -> Issue {
         Issue(
             .suppressed, severity: .information,

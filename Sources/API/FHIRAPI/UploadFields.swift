@@ -5,8 +5,8 @@ import RecordStore
 
 /// Header fields of resumable uploads (draft-ietf-httpbis-resumable-upload, sections 4 and 5).
 ///
-/// They are structured fields (RFC 9651): an item, and parameters that say nothing to us. What is
-/// no such item counts as if it were not there.
+/// They are structured fields (RFC 9651). Parameters are ignored, and a malformed item counts as
+/// absent.
 enum UploadFields {
     /// A boolean, such as `Upload-Complete: ?1`.
     static func flag(_ field: String?) -> Bool? {
@@ -50,7 +50,7 @@ enum UploadFields {
             offset: offset, isLast: isLast, lengthBytes: length, isSigned: call.body.isSigned)
     }
 
-    /// How an upload stands.
+    /// The headers that report an upload's status.
     static func headers(_ status: UploadStatus, _ files: FileLimits) -> HTTPFields {
         var headers = HTTPFields()
         headers[.uploadComplete] = status.isComplete ? "?1" : "?0"

@@ -67,7 +67,7 @@ extension Handlers {
             return Response.json(
                 try ResourceResponse.json(stored), status: status, isFHIR: true, headers: headers)
         } catch let error as NodeError where error.code == .busy {
-            // It was written all the same, and its location says where it is.
+            // The write succeeded, so respond without the resource.
             return Response.empty(status, headers: headers)
         }
     }

@@ -83,7 +83,7 @@ extension Call {
             hint: "percent-encode its values as UTF-8, such as %C3%96 for Ö")
     }
 
-    /// Refuses to replace a resource for somebody who asks that there be none: PUT overwrites.
+    /// Refuses `If-None-Match` on a write, since ignoring it would overwrite the resource.
     func requireNoIfNoneMatch() throws {
         guard header(.ifNoneMatch) == nil else {
             throw NodeError(

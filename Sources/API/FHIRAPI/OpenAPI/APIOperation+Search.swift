@@ -5,7 +5,7 @@ extension APIOperation.Parameter {
     /// What selects a part of the resource that is read.
     package static let subset = [summary(["true", "text", "data", "false"]), elements]
 
-    /// What steers the answer to a search. The criteria differ by type, and are in the
+    /// The search result parameters. The criteria differ by type, and are in the
     /// CapabilityStatement.
     package static let searchResults = [
         Self(

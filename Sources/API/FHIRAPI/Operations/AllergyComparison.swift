@@ -6,11 +6,12 @@ package import RecordStore
 package struct AllergyComparison<Item> {
     private struct Statement {
         let item: Item
-        /// Where it is filed. Within one filing, a later statement is history and no conflict.
+        /// Its patient and custodian. Within one filing, a later statement is history, not a
+        /// conflict.
         let filing: [Identifier?]
         /// The substance's codes and its name.
         let names: Set<String>
-        /// Neither refuted nor over.
+        /// Not refuted, inactive or resolved.
         let isCurrent: Bool
         let criticality: String?
         /// The codes and names of its manifestations.

@@ -1,6 +1,6 @@
 import Foundation
 
-/// Names for what an operation composes and nobody stores.
+/// Ids for resources that an operation composes but does not store.
 package enum RandomUUID {
     /// `urn:uuid:` and a version 4 UUID, in the lower case that FHIR requires.
     package static func urn() -> String { "urn:uuid:" + UUID().uuidString.lowercased() }
