@@ -11,11 +11,10 @@ import NIOCore
 import NodeSupport
 import SignIn
 
-/// The way of every request: who, which route, whether permitted, the answer, and a line in the
-/// log.
+/// The request pipeline: authenticate, route, authorise, respond and log.
 ///
-/// It is Hummingbird's responder itself, in place of a router: nothing can be reached around it,
-/// and a stranger gets 401 for any path, existing or not, before a route is looked for.
+/// It replaces Hummingbird's router, so nothing can bypass it, and an unauthenticated request gets
+/// 401 whether or not its path exists, unless the route is open.
 package struct GatewayResponder: HTTPResponder {
     package typealias Context = GatewayContext
 
@@ -25,7 +24,7 @@ package struct GatewayResponder: HTTPResponder {
     let connections: OpenConnections
     let observer: RequestObserver
     let clock: @Sendable () -> UInt64
-    /// Gathers what one request reads, and leaves its receipts.
+    /// Creates the audit trail that collects one request's reads.
     let trail: @Sendable () -> AccessTrail
     let forwarder: (any RequestForwarder)?
 
@@ -182,9 +181,8 @@ package struct GatewayResponder: HTTPResponder {
             .encode(response, lease: isRead ? call.sight.lease : nil)
     }
 
-    /// Answers once the notes of what was read are kept, refusals too. Where they cannot be, that
-    /// is the answer. All but what names the one record that was asked for leaves at a full step of
-    /// time.
+    /// Responds once the audit events are durable, refusals included, or fails if they cannot be
+    /// stored. Response time is quantized, except for a success on an `onOneRecord` route.
     private func settled(_ call: Call) async throws -> Response {
         let response: Response
         do {
@@ -226,7 +224,7 @@ package struct GatewayResponder: HTTPResponder {
             guard route.traits.contains(.onRecords),
                 let hold = access.hold(on: caller.person)
             else { return }
-            // Another emergency begins with a search, and opens what the decision says.
+            // A suspended person may still search for patients and use new break-glass access.
             let isDecided = route.traits.contains(.inEmergencies)
             guard
                 route.operation == "findPatients" || (isDecided && access.opens(to: caller.person))
@@ -287,9 +285,8 @@ package struct GatewayResponder: HTTPResponder {
 }
 
 extension Response {
-    /// The same answer; afterwards the connection closes, for the request's body was not read to
-    /// its end. What still comes is thrown away for a moment, so that the client gets to read the
-    /// answer.
+    /// Closes the connection after this response, because the request body was not fully read.
+    /// Further input is discarded briefly, so that the client can read the response.
     func closing(_ channel: any Channel) -> Response {
         var response = self
         let body = self.body

@@ -36,8 +36,8 @@ package struct GatewayServer: Service {
     /// - Parameters:
     ///   - clock: milliseconds since 1970.
     ///   - onReady: called with the port once requests are taken.
-    ///   - trail: gathers what one request reads; by default it leaves receipts. Only
-    ///     `cairn bench` hands in another one, to measure what these cost.
+    ///   - trail: creates a request's audit trail. Only `cairn bench` replaces the default, to
+    ///     measure the cost of auditing.
     package init(
         node: CairnNode, configuration: GatewayConfiguration, logger: Logger,
         metrics: PrometheusRegistry = PrometheusRegistry(),
@@ -116,7 +116,7 @@ package struct GatewayServer: Service {
             },
             logger: quiet)
         do {
-            // Also when the node's failure cancels this: who stays connected would keep it up.
+            // Also on cancellation after a node failure, or open connections would keep it alive.
             try await withTaskCancellationOrGracefulShutdownHandler {
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     group.addTask { [responder] in await responder.handlers.tendApplications() }
@@ -136,8 +136,8 @@ package struct GatewayServer: Service {
         logger.info("stopped serving")
     }
 
-    /// What is left of the second in which an earlier process may have taken requests: signatures
-    /// of that second are not admitted again. At most a second, should the clock be set back.
+    /// The rest of the second in which an earlier process may have accepted requests, since
+    /// signatures from that second are refused. Capped at a second in case the clock was set back.
     private var untilStartMs: UInt64 {
         let startMs = UInt64(clamping: replays.startSeconds) * 1_000
         let now = clock()

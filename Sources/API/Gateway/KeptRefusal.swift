@@ -6,8 +6,8 @@ import Identity
 import LedgerCore
 
 extension GatewayResponder {
-    /// Keeps a receipt of somebody who asked for records, and whose roles reach none, or none for
-    /// the purpose that they say. Those of whom the decision speaks leave theirs as they read.
+    /// Audits a request for records that was refused for the caller's roles or purpose. Refusals by
+    /// the per-record access decision are audited by the reader instead.
     ///
     /// - Parameter address: the client's.
     func keepRefusal(

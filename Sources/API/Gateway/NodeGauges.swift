@@ -89,7 +89,7 @@ enum NodeGauges {
         registry.gauge("cairn_etcd_clock_offset_seconds").set(Double(etcd.clockOffsetMs) / 1_000)
     }
 
-    /// How each place that keeps fragments has answered since the start.
+    /// Each storage backend's health since startup.
     private static func providers(_ registry: PrometheusRegistry, _ node: CairnNode) {
         let storage = StorageReport(node, counting: false)
         scrub(registry, storage.scrub)

@@ -2,12 +2,12 @@ import HTTPKit
 import RecordStore
 
 extension NodeGauges {
-    /// What the newest look over all fragments found, and how far drains are.
+    /// The findings of the latest scrubs, and the progress of drains.
     static func scrub(_ registry: PrometheusRegistry, _ report: ScrubReport) {
         if let current = report.current {
             registry.gauge("cairn_scrub_progress").set(Double(current.percent) / 100)
         }
-        // Of the one under way, too: what it finds is told at once.
+        // Include the running scrub, so that its findings show at once.
         for (round, name) in [(report.current, "current"), (report.last, "last")] {
             for (found, count) in round?.counts ?? [] {
                 registry.gauge(
