@@ -4,7 +4,7 @@ package import LedgerCore
 package import LedgerRuntime
 import NodeSupport
 
-/// Applications that a person let in, by their access tokens.
+/// Authentication of applications by their OAuth access tokens.
 extension Authenticator {
     /// - Parameter isBound: whether the token came as one that is bound to a key.
     func applying(
@@ -33,8 +33,8 @@ extension Authenticator {
                     .invalidProof, "the DPoP proof is missing or not signed with the token's key")
             }
             if let proof {
-                // Applications draw their keys themselves: room is by person, and beside what the
-                // person signs, whom no application may keep from an emergency.
+                // Applications choose their own keys, so the replay quota is per person. It is
+                // separate from the person's own, so that no application can block break-glass.
                 try admit(
                     "\(proof.key) \(proof.id)",
                     of: .sha256(Array("applications of \(tenant)".utf8)),
@@ -62,8 +62,8 @@ extension Authenticator {
         return Outcome(caller: caller, signature: nil, session: nil)
     }
 
-    /// In whose name an application acts; `nil` where they cannot act any more, or have removed the
-    /// key by which they let it in.
+    /// The person on whose behalf an application acts; `nil` if they can no longer act, or removed
+    /// the key that authorised it.
     package func holder(
         of grant: ApplicationGrant, nowMs: UInt64
     ) throws -> PeopleDirectory.Person? {
@@ -73,17 +73,16 @@ extension Authenticator {
         return person
     }
 
-    /// Whether a grant that goes on while its person is away ended with their last role, or with
-    /// the key by which they permitted it: it does not come back with the next one.
+    /// Whether an offline grant has ended for good, because its person lost their last role or the
+    /// key that authorised it.
     package func isOver(_ grant: ApplicationGrant) throws -> Bool {
         guard grant.isOffline, let person = try people.person(grant.person) else { return false }
         return person.knownRoles.isEmpty || !person.canAct(atMs: .max, by: grant.admittedBy)
     }
 
-    /// The DPoP proof that a request has, but for its age and whether it was there before; `nil`
-    /// where it has none.
+    /// The request's DPoP proof, not yet checked for age or replay; `nil` if it has none.
     ///
-    /// - Parameter token: the access token that it comes with; `nil` where one is asked for.
+    /// - Parameter token: the accompanying access token; `nil` in a token request.
     package func proof(_ head: HTTPRequest, token: String?) throws(OAuthError) -> DPoPProof? {
         let proofs = head.headerFields[values: .dpop]
         guard let text = proofs.first else { return nil }
@@ -97,7 +96,7 @@ extension Authenticator {
             token: token)
     }
 
-    /// Lets what was signed for one use count once.
+    /// Accepts a single-use signed value, and refuses a replay.
     package func admit(
         _ name: String, of signer: Digest, created: Int64, nowMs: UInt64, or code: OAuthError.Code
     ) throws(OAuthError) {

@@ -85,7 +85,7 @@ package enum ContentNegotiation {
     }
 
     private static func format(named parameter: String) -> Format? {
-        // The plus of `application/fhir+json` is a blank to a decoder of forms.
+        // Form decoding turns the plus of `application/fhir+json` into a space.
         let type = String(parameter.prefix { $0 != ";" }).lowercased()
             .replacing("fhir ", with: "fhir+")
         if type == "json" || jsonTypes.contains(type) { return .json }

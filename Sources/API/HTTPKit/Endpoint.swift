@@ -3,7 +3,7 @@ package import Hummingbird
 package import NodeSupport
 
 /// One route of the HTTP API: its method and path, who may call it, its OpenAPI entry and its
-/// handler. What is no endpoint does not exist, and the permission has no default.
+/// handler. Every route is an endpoint, and the permission has no default.
 package struct Endpoint: Sendable {
     /// Answers a request that is authenticated and permitted.
     package typealias Handler = @Sendable (Handlers, Call) async throws -> Response
@@ -21,12 +21,12 @@ package struct Endpoint: Sendable {
         /// Reads or writes health records: it needs a purpose of use, a refusal is audited, and it
         /// waits until a restored node has caught up.
         package static let onRecords = Traits(rawValue: 1 << 2)
-        /// Decided record by record, so that a suspended person may use it in another emergency.
+        /// Access is decided per record, so that a suspended person can still use break-glass.
         package static let inEmergencies = Traits(rawValue: 1 << 3)
-        /// Succeeds with the record that it names or writes. Nothing hidden has a part in such a
-        /// response, so its time is not quantized. A bundle's entries see to that themselves.
+        /// A success concerns only the record that the request names or writes, so it reveals
+        /// nothing hidden and its time is not quantized. Bundle entries are quantized individually.
         package static let onOneRecord = Traits(rawValue: 1 << 4)
-        /// Followed by a page on its own, so that it does not keep a session alive.
+        /// A stream that pages open automatically, so it does not keep a session alive.
         package static let stream = Traits(rawValue: 1 << 5)
         /// Asked by load balancers, which may send no Host header.
         package static let health = Traits(rawValue: 1 << 6)

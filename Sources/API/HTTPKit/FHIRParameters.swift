@@ -1,11 +1,11 @@
 import FHIR
 import NodeSupport
 
-/// The query of a FHIR request: what is for every interaction, and the rest.
+/// The query of a FHIR request, split into general and interaction-specific parameters.
 package struct FHIRParameters {
     /// `_format`.
     package private(set) var format: String?
-    /// What the interaction itself must know; anything it does not is refused.
+    /// The interaction's own parameters; it must refuse unknown ones.
     package private(set) var rest: [(name: String, value: String)] = []
 
     package init(_ pairs: [(name: String, value: String)]) {
@@ -18,8 +18,7 @@ package struct FHIRParameters {
         }
     }
 
-    /// Refuses parameters that the interaction does not know: one that is ignored changes the
-    /// answer without a word.
+    /// Refuses unknown parameters, since ignoring one would silently change the result.
     package func requireOnly(_ names: Set<String>) throws {
         guard let unknown = rest.first(where: { !names.contains($0.name) }) else { return }
         let isName = unknown.name.utf8.count <= 64 && unknown.name.utf8.allSatisfy { $0 > 0x20 }

@@ -31,8 +31,8 @@ enum FinalWait {
         return (rest, true)
     }
 
-    /// Waits, and says in the answer's head how it went. Not final in time is 202: the write is
-    /// durable and accepted, and the answer is otherwise what it would have been.
+    /// Waits for finality and reports it in `Cairn-Final`. A timeout changes only the status, to
+    /// 202: the write is still durable and accepted.
     static func finish(_ response: Response, _ node: CairnNode) async throws -> Response {
         guard (200..<300).contains(response.status.code) else { return response }
         // All that was written lies below the log's size of this moment.

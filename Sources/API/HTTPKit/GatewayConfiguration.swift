@@ -9,12 +9,11 @@ package struct GatewayConfiguration: Sendable {
     package var version: String
     /// Where other members' nodes reach this one; `nil` where they do not.
     package var peerURL: @Sendable () async -> String?
-    /// Where people and applications reach this node, without a slash at the end; `nil` where
-    /// nobody has said it.
+    /// The node's public URL, without a trailing slash; `nil` if it is not configured.
     package var publicURL: String?
-    /// The way to the service where staff have their accounts; `nil` where nothing goes out.
+    /// Reaches the single sign-on provider; `nil` if the node makes no outbound requests.
     package var outside: OutsideTransport?
-    /// After so long without use the console's sessions end; `nil` for as long as is usual.
+    /// The idle timeout of console sessions; `nil` for the default.
     package var idleMinutes: Int?
 
     package init(

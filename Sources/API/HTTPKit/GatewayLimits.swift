@@ -4,7 +4,7 @@ package import NIOCore
 package enum GatewayLimits {
     // MARK: Connections
 
-    /// Connections that the kernel keeps until they are accepted: a burst of a hospital's morning.
+    /// The listen backlog, sized for a hospital's morning burst.
     package static let backlog = 1_024
     /// Open connections at once, at some 30 KB each; more wait in the backlog.
     package static let connectionsMax = 1_024
@@ -13,16 +13,15 @@ package enum GatewayLimits {
     package static let connectionsComfortable = 896
     /// Connections of other members' nodes: each keeps a few, and networks have some hundred nodes.
     package static let peerConnectionsMax = 512
-    /// The same of these as `connectionsComfortable`.
+    /// Like `connectionsComfortable`, for peer connections.
     package static let peerConnectionsComfortable = 448
-    /// Silence after which a connection is closed, also one that sends its header drop by drop.
+    /// Idle time after which a connection is closed, also one that trickles its headers.
     package static let idleTimeout = TimeAmount.seconds(60)
     /// How long the rest of a body is read and thrown away after an early answer, so that the
     /// client sees the answer before the connection closes.
     package static let lingerTimeout = TimeAmount.seconds(5)
 
-    /// How long a node that stops waits for what clients send and read, and for other members'
-    /// nodes: most is through by then.
+    /// How long a stopping node waits for transfers with clients and peers; most finish in time.
     static let transferGrace = TimeAmount.seconds(5)
 
     // MARK: Heads
@@ -35,14 +34,14 @@ package enum GatewayLimits {
     package static let targetBytesMax = 16 * 1024
     /// Media types that are kept with a file, and `Accept` lines that are looked at.
     package static let mediaTypeBytesMax = 255
-    /// What a client calls its place of work: it stands beside each read.
+    /// Longest `Cairn-Workstation` value, which is stored with each audit event.
     static let workstationBytesMax = 64
 
     // MARK: Bodies
 
     /// One FHIR resource or bundle: as it is sent, decompressed, and converted from XML.
     package static let jsonBodyBytesMax = 32 * 1024 * 1024
-    /// The room that a gzip body waits for, as a multiple of its size: about what FHIR shrinks by.
+    /// Memory reserved for a gzip body, as a multiple of its size: FHIR's usual compression ratio.
     static let gzipExpansionUsual = 16
     /// Smaller responses fit in one packet, so compressing them gains nothing.
     static let gzipBytesMin = 1024
@@ -64,41 +63,38 @@ package enum GatewayLimits {
     package static let consentBodyBytesMax = 1024 * 1024
     /// A record's name and a sealing card, of some 2 KB.
     package static let releaseBodyBytesMax = 16 * 1024
-    /// A Subscription, with an address and a credential of 2 KiB each; or what one is asked with.
+    /// A Subscription, with an address and a credential of 2 KiB each, or an operation's input.
     package static let subscriptionBodyBytesMax = 16 * 1024
     /// A record's name and its classes.
     package static let labelBodyBytesMax = 1024
     /// A file that may be answered inside JSON, as base64.
     package static let embeddedFileBytesMax = 32 * 1024 * 1024
-    /// Bodies in memory at once. Parsed, a body takes a few times its size: this bounds the peak,
-    /// and lets two of the largest stand side by side. One person's take half of it at most, and so
-    /// do all strangers'.
+    /// Request bodies in memory at once, enough for two of the largest. Parsing multiplies their
+    /// size, so this bounds the peak. Each person gets at most half, as do all anonymous clients.
     package static let bodyBudgetBytes = 64 * 1024 * 1024
-    /// Large answers in memory at once; while it is made, one takes a few times its size. One
-    /// person's take half of it at most, as much as the largest proof.
+    /// Large responses in memory at once; building one takes a few times its size. Each person gets
+    /// at most half, which fits the largest proof.
     static let answerBudgetBytes = 256 * 1024 * 1024
-    /// What of a large answer has to leave within the idle timeout: 1 KB a second, so that the
-    /// slowest network still brings it.
+    /// How much of a large response must be sent within the idle timeout: 1 KB a second, which even
+    /// the slowest network manages.
     static let sliceBytes = 64 * 1024
-    /// Between two looks whether there is room for an answer.
+    /// The polling interval while a response waits for memory.
     static let answerPauseMs = 20
-    /// What a read takes in a list of all that were, with the records that it names.
+    /// Estimated size of one entry in an audit list, with the records that it names.
     package static let listedReadBytes = 512
-    /// Files on their way in, with a pack of each in memory: no more than the vault has places for.
+    /// Memory for concurrent uploads, one pack each: no more than the vault has slots for.
     static let fileBudgetBytes = 16 * fileBytes
-    /// What a file counts in it.
+    /// What one upload is charged against that budget.
     static let fileBytes = 8 * 1024 * 1024
-    /// How long a file waits for a place, which others keep until they are whole; shorter than the
-    /// idle timeout.
+    /// How long an upload waits for another to finish; shorter than the idle timeout.
     static let fileWaitSeconds = 45
-    /// Files up to this size take no place.
+    /// Files up to this size are not charged.
     static let smallFileBytes = 128 * 1024
     /// Bodies up to this size are not counted: the number of connections bounds them.
     static let uncountedBodyBytes = 16 * 1024
     /// How long a body waits for room; shorter than the idle timeout.
     package static let budgetWaitSeconds = 20
-    /// Bodies that wait for room, half of them one person's at most; further ones are refused at
-    /// once.
+    /// Most bodies waiting for memory, at most half per person; further ones are refused at once.
     static let budgetWaitersMax = 256
     /// How long one body in memory may take to arrive: 32 MiB at 1 Mbit/s. Files are not bound by
     /// it.

@@ -21,10 +21,10 @@ package struct Handlers: Sendable {
     package let authenticator: Authenticator
     package let live: LiveStreams
     package let answers: ResponseMemoryPool
-    /// Room for files on their way in: a slow one holds its place in the vault for hours.
+    /// Limits concurrent uploads, since a slow one holds its vault slot for hours.
     let fileRoom = ByteBudget(
         capacity: GatewayLimits.fileBudgetBytes, waitSeconds: GatewayLimits.fileWaitSeconds)
-    /// When the gateway was made: what it can do does not change after that.
+    /// When the gateway was created; its capabilities do not change afterwards.
     package let startedMs: UInt64
 
     package init(

@@ -15,8 +15,7 @@ package struct ListenFailure: Error, CustomStringConvertible, Sendable {
 
     package var description: String { "cannot listen on \(host):\(port) (errno \(errnoCode))" }
 
-    /// Takes the address for a moment, to find out at once what would fail later. Whoever connects
-    /// meanwhile is not accepted: nobody would answer them.
+    /// Binds the address briefly, to fail early if it is unavailable. No connections are accepted.
     ///
     /// - Throws: `ListenFailure`, or `SocketAddressError.UnknownHost`.
     package static func requireFree(host: String, port: Int) async throws {

@@ -6,15 +6,15 @@ import Synchronization
 
 /// How many streams are open.
 package final class LiveStreams: Sendable {
-    /// Each costs a connection and a look at the head five times a second.
+    /// Most open streams. Each costs a connection and polls the head five times a second.
     static let streamsMax = 256
-    /// Of these, one person's: each open page of the console has one.
+    /// Most streams per person; each open console page has one.
     static let onesMax = 32
 
     /// By person.
     private let counts = Mutex<[Identifier: Int]>([:])
 
-    /// A place that is given back when nobody holds it any more.
+    /// Takes a slot, which is freed with its last reference; `nil` if a limit is reached.
     package func enter(_ person: Identifier) -> Place? {
         let isRoom = counts.withLock { counts in
             guard counts.values.reduce(0, +) < LiveStreams.streamsMax,

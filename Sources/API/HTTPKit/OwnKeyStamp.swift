@@ -4,15 +4,14 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 
-/// What takes somebody's own key, in a browser's session. The session says who logged in; a stamp
-/// in the request, that they are there.
+/// Actions in a browser session that need the person's own key. The session shows who logged in; a
+/// signature in the request shows that they are present.
 extension Authenticator {
-    /// The stamp by which a person says that a request is theirs; `nil` where it has none.
+    /// The person's verified signature on this request; `nil` if it has none.
     ///
-    /// `Cairn-Own-Key` has seconds since 1970, a nonce and the stamp, these two in hexadecimal
-    /// digits, with dots between them. The stamp is on method, path and what stands before it, and
-    /// counts once. It says nothing of the body, and so opens records in an emergency, and gives no
-    /// token and changes no people.
+    /// `Cairn-Own-Key` is `SECONDS.NONCE.SIGNATURE`, the last two in hex. The signature covers the
+    /// method, path, time and nonce, and is accepted once. It does not cover the body, so it allows
+    /// break-glass access but not issuing tokens or changing people.
     func ownStamp(
         _ head: HTTPRequest, of person: Identifier, nowMs: UInt64
     ) throws -> EStamp? {
@@ -47,7 +46,7 @@ extension Authenticator {
                     "try again; if that fails, check this device's clock"
             )
         }
-        // A copy refuses no emergency; the pages tell of it.
+        // A cloned passkey must not block break-glass; the console warns about it instead.
         if let answer = stamp.webauthn { passkeys?.take(answer, of: stamp.key) }
         return stamp
     }

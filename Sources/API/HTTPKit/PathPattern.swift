@@ -23,7 +23,7 @@ struct PathPattern: Sendable {
         segments.map { $0 == .rest ? 2 : $0 == .placeholder ? 1 : 0 }
     }
 
-    /// Whether a path has this pattern. Every request asks most patterns, so it allocates nothing.
+    /// Whether a path matches. It allocates nothing, because each request tries most patterns.
     func matches(_ path: [String]) -> Bool {
         if path.count != segments.count {
             guard path.count > segments.count, case .rest? = segments.last else { return false }

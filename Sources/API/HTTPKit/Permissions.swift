@@ -9,10 +9,10 @@ package enum Permissions {
         .registrationClerk,
     ]
 
-    /// Those of them that treat people.
+    /// The author roles that treat patients.
     package static let treating = authors.subtracting([.registrationClerk])
 
-    /// Roles that read by FHIR. What they find, the decision says about each record.
+    /// Roles that may call FHIR reads. The access decision still applies to each record.
     package static let readers = authors.union([.patient, .guardian, .researcher, .insurerOfficer])
 
     /// Roles that see who read whose records.
@@ -32,9 +32,9 @@ package enum Permissions {
         case roles(Set<Role>)
         /// Holders of one of the roles, with their own key.
         case rolesByOwnKey(Set<Role>)
-        /// Holders of one of the roles, and whom the request is about.
+        /// Holders of one of the roles, or the person whom the path names.
         case rolesOrOneself(Set<Role>)
-        /// Holders of one of the roles, a patient whose own record it is, and who acts for them.
+        /// Holders of one of the roles, or the patient whom the path names, or their guardian.
         case rolesOrOwnRecord(Set<Role>)
     }
 
@@ -59,7 +59,7 @@ package enum Permissions {
     /// - Parameters:
     ///   - subject: the path argument that may name a person or a patient.
     ///   - home: the member whose node this is. Roles are held at a member, and count at its nodes.
-    ///   - ownRecords: the patients that the caller is or acts for; asked for where it matters.
+    ///   - ownRecords: the patients that the caller is or acts for; called only if needed.
     package static func decide(
         _ rule: Rule, _ caller: Caller, subject: String?, home: Identifier,
         ownRecords: () throws -> [String]
@@ -85,7 +85,7 @@ package enum Permissions {
         }
     }
 
-    /// The same for a caller of whom no own record is known.
+    /// Decides without considering the caller's own patient records.
     package static func decide(
         _ rule: Rule, _ caller: Caller, subject: String?, home: Identifier
     ) -> Decision {

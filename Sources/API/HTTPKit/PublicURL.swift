@@ -3,10 +3,10 @@ import NIOCore
 
 /// The address under which people and applications know this node.
 ///
-/// Their signatures, assertions and proofs name it. What a client wrote into its request cannot
-/// vouch for it: another server could hand on here what was made for that one.
+/// Their signatures, assertions and proofs name it. The request's `Host` cannot be trusted for
+/// this: another server could replay here what was signed for it.
 package struct PublicURL: Sendable {
-    /// Scheme, host and port, without a slash at the end; `nil` where nobody has said it.
+    /// The configured scheme, host and port, without a trailing slash; `nil` if there is none.
     package let said: String?
     /// The host on which the operator lets the node listen.
     package let host: String
@@ -16,7 +16,7 @@ package struct PublicURL: Sendable {
         self.host = host
     }
 
-    /// Where nobody has said it, programs on the same machine can sign in all the same.
+    /// The configured URL or, without one, the request's origin if that is a loopback address.
     package func base(_ head: HTTPRequest) -> String? {
         if let said { return said }
         let near = ["localhost", "127.0.0.1", "[::1]"]
@@ -28,8 +28,8 @@ package struct PublicURL: Sendable {
 
     /// Scheme, host and port under which a request came.
     ///
-    /// Not every proxy that ends TLS says so. Without it applications would follow links with their
-    /// tokens in the clear, and browsers would send a session's cookie there.
+    /// Uses https if the configured URL does, since not every TLS proxy reports it. Otherwise links
+    /// would make applications and browsers send tokens and cookies in the clear.
     func seen(_ head: HTTPRequest) -> String {
         let url = Origin.url(head)
         let secure = "https\(url.dropFirst("http".count))".lowercased()
@@ -38,13 +38,12 @@ package struct PublicURL: Sendable {
 
     /// Whether a request that was signed for a host and port was signed for this node.
     ///
-    /// - Parameter local: this end of the request's connection. Who signed for it meant this node,
-    ///   so that it takes no configuration.
+    /// - Parameter local: the connection's local address, which is accepted without configuration.
     func isOwn(_ authority: String, at local: SocketAddress?) -> Bool {
         let authority = authority.lowercased()
         if let said, [said, said + ":443"].contains("https://\(authority)") { return true }
         guard let port = local?.port, var address = local?.ipAddress else { return false }
-        // What listens for both families has IPv4 addresses inside of IPv6 ones.
+        // A dual-stack listener reports IPv4 addresses as IPv4-mapped IPv6 ones.
         if address.hasPrefix("::ffff:") { address.removeFirst("::ffff:".count) }
         var name = authority
         if name.hasSuffix(":\(port)") {

@@ -8,7 +8,7 @@ package final class RouteTable: Sendable {
     let schemas: [(String, JSONTree)]
     /// The more literal patterns first.
     private let sorted: [Endpoint]
-    /// Paths that every site may read, and those for the sites of applications.
+    /// Paths open to any CORS origin; `applicationPaths` are open to registered applications.
     let openPaths: Set<String>
     let applicationPaths: Set<String>
 

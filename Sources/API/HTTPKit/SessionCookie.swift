@@ -44,29 +44,29 @@ package struct SessionCookie: Sendable {
     }
 }
 
-/// Whether a request with a session's cookie was made by the console itself.
+/// CSRF checks for requests with a session cookie.
 ///
-/// The cookie alone says only which browser it was. Another site can make a browser send requests;
-/// it cannot make it say that they are of the same origin, nor read the guard token.
+/// The cookie only identifies the browser. Another site can make a browser send requests, but
+/// cannot mark them as same-origin or read the guard token.
 package enum SessionGuard {
     static let field = HTTPField.Name.own("X-Cairn-Guard")
     private static let site = HTTPField.Name.own("Sec-Fetch-Site")
     private static let mode = HTTPField.Name.own("Sec-Fetch-Mode")
 
-    /// Whether reading is the console's own doing, or a person's who followed a link.
+    /// Whether a read comes from the console itself, or is a top-level navigation.
     static func allowsReading(_ head: HTTPRequest) -> Bool {
         guard let site = head.headerFields[site] else { return true }
         return site == "same-origin" || site == "none"
             || head.headerFields[mode] == "navigate"
     }
 
-    /// Whether a change is the console's own doing.
+    /// Whether a change is same-origin and carries the session's guard token.
     static func allowsChange(_ head: HTTPRequest, _ session: Session) -> Bool {
         isSameOrigin(head) && head.headerFields[field] == session.guardToken
     }
 
-    /// What the browser says about who made the request. A client that is no browser says nothing,
-    /// and has no cookie that it did not ask for.
+    /// Whether `Sec-Fetch-Site` and `Origin` are absent or name this origin. Clients other than
+    /// browsers send neither, and are not subject to CSRF.
     package static func isSameOrigin(_ head: HTTPRequest) -> Bool {
         if let site = head.headerFields[site], site != "same-origin" { return false }
         guard let origin = head.headerFields[.origin] else { return true }

@@ -4,15 +4,15 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// What comes in or goes out for as long as a client takes: files, other bodies, and streams. A
-/// node that stops waits a moment for them, not for the slowest client's gigabytes, nor for one
-/// that is gone: a download goes on with a range, an upload where it can be resumed.
+/// Tracks transfers whose duration depends on the client: files, other bodies and streams. A
+/// stopping node gives them a short grace period and then interrupts them. Downloads can continue
+/// with a range request, and resumable uploads can be resumed.
 package final class Transfers: Sendable {
     private struct State {
         var next: UInt64 = 0
-        /// What ends the connection of each.
+        /// For each transfer, a function that closes its connection.
         var interrupts: [UInt64: @Sendable () -> Void] = [:]
-        /// Whether the grace is over: what begins now ends at once.
+        /// Whether the grace period is over, so that new transfers are interrupted at once.
         var isOver = false
     }
 
@@ -32,7 +32,7 @@ package final class Transfers: Sendable {
         return try await work()
     }
 
-    /// Ends those that are left after the grace.
+    /// Interrupts the transfers that remain after the grace period.
     package func endSoon() {
         let loop = MultiThreadedEventLoopGroup.singleton.any()
         loop.scheduleTask(in: GatewayLimits.transferGrace) { [self] in
@@ -46,7 +46,7 @@ package final class Transfers: Sendable {
 }
 
 extension Handlers {
-    /// An answer's body that is a file or a stream.
+    /// Wraps a file or stream body so that shutdown can interrupt it.
     package func transfer(_ body: ResponseBody, _ call: Call) -> ResponseBody {
         let (transfers, request) = (lifecycle.transfers, call.body)
         return ResponseBody(contentLength: body.contentLength) { writer in
@@ -55,15 +55,14 @@ extension Handlers {
         }
     }
 
-    /// Takes a request's body that is a file, or a part of one. Somebody's files wait while half of
-    /// all that are under way are theirs.
+    /// Receives a file or part of one. It waits while the caller holds half of the upload slots.
     package func receive(_ call: Call, _ take: ([UInt8]) async throws -> Void) async throws {
         let person = try call.requireCaller().person
-        // A part may be small, and what it is a part of is not.
+        // A small part may belong to a large file.
         let isSmall =
             call.operation != "appendToUpload"
             && call.body.announcedBytes ?? .max <= GatewayLimits.smallFileBytes
-        // Those that wait end with the node, too: nothing would end them once they have begun.
+        // Register before waiting, so that shutdown also interrupts queued uploads.
         try await lifecycle.transfers.during(call.body.interrupt) {
             try await fileRoom.holding(isSmall ? 0 : GatewayLimits.fileBytes, of: "\(person)") {
                 try await call.body.forEach(take)

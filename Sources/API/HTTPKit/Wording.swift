@@ -42,15 +42,14 @@ package enum LedgerContract {
     package static let emergency = "emergency"
     /// Contracts that change who may do what.
     package static let governing: Set<String> = ["members", people]
-    /// Whose commands take their author's own stamp, and say themselves who may give them: where
-    /// acts wait for stamps, where anybody may ask for an erasure, where members share, where
-    /// patients permit, where officers review emergencies, where those whom a policy names agree.
+    /// Contracts that need the author's own signature and do their own authorisation, so the
+    /// gateway requires no particular role.
     package static let byAuthors: Set<String> = [
         approvals, "basis", "claims", emergency, "erasure", "release", "settings", "sharing",
         "studies",
     ]
-    /// Those of them for which a node looks up whether records are the author's, before anybody has
-    /// checked the stamps: whoever hands them in has to be the author.
+    /// The subset that only the author may submit, because the node looks up whether records are
+    /// the author's before the signatures are verified.
     package static let byAuthorsAlone: Set<String> = [
         "basis", "claims", "erasure", "release", "studies",
     ]

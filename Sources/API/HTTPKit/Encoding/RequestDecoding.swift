@@ -14,7 +14,7 @@ struct RequestDecoding {
     private let xml: MediaRange?
     /// Whether the body is a file unless it proves to be a Binary resource.
     private let isUpload: Bool
-    /// Whether a fault in the resource is the answer, and no failure of the request.
+    /// Whether this is `$validate`, where a malformed resource is a result instead of an error.
     private let isValidation: Bool
 
     /// `nil` for a request that needs no decoding.

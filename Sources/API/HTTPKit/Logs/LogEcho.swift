@@ -1,15 +1,15 @@
 import Glibc
 import Synchronization
 
-/// Log lines for somebody who may stop reading: a journal that stands still, a terminal on hold.
-/// Nobody who logs waits for them but for a moment; what comes until they read on is left out.
+/// Writes log lines to a reader that may stall, such as a journal or a paused terminal. Logging
+/// blocks only briefly, and lines are dropped until the reader resumes.
 final class LogEcho: Sendable {
     private let descriptor: CInt
-    /// Until when nobody waits at all.
+    /// Until this time, writes do not wait at all.
     private let hurry = Mutex(ContinuousClock.now)
 
     private static let patienceMs: CInt = 1_000
-    /// After a wait in vain.
+    /// How long writes stop waiting after a timeout.
     private static let hurryFor = Duration.seconds(60)
     /// A pipe that has room takes as much at once (`PIPE_BUF`).
     private static let pieceBytes = 4_096

@@ -3,9 +3,9 @@ import Synchronization
 
 /// Where log lines go: stderr, and a file that is rotated at a size.
 ///
-/// A line is one `write`, so that lines of several threads do not mix and a crash loses none. A log
-/// that cannot be written does not stop the node, and neither does who reads none of it. Where the
-/// file was moved away or removed, or could not be opened, the next line tries a new one.
+/// A line is one `write`, so that lines of several threads do not mix and a crash loses none.
+/// Neither an unwritable log nor a stalled reader stops the node. If the file was moved or removed,
+/// or could not be opened, the next line tries a new one.
 package final class LogSink: Sendable {
     private let path: String?
     private let echo: LogEcho?
@@ -14,7 +14,7 @@ package final class LogSink: Sendable {
 
     private struct File {
         var descriptor: CInt = -1
-        /// Which file of its disk it is.
+        /// Its inode number.
         var number: ino_t = 0
     }
 

@@ -54,7 +54,7 @@ package final class GaugeInstrument: MeterHandler, RecorderHandler {
 
 /// Counts of observations by size, in fixed buckets.
 package final class HistogramInstrument: RecorderHandler, TimerHandler {
-    /// Upper bounds of durations in seconds: from a cached read to a patience's end.
+    /// Bucket bounds in seconds, from a cached read to a timeout.
     static let secondsBounds = [
         0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30,
     ]

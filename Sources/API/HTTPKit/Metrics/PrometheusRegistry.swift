@@ -38,8 +38,7 @@ package final class PrometheusRegistry: MetricsFactory {
         find(SeriesName(name, labels), \.gauges) { GaugeInstrument() }
     }
 
-    /// Sets a gauge for each of several things, by their names; those that are gone have none any
-    /// more.
+    /// Sets one gauge per label value, and removes the gauges of values that are no longer listed.
     package func gauges(_ name: String, by label: String, _ values: [(String, Double)]) {
         let known = Set(values.map { SeriesName(name, [(label, $0.0)]) })
         state.withLock { state in

@@ -20,7 +20,7 @@ package struct RequestRecord {
         self.method = method
     }
 
-    /// Methods are a label: anybody can make up more.
+    /// The method as a metric label. Unknown ones are "other", since clients can invent any.
     var methodName: String {
         switch method {
         case .get, .head, .post, .put, .delete, .patch, .options: method.rawValue
@@ -63,7 +63,7 @@ package struct RequestObserver: Sendable {
         logger.log(level: record.status >= 500 ? .warning : .info, "request", metadata: metadata)
     }
 
-    /// An error that no code foresaw: its type, and nothing of what it says.
+    /// Logs an unexpected error by its type only, never its message.
     func unexpected(_ error: any Error, requestID: String) {
         metrics.counter("cairn_http_unexpected_errors_total").increment(by: Int64(1))
         logger.error(

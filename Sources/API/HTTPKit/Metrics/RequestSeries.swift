@@ -2,8 +2,8 @@ import Synchronization
 
 /// The instruments of requests of one kind, looked up by name once.
 final class RequestSeries: Sendable {
-    /// What tells one kind from another: all of it from closed lists but the status, which the
-    /// registry bounds.
+    /// The labels of a request. All have a fixed set of values, except the status, which the
+    /// registry's series limit bounds.
     struct Kind: Hashable, Sendable {
         let pattern: String
         let method: String

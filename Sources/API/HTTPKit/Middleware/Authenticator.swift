@@ -24,15 +24,15 @@ package struct Authenticator: Sendable {
     let cookie: SessionCookie
     /// Whom tokens must be meant for.
     let audience: String
-    /// What signatures and applications' proofs must be made for.
+    /// The address that request signatures and DPoP proofs must name.
     package let address: PublicURL
-    /// What people let applications do.
+    /// The OAuth grants and tokens of applications.
     package let applications: AuthorizationServer
-    /// What passkeys said; `nil` takes no note.
+    /// Records the use of passkeys; `nil` records nothing.
     let passkeys: PasskeyTable?
-    /// By which these prove who they are.
+    /// The published keys by which applications authenticate.
     package let publishedKeys = PublishedKeys()
-    /// What tells them who did.
+    /// Signs OpenID Connect ID tokens for applications.
     package let idTokens = IDTokenSigner()
 
     package init(
@@ -204,7 +204,7 @@ package struct Authenticator: Sendable {
         return Outcome(caller: caller, signature: nil, session: session)
     }
 
-    /// What to tell somebody whose session ended because nobody used it; `nil` for everybody else.
+    /// The error for a session that ended through inactivity; `nil` in any other case.
     package func leftAlone(_ head: HTTPRequest) -> NodeError? {
         guard let secret = cookie.secret(head.headerFields), sessions.endedUnused(secret) else {
             return nil
@@ -225,8 +225,8 @@ package struct Authenticator: Sendable {
         return token.isEmpty ? nil : String(Substring(token))
     }
 
-    /// What `WWW-Authenticate` says to whoever sent a token that does not hold; `nil` without one.
-    /// Some clients refresh theirs by this word alone (RFC 6750 section 3.1, RFC 9449 section 7.1).
+    /// The `WWW-Authenticate` value for a rejected token; `nil` if none was sent. Some clients
+    /// refresh only on `invalid_token` (RFC 6750 section 3.1, RFC 9449 section 7.1).
     package static func challenge(_ head: HTTPRequest) -> String? {
         guard let value = head.headerFields[.authorization] else { return nil }
         if credentials(value, "dpop") != nil {

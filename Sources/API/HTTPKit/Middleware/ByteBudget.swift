@@ -1,9 +1,9 @@
 import NodeSupport
 import Synchronization
 
-/// Room for bodies in memory: whoever wants more than is free waits in line, for a while.
+/// A memory budget for bodies. A request for more than is free queues, with a timeout.
 ///
-/// Who holds half of it waits for themselves: nobody keeps others out, however slowly they send.
+/// Each owner is limited to half of it, so that a slow sender cannot lock others out.
 package final class ByteBudget: Sendable {
     private let state: Mutex<State>
     private let capacity: Int
@@ -13,7 +13,7 @@ package final class ByteBudget: Sendable {
         var free: Int
         var nextTicket = 0
         var waiting: [Waiter] = []
-        /// By whose it is, where that is said.
+        /// Bytes held, by owner.
         var held: [String: Int] = [:]
     }
 
@@ -39,7 +39,7 @@ package final class ByteBudget: Sendable {
 
     /// Runs `body` while `bytes` of room are held. Small amounts are not counted.
     ///
-    /// - Parameter owner: who has half of the room at most; `nil` bounds nobody.
+    /// - Parameter owner: limited to half of the budget; `nil` for no such limit.
     /// - Throws: `NodeError.unavailable` where no room came free in time, or too many wait.
     package func holding<Result>(
         _ bytes: Int, of owner: String? = nil, _ body: () async throws -> Result
@@ -51,8 +51,7 @@ package final class ByteBudget: Sendable {
         return try await body()
     }
 
-    /// The same for somebody who holds room already, and so must not wait for more: two could wait
-    /// for each other.
+    /// Like `holding`, for a caller that already holds bytes. It never waits, to avoid deadlock.
     ///
     /// - Throws: `NodeError.unavailable` where the room is not free now.
     func holdingMore<Result>(
@@ -71,7 +70,7 @@ package final class ByteBudget: Sendable {
         NodeError(.unavailable, "too many large requests are in progress", hint: "try again soon")
     }
 
-    /// Room that is held for as long as somebody has this.
+    /// A reservation that is released with its last reference.
     package final class Lease: Sendable {
         private let budget: ByteBudget
         private let bytes: Int
@@ -153,7 +152,7 @@ package final class ByteBudget: Sendable {
         for waiter in admitted { waiter.resume.resume(returning: true) }
     }
 
-    /// Whether somebody may have so much beside what they hold. One body always goes.
+    /// Whether an owner stays within its half. An owner's first body always does.
     private func hasShare(_ bytes: Int, _ owner: String?, _ state: State) -> Bool {
         guard let held = owner.flatMap({ state.held[$0] }) else { return true }
         return held + bytes <= capacity / 2
@@ -164,11 +163,11 @@ package final class ByteBudget: Sendable {
         if let owner { state.held[owner, default: 0] += bytes }
     }
 
-    /// First come, first served: a large body is not overtaken for ever, but by others' while its
-    /// owner has their share.
+    /// Admits waiters in order, so that large bodies do not starve. Only an owner that is at its
+    /// limit is overtaken.
     private func admit(_ state: inout State) -> [Waiter] {
         var admitted = [Waiter]()
-        // Who waits for their share. What they asked for later waits behind that.
+        // Owners at their limit. Their later requests wait too.
         var full = Set<String>()
         var place = 0
         while place < state.waiting.count {

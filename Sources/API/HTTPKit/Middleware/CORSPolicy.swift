@@ -2,17 +2,16 @@ package import HTTPTypes
 package import Hummingbird
 package import Identity
 
-/// What browsers let pages of other sites ask of this node, and read (CORS).
+/// The CORS policy for one request.
 ///
-/// As SMART App Launch 2.2 has it, every site may read how to sign in here, and the sites of
-/// registered applications may ask for tokens and use them by FHIR. The console stays closed: no
-/// site is let use its cookie, for `Access-Control-Allow-Credentials` is never said.
+/// As in SMART App Launch 2.2, any origin may read the discovery documents, and the origins of
+/// registered applications may request and use tokens. `Access-Control-Allow-Credentials` is never
+/// sent, so no other origin can use the console's cookie.
 package struct CORSPolicy {
     /// Who may read the answer: `*`, the site that asks, or `nil` for nobody.
     private let reader: String?
-    /// Whether the answer says something else to other sites.
+    /// Whether the response varies by `Origin`.
     private let varies: Bool
-    /// Whether a browser asks before it sends what a page wants to send.
     private let isPreflight: Bool
 
     /// - Parameter clients: reads the registered applications.
@@ -36,8 +35,8 @@ package struct CORSPolicy {
         }
     }
 
-    /// The answer to a browser that asks first, the same for every path, existing or not; `nil`
-    /// where it does not ask, or for a site that may not.
+    /// The preflight response, the same whether or not the path exists; `nil` if the request is no
+    /// preflight or its origin is not allowed.
     package var permission: Response? {
         guard isPreflight, reader != nil else { return nil }
         return Response.empty(
@@ -49,7 +48,7 @@ package struct CORSPolicy {
             ])
     }
 
-    /// Says who may read an answer, also one that says what went wrong.
+    /// Adds the CORS headers to a response, including an error.
     package func mark(_ response: inout Response) {
         if varies { response.vary(by: "Origin") }
         guard let reader else { return }
@@ -57,7 +56,7 @@ package struct CORSPolicy {
         response.headers[.accessControlExposeHeaders] = "*"
     }
 
-    /// What clients send that is more than a form.
+    /// The request headers that a preflight allows.
     private static let fields: [HTTPField.Name] = [
         .accept, .authorization, .contentType, .dpop, .idempotencyKey, .ifMatch, .ifModifiedSince,
         .ifNoneExist, .ifNoneMatch, .ifRange, .prefer, .range, .cairnPurpose, .cairnWorkstation,

@@ -21,7 +21,7 @@ package struct Call: Sendable {
     package let session: Session?
     package internal(set) var body: IncomingBody
     package let sight: RequestAccessContext
-    /// Under which people and applications know this node.
+    /// The node's public address.
     package let address: PublicURL
     /// Set by content negotiation, and read when the response is encoded.
     package let requestedFormat = RequestedFormat()
@@ -71,15 +71,15 @@ package struct Call: Sendable {
     /// The server's address as the caller wrote it; with the scheme that its operator said, or that
     /// a proxy in between names.
     ///
-    /// Nobody vouches for any of it. It makes the links in the answer to this one client, and tells
-    /// which references in its request are meant for this server; nothing else may rest on it.
+    /// It is untrusted. Use it only for links in the response to this client, and to recognise
+    /// references to this server in its request.
     package var origin: String { address.seen(head) }
 
     /// The FHIR base, without a slash at the end.
     package var fhirBase: String { origin + "/fhir" }
 
-    /// The FHIR base as what tells the server's own resources from others. Whoever asks under
-    /// another address may have got references to them under the one that the operator said.
+    /// The bases that identify this server's own resources: the request's, and the configured
+    /// public URL, under which the client may have received references earlier.
     package var serverBase: ServerBase? {
         ServerBase(fhirBase, or: address.said.map { $0 + "/fhir" })
     }
@@ -91,8 +91,8 @@ package enum Origin {
     private static let forwardedScheme = HTTPField.Name.own("X-Forwarded-Proto")
     private static let forwardedFor = HTTPField.Name.own("X-Forwarded-For")
 
-    /// The client's IP address: the connection's other end or, where that is a proxy on this
-    /// machine, whom it names last in `X-Forwarded-For`. From elsewhere anybody can send that.
+    /// The client's IP address: the remote address or, for a loopback proxy, the last entry of
+    /// `X-Forwarded-For`. That header is not trusted from anywhere else.
     package static func client(_ head: HTTPRequest, at remote: SocketAddress?) -> String {
         let near = remote?.ipAddress ?? ""
         let isProxy = near == "::1" || near.hasPrefix("127.") || near.hasPrefix("::ffff:127.")

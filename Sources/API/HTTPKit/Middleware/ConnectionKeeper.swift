@@ -4,8 +4,8 @@ import NIOCore
 import NIOHTTPTypes
 import NodeSupport
 
-/// Follows one connection: tells ``OpenConnections`` what it does, and answers what is no HTTP that
-/// a request could be made of (an unknown method, a head beyond the limits) in words.
+/// Reports one connection's activity to ``OpenConnections``, and sends an error response for
+/// malformed HTTP (an unknown method, headers beyond the limits).
 package final class ConnectionKeeper: ChannelDuplexHandler, RemovableChannelHandler {
     typealias InboundIn = HTTPRequestPart
     typealias InboundOut = HTTPRequestPart
@@ -39,7 +39,7 @@ package final class ConnectionKeeper: ChannelDuplexHandler, RemovableChannelHand
         switch unwrapInboundIn(data) {
         case .head:
             isReading = true
-            // Idle anew: it keeps its place once it is known who asks.
+            // The connection counts as idle until the request is authenticated.
             if underWay == 0 { connections.rest(context.channel) }
             underWay += 1
         case .end: isReading = false

@@ -15,11 +15,11 @@ package final class IncomingBody: Sendable {
     private let signature: ParsedRequestSignature?
     private let budget: ByteBudget
     private let transfers: Transfers
-    /// In whose share of it the body lies.
+    /// Whose share of the budget the body is charged to.
     private let owner: String
     private let clock: @Sendable () -> UInt64
     private let channel: any Channel
-    /// Whether the client waits for a word before it sends the body (RFC 9110 section 10.1.1).
+    /// Whether the client sent `Expect: 100-continue` (RFC 9110 section 10.1.1).
     private let isAwaitingContinue: Bool
     /// What `Content-Length` announces.
     package let announcedBytes: Int?
@@ -56,14 +56,14 @@ package final class IncomingBody: Sendable {
     /// Bytes read so far.
     package var bytesRead: Int { progress.withLock { $0.bytes } }
 
-    /// When the request was there as a whole: a client that sends the end of a body late does not
-    /// choose when the work begins.
+    /// When the request was complete. Timing starts here, so that a client cannot shift it by
+    /// delaying the end of the body.
     package var arrived: ContinuousClock.Instant { progress.withLock { $0.arrived } }
 
     /// Whether nothing of the body is left on the connection.
     package var isDrained: Bool { !isAnnounced || progress.withLock { $0.isComplete } }
 
-    /// Whether a signature covers the body: then its bytes count once it was whole.
+    /// Whether a signature covers the body, whose bytes are then trusted only once complete.
     package var isSigned: Bool { signature != nil }
 
     /// Ends the connection. Whoever reads the body finds that it broke off.
@@ -95,7 +95,7 @@ package final class IncomingBody: Sendable {
         let room = min((announcedBytes ?? (isAnnounced ? limitBytes : 0)) * expansion, limitBytes)
         progress.withLock { $0.room = room }
         return try await budget.holding(room, of: owner) {
-            // A node that stops finishes what was asked for, and waits for no half question.
+            // A stopping node finishes complete requests, but does not wait for partial ones.
             let bytes = try await transfers.during(self.interrupt) {
                 try await read(limitBytes: limitBytes)
             }
@@ -121,7 +121,7 @@ package final class IncomingBody: Sendable {
         }
     }
 
-    /// Lets a client go on that asked first.
+    /// Sends `100 Continue` if the client is waiting for it.
     private func invite() async throws {
         guard isAwaitingContinue, isAnnounced, bytesRead == 0 else { return }
         try await inform(HTTPResponse(status: .continue))
@@ -167,7 +167,7 @@ package final class IncomingBody: Sendable {
         try check(isEmpty || signature == nil ? nil : digest)
     }
 
-    /// What fails on the way in is the client's: it hung up, or framed the body wrongly.
+    /// The next piece. A read error is the client's fault: a disconnect or bad framing.
     private func next(_ pieces: inout RequestBody.AsyncIterator) async throws -> ByteBuffer? {
         do {
             return try await pieces.next()

@@ -4,16 +4,15 @@ import NIOPosix
 import NodeSupport
 import Synchronization
 
-/// The open connections and which of them wait for a request, so that silent ones give way before
-/// new ones have to wait.
+/// Tracks open connections, so that idle ones are closed before new ones have to wait.
 ///
-/// A stranger may open connections and say nothing, send heads drop by drop, leave out a body, or
-/// not read an answer. Near the limit the one that has been idle longest is closed; only those with
-/// a request of somebody known under way are never touched, of which nobody has more than a share.
+/// An anonymous client can stay silent, trickle headers, withhold a body or not read a response.
+/// Near the limit, the longest-idle connection is closed. Only connections with an authenticated
+/// request in progress are exempt, and each caller's share of those is limited.
 package final class OpenConnections: Sendable {
     private struct Connection {
         let channel: any Channel
-        /// A number that grows with time; `nil` while somebody known has a request under way.
+        /// A logical time; `nil` while an authenticated request is in progress.
         var idleSince: UInt64?
         /// Whose request that is: a person, or a member's node.
         var holder: Identifier?
@@ -26,7 +25,7 @@ package final class OpenConnections: Sendable {
 
     private let state = Mutex(State())
     private let comfortable: Int
-    /// Of these, what one holder's requests may keep.
+    /// Most connections that one holder's requests may keep.
     private let onesMax: Int
 
     /// - Parameter comfortable: connections that may be open before idle ones are closed.
@@ -37,7 +36,7 @@ package final class OpenConnections: Sendable {
 
     package var count: Int { state.withLock { $0.connections.count } }
 
-    /// A new connection, idle until it is known who asks.
+    /// Registers a new connection, which is idle until a request is authenticated.
     func opened(_ channel: any Channel) {
         let surplus = state.withLock { state -> (any Channel)? in
             state.clock += 1
@@ -57,12 +56,12 @@ package final class OpenConnections: Sendable {
         state.withLock { _ = $0.connections.removeValue(forKey: ObjectIdentifier(channel)) }
     }
 
-    /// It is known who asks: the connection keeps its place until the answer has ended.
+    /// Exempts an authenticated request's connection from eviction until its response ends.
     ///
     /// - Throws: `NodeError.busy` where the holder's other requests keep too many.
     package func keep(_ channel: any Channel, for holder: Identifier) throws {
         let isRoom = state.withLock { state in
-            // Where there are few, nobody has too many.
+            // Skip the count while the total is within one holder's limit.
             if state.connections.count > onesMax {
                 let own = state.connections.values.count { $0.holder == holder }
                 guard own < onesMax else { return false }
@@ -78,8 +77,8 @@ package final class OpenConnections: Sendable {
         }
     }
 
-    /// Closes those that are left after the grace: one whose other end is gone without a word would
-    /// be waited for until the system gives it up, a quarter of an hour later.
+    /// Closes the connections that remain after the grace period. Otherwise one whose peer vanished
+    /// would last until TCP times out, a quarter of an hour later.
     package func endSoon() {
         let loop = MultiThreadedEventLoopGroup.singleton.any()
         loop.scheduleTask(in: GatewayLimits.transferGrace) { [self] in
@@ -88,7 +87,7 @@ package final class OpenConnections: Sendable {
         }
     }
 
-    /// A request has begun, of nobody known yet, or its answer has ended.
+    /// Marks a connection idle: its request is not authenticated yet, or its response has ended.
     func rest(_ channel: any Channel) {
         state.withLock { state in
             state.clock += 1

@@ -8,14 +8,14 @@ import NodeSupport
 import RecordStore
 import Synchronization
 
-/// What one request sees of the records, and the notes that it leaves.
+/// One request's view of the records, and its audit trail.
 package final class RequestAccessContext: Sendable {
     private let trail: AccessTrail
-    /// The client's.
+    /// The client's IP address.
     package let address: String
-    /// Room for the answer; `nil` for strangers, who get nothing large.
+    /// Memory for the response; `nil` for anonymous callers, who get nothing large.
     package let lease: AnswerLease?
-    /// One for the whole request: what it decides by does not change on the way.
+    /// One reader for the whole request, so that all its access decisions use the same inputs.
     private let made = Mutex<RecordReader?>(nil)
 
     package init(_ trail: AccessTrail, address: String, lease: AnswerLease?) {
@@ -31,20 +31,20 @@ package final class RequestAccessContext: Sendable {
         return reader
     }
 
-    /// Has what was noted kept, before anything of it goes out.
+    /// Makes the audit events durable, before the response is sent.
     package func settle() async throws {
         guard let reader = made.withLock({ $0 }) else { return }
         try await trail.settle(reader.request)
     }
 
-    /// Has an answer wait for a full step of time, where something may be hidden from who asks.
+    /// Delays the response to the next time boundary, if records may be hidden from the caller.
     package func waitForStep(since start: ContinuousClock.Instant) async {
         await made.withLock { $0 }?.waitForStep(since: start)
     }
 }
 
 extension Handlers {
-    /// Records as the caller sees them: what answers are made of.
+    /// The caller's view of the records, from which responses are built.
     package func reader(_ call: Call) throws -> RecordReader {
         try call.sight.reader { trail in
             let caller = try call.requireCaller()
@@ -61,7 +61,7 @@ extension Handlers {
 }
 
 extension Caller {
-    /// What they want records for: what the client says, if their roles go with it.
+    /// The purpose of use from `Cairn-Purpose`, which the caller's roles must allow.
     package func purpose(_ head: HTTPRequest) throws -> PurposeOfUse {
         guard let text = head.headerFields[.cairnPurpose] else { return .usual(for: self) }
         guard let purpose = PurposeOfUse(rawValue: text.lowercased()) else {
@@ -80,7 +80,7 @@ extension Caller {
 }
 
 extension Call {
-    /// What the client calls its place of work.
+    /// The validated `Cairn-Workstation` header.
     package func workstation() throws -> String? {
         try header(.cairnWorkstation).map { text in
             guard (1...GatewayLimits.workstationBytesMax).contains(text.utf8.count),
@@ -97,12 +97,12 @@ extension Call {
 }
 
 extension PurposeOfUse {
-    /// What somebody may want records for.
+    /// The purposes that a caller's roles allow.
     fileprivate static func own(of caller: Caller) -> [PurposeOfUse] {
         own(of: Set(caller.roles))
     }
 
-    /// What somebody wants records for who does not say it.
+    /// The caller's default purpose.
     package static func usual(for caller: Caller) -> PurposeOfUse {
         own(of: caller).first ?? .treat
     }

@@ -1,8 +1,7 @@
 package import HTTPTypes
 import LedgerCore
 
-/// Names of requests: random, so that they say nothing, and short, so that a person can read one
-/// out.
+/// Request ids: random, so that they reveal nothing, and short enough to read aloud.
 package enum RequestName {
     package static func fresh() -> String {
         var random = SystemRandomNumberGenerator()

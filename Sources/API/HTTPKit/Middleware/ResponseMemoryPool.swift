@@ -10,10 +10,10 @@ import NodeSupport
 import RecordStore
 import Synchronization
 
-/// Room in memory for large answers, from before they are made until their clients have them.
+/// A memory budget for large responses, from before they are built until they are sent.
 ///
-/// One person has half of it at most: who asks for many and reads none keeps nobody out. In an
-/// emergency nobody waits for others' answers.
+/// Each person gets at most half, so that a client that never reads cannot lock others out.
+/// Break-glass requests do not wait for other people's responses.
 package final class ResponseMemoryPool: Sendable {
     private let capacity: Int
     fileprivate let waitSeconds: Int
@@ -35,7 +35,7 @@ package final class ResponseMemoryPool: Sendable {
     /// The most that one person holds.
     fileprivate var share: Int { capacity / 2 }
 
-    /// Takes so much more; gives whether there was room.
+    /// Reserves more bytes; returns whether they were available.
     fileprivate func take(_ bytes: Int, for person: Identifier, isUrgent: Bool) -> Bool {
         held.withLock { held in
             let own = held[person, default: 0] + bytes
@@ -46,7 +46,7 @@ package final class ResponseMemoryPool: Sendable {
         }
     }
 
-    /// Counts more, or less, whether there is room or not.
+    /// Adjusts a person's bytes up or down, ignoring the limits.
     fileprivate func add(_ bytes: Int, for person: Identifier) {
         held.withLock { held in
             let own = held[person, default: 0] + bytes
@@ -55,7 +55,7 @@ package final class ResponseMemoryPool: Sendable {
     }
 }
 
-/// What the answer to one request holds of it.
+/// One response's reservation in a ``ResponseMemoryPool``.
 package final class AnswerLease: Sendable {
     private struct State {
         var held = 0
@@ -83,7 +83,7 @@ package final class AnswerLease: Sendable {
         if held > 0 { budget.add(-held, for: person) }
     }
 
-    /// Waits until the request holds so much. Small amounts are not counted.
+    /// Waits until the lease covers `bytes`. Small amounts are not counted.
     ///
     /// - Throws: `NodeError.busy` where no room came free in time.
     package func reserve(_ bytes: Int) async throws {
@@ -109,7 +109,7 @@ package final class AnswerLease: Sendable {
         }
     }
 
-    /// Who holds some already does not wait for more: two could wait for each other.
+    /// A request that already holds memory does not wait for more, to avoid deadlock.
     private func mayWait() -> Bool {
         state.withLock { state in
             let end = state.end ?? ContinuousClock.now + .seconds(budget.waitSeconds)
@@ -118,7 +118,7 @@ package final class AnswerLease: Sendable {
         }
     }
 
-    /// Holds what is in memory by now: how large an answer is, is not always known before.
+    /// Sets the lease to the actual size, which is not always known in advance.
     fileprivate func keep(_ bytes: Int) {
         let bytes = bytes > ResponseMemoryBudget.smallBytes ? bytes : 0
         state.withLock { state in
@@ -129,15 +129,15 @@ package final class AnswerLease: Sendable {
 }
 
 extension Handlers {
-    /// Room for what somebody asks for.
+    /// A lease for the response to a caller.
     package func lease(for caller: Caller) -> AnswerLease {
         AnswerLease(answers, for: caller.tenant(at: node.identity.member)) { [node] in
             node.access.opens(to: caller.person)
         }
     }
 
-    /// The same answer; a large one holds its room until the client has it, and a stream ends with
-    /// the node.
+    /// Wraps a response so that a large body keeps its lease until it is sent, and a stream ends
+    /// when the node stops.
     package func held(_ response: Response, _ call: Call, on channel: any Channel) -> Response {
         var response = response
         guard let size = response.body.contentLength else {
@@ -172,8 +172,8 @@ private struct HoldingWriter: ResponseBodyWriter {
 }
 
 extension Response {
-    /// Writes a part of a body. Of a large one, nearly all has left this process when this returns:
-    /// a writer alone takes any amount at once. Whoever takes nothing for a minute is cut off.
+    /// Writes part of a body. A large part is flushed in slices, because the writer alone would
+    /// buffer any amount. A client that reads nothing for a minute is disconnected.
     package static func write(
         _ bytes: ByteBuffer, to writer: inout any ResponseBodyWriter, on channel: any Channel
     ) async throws {

@@ -101,7 +101,7 @@ enum APIDocument {
             members.append(
                 ("security", .list([.object([("bearer", .list([]))])])))
         }
-        // What is read leaves receipts, which need room like anything that is stored.
+        // Reads write audit events, so they can fail like writes.
         let kept = route.traits.contains(.onRecords) ? [429, 503, 507] : []
         members.append(
             ("responses", .object(responses(said, kept, isOpen: rule == .open))))

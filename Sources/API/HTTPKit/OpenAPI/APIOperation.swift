@@ -8,7 +8,7 @@ package struct APIOperation: Sendable {
     package var bodyIsRequired = true
     /// By status: media types with their schemas; none for an answer without a body.
     package var answers: [(status: Int, forms: [(type: String, schema: JSONTree)])]
-    /// Failures beside those of every route: 400, and, unless it is open, 401 and 403.
+    /// Error statuses besides the common ones: 400 and, unless the route is open, 401 and 403.
     package var problems: [Int] = []
     package var form = ProblemForm.error
 
@@ -65,7 +65,7 @@ package struct APIOperation: Sendable {
             problems: problems, form: form)
     }
 
-    /// What a status says to a person.
+    /// The description of a status code.
     static func words(_ status: Int) -> String {
         switch status {
         case 200: "Success."
@@ -105,7 +105,7 @@ extension APIOperation {
             summary, "text/html", APISchema.string, problems: problems, form: .page)
     }
 
-    /// From where on a proof shows that the log was only added to.
+    /// The `since` parameter of a consistency proof.
     package static let since = Parameter(
         name: "since",
         summary: "An earlier log size that the proof's checkpoint must be consistent with.",

@@ -28,7 +28,7 @@ package enum APISchema {
         ])
     }
 
-    /// A number that the API's 63 bits hold.
+    /// A non-negative integer that fits in 63 bits.
     package static let count = number(0, Int(Int64.max))
 
     package static func list(_ items: JSONTree) -> JSONTree {
@@ -52,7 +52,7 @@ package enum APISchema {
         .object([("$ref", .text("#/components/schemas/\(name)"))])
     }
 
-    /// An object of FHIR R4, whose rules the node has on its own.
+    /// Any FHIR R4 resource; the schema does not repeat the node's validation rules.
     private static let resource = JSONTree.object([
         ("type", .text("object")),
         ("properties", .object([("resourceType", string)])),

@@ -5,8 +5,8 @@ import LedgerCore
 import NIOCore
 package import NodeSupport
 
-/// Turns what went wrong into an answer. Nothing of an unknown error but its type leaves, and that
-/// only into the log, under the request's id.
+/// Turns an error into a response. Of an unknown error only the type is logged, under the request's
+/// id, and nothing is sent to the client.
 package enum ProblemResponse {
     package static func response(
         _ error: any Error, isFHIR: Bool, requestID: String, observer: RequestObserver

@@ -10,8 +10,7 @@ extension Response {
     package static let octets = "application/octet-stream"
     package static let text = "text/plain; charset=utf-8"
 
-    /// Health records stay in no cache, and no browser guesses what they are or shows them in
-    /// place.
+    /// Adds the headers that forbid caching and content sniffing.
     private static func guarded(_ headers: HTTPFields, mediaType: String) -> HTTPFields {
         var headers = headers
         headers[.contentType] = mediaType
