@@ -50,7 +50,7 @@ extension Handlers {
         return Response.json(writer.bytes, isFHIR: false)
     }
 
-    /// What speaks for the member on the ledger: its checkpoint key, and its nodes' stamp keys.
+    /// The member's signing keys on the ledger: its checkpoint key and its nodes' stamp keys.
     private func memberKeys() throws -> [String] {
         let directory = node.reader.directory
         let own = node.identity.member

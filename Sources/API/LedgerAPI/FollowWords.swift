@@ -2,7 +2,7 @@ package import Replication
 
 /// How far a node is behind, as people read it.
 package enum FollowWords {
-    /// Of this node behind the one that orders.
+    /// This node's lag behind the ordering node.
     package static func lag(_ status: FollowStatus) -> String {
         guard let blocks = status.blocksBehind, let ms = status.msBehind else {
             return "no contact with the ordering node since startup"
@@ -14,7 +14,7 @@ package enum FollowWords {
             + (status.isConnected ? "" : " at last contact")
     }
 
-    /// That blocks were dated too long ago; `nil` where none was.
+    /// The warning about backdated blocks; `nil` if there were none.
     static func misdated(_ blocks: MisdatedBlocks) -> String? {
         guard let newest = blocks.newest else { return nil }
         return "new blocks that arrived backdated since startup: \(blocks.count); the "
@@ -22,14 +22,14 @@ package enum FollowWords {
             + "machine's clock with the ordering node's"
     }
 
-    /// That the newest block is dated so far ahead that this node cosigns nothing.
+    /// The warning that the newest block is dated too far ahead for this node to cosign.
     static func ahead(_ ms: UInt64) -> String {
         "the newest block is dated \(ms / 1_000) s ahead of this machine's clock: until then "
             + "this member does not cosign, and writes may not become final; compare the clock "
             + "with the ordering node's"
     }
 
-    /// That a timestamp is late, and why.
+    /// The warning that a timestamp is late, with the reason.
     static func timestamps(_ status: Timestamps.Status) -> String {
         "no external timestamp covers data written \(status.pendingMs / 1_000) s ago"
             + (status.problem.map { ": \($0)" } ?? "")

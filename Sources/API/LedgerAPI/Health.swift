@@ -11,10 +11,10 @@ import LedgerRuntime
 import NodeSupport
 import Replication
 
-/// Health and discovery, for anyone: they say nothing that a stranger may not know.
+/// Health and discovery endpoints. They are unauthenticated, so they reveal nothing private.
 extension Handlers {
-    /// A year before the member's certificate authority ends, people are reminded: a node that
-    /// follows cannot have another one named afterwards.
+    /// Warn a year before the member's certificate authority expires: after that, a follower can no
+    /// longer register a new one.
     private static let reminderMs: UInt64 = 365 * 86_400_000
 
     /// The process answers.
@@ -32,7 +32,7 @@ extension Handlers {
         if let status = try? node.timestamps.status(), status.isClosed {
             return unready(FollowWords.timestamps(status))
         }
-        // Still ready: others must reach it before it can go on.
+        // Still ready, because peers must reach this node before it can serve records.
         if let sealed = node.sealedRecords {
             return ready("ready\nledger only: \(sealed.message)" + warnings)
         }
@@ -76,7 +76,7 @@ extension Handlers {
         return ready(lines.joined(separator: "\n") + warnings)
     }
 
-    /// What is wrong without keeping the node from its work, a line each.
+    /// Faults that do not make the node unready, one per line.
     private var warnings: String {
         var lines = [String]()
         if node.spaceLeft == .tooLittle {

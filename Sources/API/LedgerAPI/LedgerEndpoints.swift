@@ -3,7 +3,7 @@ import HTTPTypes
 import Hummingbird
 import LedgerCore
 
-/// The ledger, its log and proofs, people, and the care of a node.
+/// Endpoints for the ledger, its log and proofs, people, and node operations.
 package enum LedgerEndpoints: EndpointProvider {
     package static let endpoints: [Endpoint] = [
         Endpoint(
@@ -86,12 +86,12 @@ package enum LedgerEndpoints: EndpointProvider {
             .get, "/api/v1/ledger/{channel}/events", name: "events", permission: .everyone,
             traits: [.stream], documentation: .events
         ) { try $0.events($1) },
-        // What is read of an intent says who may. Who gives a friend a new key may hold no role.
+        // Permission is checked per intent. A trustee in a key recovery may hold no role.
         Endpoint(
             .post, "/api/v1/ledger/{channel}/transactions", name: "submit", permission: .ownPeople,
             traits: [.onOneRecord, .waitsForFinal], documentation: .submit
         ) { try await $0.submit($1) },
-        // Neither says anything of a patient.
+        // Transactions and snapshots contain no patient data.
         Endpoint(
             .get, "/api/v1/ledger/{channel}/transactions/{id}", name: "transaction",
             permission: .roles(Permissions.authors.union([.administrator, .auditor])),
@@ -123,7 +123,7 @@ package enum LedgerEndpoints: EndpointProvider {
             permission: .roles(Permissions.authors.union([.administrator, .auditor])),
             documentation: .blockTransactions
         ) { try $0.blockTransactions($1) },
-        // Hashes and signatures over hashes: what strangers need to hold this node to its word.
+        // Hashes and signatures over hashes, open so that outsiders can audit the log.
         Endpoint(
             .get, "/api/v1/ledger/{channel}/log/checkpoint", name: "logCheckpoint",
             permission: .open, documentation: .logCheckpoint

@@ -66,8 +66,8 @@ extension Handlers {
         return Response.json(writer.bytes, isFHIR: false)
     }
 
-    /// A block's transactions in order, refused ones with their reason; 410 where it lies before
-    /// the snapshot that this node began with.
+    /// A block's transactions in order, refused ones with their reason; 410 for a block before the
+    /// snapshot that this node started from.
     func blockTransactions(_ call: Call) throws -> Response {
         try requireChannel(call)
         let query = try LedgerQuery(call, ["from", "count"])
@@ -148,7 +148,7 @@ package struct BlockSummary {
         hash = BlockHash.of(header: bytes)
     }
 
-    /// As lists and events have it.
+    /// The JSON used in block lists and events.
     package var json: [UInt8] {
         var writer = JSONWriter(capacityBytes: 512)
         writer.beginObject()

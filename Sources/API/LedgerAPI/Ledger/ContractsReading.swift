@@ -7,7 +7,7 @@ import LedgerCore
 import LedgerRuntime
 import StandardContracts
 
-/// Which versions of the contracts the channel runs, what waits, and who vouches for attributes.
+/// The channel's contract versions, any pending activation, and the attribute authorities.
 extension Handlers {
     func contracts(_ call: Call) throws -> Response {
         try requireChannel(call)
@@ -44,7 +44,7 @@ extension Handlers {
         }
         writer.endArray()
         if table.hasPending { write(table.pending, to: &writer) }
-        // What this node's program has: an activation beyond it halts the node.
+        // The versions that this release supports; activating a later one halts the node.
         writer.key("program")
         writer.beginArray()
         for version in ContractRegistry.standard.versions {

@@ -14,9 +14,9 @@ import Synchronization
 
 /// GET /api/v1/ledger/{channel}/events: the chain's head as it moves, as server-sent events.
 ///
-/// `block` events have the height as their id. It begins with the newest block, or with `missed=N`
-/// with the newest N; who comes back with `Last-Event-ID` gets every block after that one, or the
-/// newest N of them. `checkpoint` events say which members signed.
+/// `block` events have the height as their id. The stream starts with the newest block, or the
+/// newest N with `missed=N`. A client that reconnects with `Last-Event-ID` gets every block after
+/// that one, or the newest N of them. `checkpoint` events say which members signed.
 extension Handlers {
     func events(_ call: Call) throws -> Response {
         try requireChannel(call)
@@ -53,7 +53,7 @@ extension Handlers {
 
 extension HTTPField.Name {
     package static let lastEventID = own("Last-Event-ID")
-    /// With `no` a proxy hands on what comes as it comes: nginx waits for some pages of it else.
+    /// `no` turns off nginx's response buffering, which would delay events.
     package static let accelBuffering = own("X-Accel-Buffering")
 }
 
@@ -68,17 +68,16 @@ struct LiveFollower: Sendable {
     let session: Session?
     let clock: @Sendable () -> UInt64
 
-    /// Between two looks at the head.
+    /// The interval at which the head is polled.
     private static let pauseMs = 200
-    /// Looks between two signs of life, so that proxies keep the stream open.
+    /// Idle polls between keep-alive comments, so that proxies keep the stream open.
     private static let quietLooksMax = 75
-    /// After this long a stream ends and the client comes back: roles are looked at anew.
+    /// A stream ends after this long, so that the client reconnects and is authorised again.
     private static let lifetimeMs: UInt64 = 900_000
-    /// Blocks that are told between two looks at the head. Each is read when the one before is on
-    /// its way, so that who missed a million costs the memory of one.
+    /// Most blocks sent per poll. They are read one at a time, so catching up uses constant memory.
     private static let pageBlocks: UInt64 = 64
 
-    /// Tells until the client is gone, may not ask any more, or the node stops.
+    /// Sends events until the client disconnects or loses access, or the node stops.
     func run(_ writer: inout any ResponseBodyWriter) async throws {
         var next = next
         var left = blocksLeft ?? .max
@@ -102,7 +101,7 @@ struct LiveFollower: Sendable {
                 try await write(try checkpoint(head), to: &writer)
                 quiet = 0
             }
-            // There is more to tell.
+            // More blocks are waiting, so do not sleep.
             if left == 0 || next <= head.header.height { continue }
             quiet += 1
             if quiet >= LiveFollower.quietLooksMax {

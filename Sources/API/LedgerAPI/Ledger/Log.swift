@@ -10,9 +10,8 @@ import NodeSupport
 import Proofs
 import Replication
 
-/// The channel's log as C2SP tlog-tiles has it, with proofs made here for those who do not walk the
-/// tiles. What is open to strangers holds hashes and signatures over hashes alone; the digests of
-/// transactions are for people on the ledger.
+/// The channel's log as C2SP tlog-tiles, plus ready-made proofs. Hashes and signatures over hashes
+/// are public; transaction digests require authentication.
 extension Handlers {
     /// The newest published checkpoint, with the cosignatures of members and outside witnesses.
     func logCheckpoint(_ call: Call) throws -> Response {
@@ -22,7 +21,7 @@ extension Handlers {
             Array(try node.publication.newest().note.utf8), mediaType: Response.text)
     }
 
-    /// Hashes of the tree: of leaves at level 0, of whole tiles of the level below above it.
+    /// A tile of the tree: leaf hashes at level 0, hashes of full lower tiles above that.
     func logTile(_ call: Call) throws -> Response {
         try requireChannel(call)
         try requireNoQuery(call)
@@ -54,7 +53,7 @@ extension Handlers {
         return LogPath.immutable(TilePath.bundle(entries), shared: false)
     }
 
-    /// That the log of `to` leaves begins with that of `from` leaves (RFC 6962 section 2.1.2).
+    /// The consistency proof between the log sizes `from` and `to` (RFC 6962 section 2.1.2).
     func logConsistency(_ call: Call) throws -> Response {
         try requireChannel(call)
         let query = try LedgerQuery(call, ["from", "to"])
@@ -81,7 +80,7 @@ extension Handlers {
         return Response.json(writer.bytes, isFHIR: false)
     }
 
-    /// Where a leaf lies in the log of `size` leaves (RFC 6962 section 2.1.1).
+    /// The inclusion proof of a leaf in the log of `size` leaves (RFC 6962 section 2.1.1).
     func logInclusion(_ call: Call) throws -> Response {
         try requireChannel(call)
         let query = try LedgerQuery(call, ["leaf", "size"])
@@ -105,9 +104,8 @@ extension Handlers {
         return Response.json(writer.bytes, isFHIR: false)
     }
 
-    /// An accepted transaction's place in the log of a checkpoint that a quorum cosigned. Of one
-    /// from before the snapshot that this node began with, the digest is in its writer's receipt
-    /// alone: the leaf's hash is made of it.
+    /// An accepted transaction's inclusion proof against a final checkpoint. For one older than
+    /// this node's snapshot the digest is omitted: only its writer's receipt has it.
     func transactionProof(_ call: Call) async throws -> Response {
         try requireChannel(call)
         try requireNoQuery(call)
@@ -187,7 +185,7 @@ enum LogPath {
         rest.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
     }
 
-    /// What never changes may be kept; what takes a role to see, by its reader alone.
+    /// A response that may be cached forever; only privately if it needs authentication.
     static func immutable(_ bytes: [UInt8], shared: Bool) -> Response {
         var response = Response.bytes(bytes, mediaType: Response.octets)
         response.headers[.cacheControl] =

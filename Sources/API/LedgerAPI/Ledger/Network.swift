@@ -7,8 +7,8 @@ import LedgerRuntime
 import NodeSupport
 import Replication
 
-/// How members enter: an administrator invites, sees who knocked, and admits with a transaction of
-/// the members contract like any other.
+/// Admitting members: an administrator invites, lists the join requests, and admits with an
+/// ordinary transaction of the members contract.
 extension Handlers {
     /// Makes an invitation.
     func invite(_ call: Call) async throws -> Response {
@@ -36,7 +36,7 @@ extension Handlers {
         return Response.json(writer.bytes, status: .created, isFHIR: false)
     }
 
-    /// Who has knocked and waits to be admitted.
+    /// The pending join requests.
     func joinRequests(_ call: Call) throws -> Response {
         try requireNoQuery(call)
         var writer = JSONWriter()

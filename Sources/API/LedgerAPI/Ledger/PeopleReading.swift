@@ -38,7 +38,7 @@ extension Handlers {
         return try one(id)
     }
 
-    /// - Parameter policy: what their member demands of its staff, where that is told.
+    /// - Parameter policy: their member's staff access policy, if it is to be included.
     private func one(_ id: Identifier, _ policy: WireAccessPolicy? = nil) throws -> Response {
         guard let person = try node.people.person(id) else {
             throw NodeError(.notFound, "person not found on the ledger")
@@ -101,7 +101,7 @@ extension Handlers {
         writer.endObject()
     }
 
-    /// Who gives somebody a new key who has lost theirs.
+    /// Writes a recovery plan: who may give the person a new key if they lose theirs.
     private func write(
         _ recovery: WirePlanRecovery, _ key: String, to writer: inout JSONWriter
     ) {

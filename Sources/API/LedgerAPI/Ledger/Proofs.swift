@@ -37,7 +37,7 @@ extension Handlers {
                 .badRequest, "unknown kind of state entry",
                 hint: StateEntryText.kinds.map(\.rawValue).joined(separator: ", "))
         }
-        // What stands once has no id; a path has no empty part.
+        // The parameters entry has no id, but a path segment cannot be empty.
         let text = kind == .parameters && call.argument(2) == "network" ? "" : call.argument(2)
         guard let id = Hex.decode(text), let key = kind.key(id) else {
             throw NodeError(

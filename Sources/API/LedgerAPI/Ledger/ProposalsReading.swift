@@ -7,9 +7,9 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 
-/// Acts that wait on the ledger for stamps, and what became of them.
+/// Proposals: commands that wait on the ledger for signatures, and their outcomes.
 extension Handlers {
-    /// Those that wait, and those that were decided until they leave the ledger.
+    /// Pending proposals, and decided ones that are still in the ledger's state.
     func proposals(_ call: Call) throws -> Response {
         try requireChannel(call)
         try requireNoQuery(call)
@@ -54,7 +54,7 @@ extension Handlers {
         writer.integer(Int(clamping: proposal.sinceMs))
         writer.key("deadlineMs")
         writer.integer(Int(clamping: proposal.deadlineMs))
-        // Whoever approves reads what they approve: the exact bytes that the id names.
+        // Approvers need the exact bytes that the id is the hash of.
         if !proposal.intent.isEmpty {
             writer.member("intent", Base64.encode([UInt8](proposal.intent)))
         }
@@ -80,14 +80,14 @@ extension Handlers {
         writer.endObject()
     }
 
-    /// A proposal whose deadline has passed, its own or that of a part it cannot do without, stays
-    /// on the ledger for some time, and is over.
+    /// A proposal's status. It is expired once its own deadline or that of a required part has
+    /// passed, although it stays on the ledger for some time.
     private func standing(_ proposal: WireProposalState) throws -> String {
         switch proposal.standing {
         case .run: "carried-out"
         case .refused: "refused"
         case .pending, .unspecified, .UNRECOGNIZED:
-            // A block's time is the clock's, and an idle ledger makes none.
+            // Use the clock too, because an idle ledger makes no blocks.
             try node.engine.state.isOpen(
                 proposal, atMs: max(clock(), try node.head().header.timeMs))
                 ? "waiting" : "expired"

@@ -6,9 +6,9 @@ import Hummingbird
 import NodeSupport
 package import RecordStore
 
-/// Where this node keeps sealed records, and how it looks after them.
+/// Where this node stores encrypted records, and the health of that storage.
 extension Handlers {
-    /// The providers, and the look over all fragments.
+    /// The storage backends and the scrub status.
     func storage(_ call: Call) throws -> Response {
         try requireNoQuery(call)
         let storage = StorageReport(node, counting: false)
@@ -39,7 +39,7 @@ extension Handlers {
         return Response.json(writer.bytes, isFHIR: false)
     }
 
-    /// Has every fragment looked at now, and not within days.
+    /// Starts a scrub now, instead of spreading it over days.
     func scrub(_ call: Call) throws -> Response {
         try requireNoQuery(call)
         try call.body.requireNone()
@@ -50,7 +50,7 @@ extension Handlers {
         return Response.json(writer.bytes, status: .accepted, isFHIR: false)
     }
 
-    /// What of a record, or of all that is said of a patient, lies where.
+    /// Where a record, or all of a patient's records, are stored.
     func storagePlaces(_ call: Call) async throws -> Response {
         let parameters = FHIRParameters(try call.parameters())
         try parameters.requireOnly(["record", "subject"])
@@ -146,7 +146,7 @@ extension Handlers {
 }
 
 extension Handlers {
-    /// One record, or all that is said of a patient.
+    /// The target that the query names: one record, or all of a patient's records.
     package func erasureTarget(_ parameters: FHIRParameters) throws -> Records.ErasureTarget {
         switch (parameters.value("record"), parameters.value("subject")) {
         case (let record?, nil): return .record(record)

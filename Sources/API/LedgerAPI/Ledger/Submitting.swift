@@ -36,7 +36,7 @@ extension Handlers {
         }
     }
 
-    /// Hands in what the caller may hand in; each item stands alone.
+    /// Submits the items that the caller is allowed to; each succeeds or fails independently.
     private func carryOut(
         _ items: [SubmittedItem], _ caller: Caller, _ reader: RecordReader
     ) async -> [Result<SubmittedOutcome, NodeError>] {
@@ -85,8 +85,8 @@ enum SubmissionReader {
             idempotencyKey: wire.idempotencyKey.isEmpty ? nil : wire.idempotencyKey)
     }
 
-    /// Whether an act is about one's own keys, or about others' as one of those whom they trust:
-    /// the ledger says who may.
+    /// Whether an intent changes a person's keys or recovery plan, which the ledger itself
+    /// authorises.
     private static func isAboutKeys(_ intent: Intent) -> Bool {
         guard intent.contract == LedgerContract.people,
             let command = try? Wire.decode(
@@ -99,8 +99,8 @@ enum SubmissionReader {
         }
     }
 
-    /// Whether somebody says themselves that there is an emergency. The ledger takes that from
-    /// anybody, any number of them, and officers and nodes of two members have work of each.
+    /// Whether an intent is a break-glass event. The ledger accepts any number from anybody, and
+    /// each makes work for the officers and nodes of two members.
     private static func isGlass(_ intent: Intent) -> Bool {
         guard intent.contract == LedgerContract.emergency,
             let command = try? Wire.decode(
@@ -122,8 +122,8 @@ enum SubmissionReader {
         }
         let isStamped = item.stamps.contains { $0.purpose == .author }
         if isStamped, intent.author == caller.person, isAboutKeys(intent) { return nil }
-        // Without a role one helps a friend to a new key, and no more: a policy that names somebody
-        // in person would count them for as long as they have a key.
+        // Without a role, a person may only approve, as for a friend's key recovery. Otherwise a
+        // policy that names them would count them for as long as they have a key.
         guard !caller.roles.isEmpty || intent.contract == LedgerContract.approvals else {
             return NodeError(
                 .forbidden, "you have no role at this member", hint: "ask an administrator")

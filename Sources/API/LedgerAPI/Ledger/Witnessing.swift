@@ -9,8 +9,8 @@ import Replication
 
 /// This node as a witness of other logs (C2SP tlog-witness), and the timestamps of its own.
 extension Handlers {
-    /// `add-checkpoint`: cosigns a log's checkpoint where it goes on from the one before. The log's
-    /// signature is all the credential that the protocol knows.
+    /// `add-checkpoint`: cosigns a log's checkpoint if it is consistent with the previous one. The
+    /// log's signature is the protocol's only credential.
     func addCheckpoint(_ call: Call) async throws -> Response {
         try requireNoQuery(call)
         return try await call.body.collect(limitBytes: WitnessRequest.bytesMax) { body in
@@ -71,7 +71,7 @@ extension Handlers {
         return Response.json(writer.bytes, isFHIR: false)
     }
 
-    /// The signed note that was stamped, to the byte.
+    /// The exact bytes of the signed note that was timestamped.
     func stampedCheckpoint(_ call: Call) throws -> Response {
         var response = Response.bytes(try kept(call).note, mediaType: Response.text)
         response.headers[.cacheControl] = "public, max-age=31536000, immutable"

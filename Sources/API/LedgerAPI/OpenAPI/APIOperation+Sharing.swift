@@ -55,7 +55,7 @@ extension APISchema {
         ("name", string), ("newest", integer), ("oldest", integer),
     ])
 
-    /// Those of `APIOperation.sharing`.
+    /// The schemas of contracts and proposals.
     static let sharing: [(String, JSONTree)] = [
         (
             "Contracts",

@@ -29,7 +29,7 @@ extension APIOperation {
 }
 
 extension APISchema {
-    /// Those of `APIOperation.storing`.
+    /// The schemas of the storage endpoints.
     static let storing: [(String, JSONTree)] = [
         (
             "Storage",
