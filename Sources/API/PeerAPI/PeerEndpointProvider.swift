@@ -31,8 +31,8 @@ package protocol PeerEndpointProvider: Feature {
 extension PeerResponder {
     /// Answers one message of a node that is on the ledger.
     ///
-    /// Holds room of the member's from before the message is read until the answer is written: a
-    /// short question may have a long answer.
+    /// Reserves the member's memory budget from before the message is read until the response is
+    /// written, since a short request may have a long response.
     package func exchange(
         _ call: PeerCall, limitBytes: Int,
         _ reply: ([UInt8], PeerDirectory.Node) async throws -> [UInt8]

@@ -13,9 +13,9 @@ import NIOSSL
 import NodeSupport
 import Replication
 
-/// The way of every request of another node: whose certificate, which route, the answer.
+/// The pipeline for peer requests: check the certificate, route and respond.
 ///
-/// A stranger gets no further than the genesis and the door: knocking takes an invitation.
+/// An unknown peer can only fetch the genesis and, with an invitation, ask to join.
 package struct PeerResponder: HTTPResponder {
     typealias Context = GatewayContext
 
@@ -24,20 +24,20 @@ package struct PeerResponder: HTTPResponder {
     let connections: OpenConnections
     package let logger: Logger
     let clock: @Sendable () -> UInt64
-    /// Room for each other member's fragments in memory.
+    /// Per-member memory for hosted fragments.
     let fragmentRoom = SharingMemoryBudget(capacity: GatewayLimits.fragmentBudgetBytes)
-    /// Room for what each of them shares.
+    /// Per-member memory for sharing messages.
     let sharingRoom = SharingMemoryBudget()
-    /// The same for what they hand in for ordering.
+    /// Per-member memory for submissions to be ordered.
     let submissionRoom = SharingMemoryBudget()
-    /// The same for keys that this node takes in.
+    /// Per-member memory for escrow deposits.
     package let depositRoom = SharingMemoryBudget()
 
     private var providers: [any PeerEndpointProvider.Type] {
         node.features.all((any PeerEndpointProvider.Type).self)
     }
 
-    /// What is asked for. Anything else is not there.
+    /// The built-in peer routes.
     private enum Route {
         case genesis, knock, joining(Identifier)
         case blocks(UInt64), submission, checkpoint, cosignature, lost, fragments
@@ -68,7 +68,7 @@ package struct PeerResponder: HTTPResponder {
             }
         }
 
-        /// What a guest needs that is not yet a member.
+        /// Whether a node that is not yet a member may call it.
         var isForGuests: Bool {
             switch self {
             case .genesis, .knock, .joining: true
@@ -141,7 +141,7 @@ package struct PeerResponder: HTTPResponder {
         }
     }
 
-    /// The node on the ledger whose certificate this is. Its connection keeps its place.
+    /// The ledger's node for a certificate. Also exempts its connection from idle eviction.
     package func peer(_ der: [UInt8], on channel: any Channel) async throws -> PeerDirectory.Node {
         let peer = try await node.peers.peer(
             certificate: der, at: Date(timeIntervalSince1970: Double(clock()) / 1_000))
@@ -205,7 +205,7 @@ package struct PeerResponder: HTTPResponder {
             guard !closing.isClosing, let member = try? state.member(peer.member) else {
                 return true
             }
-            // Whoever is struck still hears of it.
+            // A removed member still gets the block that removes it.
             if member.isStruck { return member.until < next }
             return (try? state.node(peer.id))?.retired != false
         }

@@ -82,7 +82,7 @@ package struct PeerServer: Service {
             },
             logger: quiet)
         do {
-            // Also when the node's failure cancels this: who stays connected would keep it up.
+            // Also on cancellation after a node failure, or open connections would keep it alive.
             try await withTaskCancellationOrGracefulShutdownHandler {
                 try await application.run()
             } onCancelOrGracefulShutdown: {

@@ -2,16 +2,15 @@ package import HTTPKit
 package import LedgerCore
 import Synchronization
 
-/// Room in memory for what members send and get, for each its own: a member whose node is slow, or
-/// means harm, waits for itself alone.
+/// A separate memory budget for each member, so that a slow or malicious member delays only itself.
 package final class SharingMemoryBudget: Sendable {
     private let capacity: Int
     private let budgets = Mutex<[Identifier: ByteBudget]>([:])
 
-    /// - Parameter capacity: of each member's, in bytes.
+    /// - Parameter capacity: bytes per member.
     init(capacity: Int = GatewayLimits.sharingBudgetBytes) { self.capacity = capacity }
 
-    /// Of a member on the ledger.
+    /// The budget of a member, who must be on the ledger.
     package func budget(of member: Identifier) -> ByteBudget {
         budgets.withLock { budgets in
             let budget = budgets[member] ?? ByteBudget(capacity: capacity)
