@@ -12,7 +12,7 @@ package struct ClientFileOptions: ParsableArguments {
 
     package init() {}
 
-    /// What the node knows.
+    /// Reads the client registry; empty if there is no file.
     package func read() throws -> ClientRegistry {
         let directory = DataDirectory(data)
         guard FileSystem.exists(directory.path) else {

@@ -59,7 +59,7 @@ struct DiscloseCommand: AsyncParsableCommand {
         let version = version.map { "&version=\($0)" } ?? ""
         let paths = only.flatMap { $0.split(separator: ",").map(String.init) }
         try await server.withClient { client, _ in
-            // The whole record comes here; what goes into the file is decided here.
+            // The whole record is fetched, and the elements are selected locally.
             let answer = try await client.send(
                 ClientRequest(.get, "/api/v1/proofs/\(record)?opening=true\(version)"))
             let made = try DiscloseCommand.make(answer.body, only: paths)

@@ -17,7 +17,7 @@ enum DisclosureChecking {
                 hint: "request a disclosure of the expected record")
         }
         guard !output.json else { return Output.json(json(report)) }
-        // Of the whole content nothing is said here.
+        // Skip the content step, since a disclosure does not prove the whole content.
         for step in report.proof.steps where step.name != "content" {
             Output.line("ok  \(step.name): \(step.value)")
         }

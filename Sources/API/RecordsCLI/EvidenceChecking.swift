@@ -68,7 +68,7 @@ enum EvidenceChecking {
         Output.json(writer.bytes)
     }
 
-    /// What it shows, and of whom.
+    /// Verifies the evidence, and returns who signed which contradiction.
     ///
     /// - Parameter proof: says which keys the node and its member had since the genesis.
     static func check(

@@ -15,10 +15,10 @@ struct FileImports: Sendable {
 
     /// What the node gets to recognise a file by.
     private static let headBytes = 8 * 1024
-    /// As a document, such a file would lack the genetic sensitivity class.
+    /// Never store a VCF as a document, where it would lack the genetic sensitivity class.
     private static let vcf = "vcf"
     private static let hl7 = "hl7v2"
-    /// Of one file, except in a dry run. Hundreds would hide the failures between them.
+    /// Most notes shown per file, except in a dry run. Hundreds would bury the failures.
     private static let notesShown = 5
 
     /// What the imports of a load came to.
@@ -26,7 +26,7 @@ struct FileImports: Sendable {
         var files = 0
         var (stored, duplicates, queued, patients) = (0, 0, 0, 0)
         var (created, updated, failed) = (0, 0, 0)
-        /// The first ones.
+        /// The first `LoadSummary.failuresKeptMax` failures.
         var failures: [Remark] = []
         var waiting: [Remark] = []
         var stopped: ClientError?
@@ -64,8 +64,8 @@ struct FileImports: Sendable {
         return found
     }
 
-    /// What a file is recognised by. Of FHIR JSON only a document Bundle is asked about, by an
-    /// outline: its members come in any order, and a narrative may be long.
+    /// The bytes sent for format detection. Of FHIR JSON, only a document Bundle is sent, as an
+    /// outline, because its members come in any order and a narrative may be long.
     private static func head(of file: LoadPlan.File) throws -> [UInt8]? {
         guard file.kind == .document || file.kind == .bundle else { return nil }
         let head = try OpenFile(file.path).read(max: headBytes)
@@ -117,7 +117,7 @@ struct FileImports: Sendable {
     /// The bytes of each request, and what is added to the file's name to tell them apart.
     private func pieces(of opened: OpenFile, _ file: Recognised) throws -> [(Range<Int>, String)] {
         let whole = [(0..<opened.sizeBytes, "")]
-        // Only of a whole file can the node tell that it is about one patient.
+        // With --patient, send the file whole so that the node can check it has one patient.
         guard file.format == Self.hl7, patient == nil else { return whole }
         let pieces = try MessagePieces.of(opened, bytesMax: file.bytesMax)
         guard pieces.count > 1 else { return whole }

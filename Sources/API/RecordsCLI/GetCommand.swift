@@ -50,9 +50,9 @@ struct GetCommand: AsyncParsableCommand {
         }
     }
 
-    /// Hands a piece of a file on, as long as somebody reads.
+    /// Writes a piece of a file to stdout, and exits if the reader has gone.
     private static func show(_ piece: [UInt8], of name: String) throws {
-        // Whoever sent the file could write over the screen.
+        // Untrusted control characters could overwrite the screen.
         guard !Output.isTerminal || TerminalText.isPlain(piece) else {
             throw CommandFailure.usage(
                 "\(name) is not plain text and cannot be printed to a terminal",

@@ -92,7 +92,7 @@ struct HandOverGiveCommand: AsyncParsableCommand {
         }
     }
 
-    /// Waits until a file has the act with a chain that was accepted to its end.
+    /// Polls the file until it holds this transaction with every hand-over accepted.
     private static func accepted(
         _ given: CollectedAct, in file: String
     ) async throws -> CollectedAct {

@@ -32,7 +32,7 @@ struct ImportOptions: ParsableArguments {
         }
     }
 
-    /// A mapping makes a table a register, though the node does not know its headers.
+    /// `csv` for a table file if `--column` is given, even if the node does not know its headers.
     func format(of path: String) -> String? {
         let isTable = [".csv", ".tsv", ".tab", ".txt"].contains(where: path.lowercased().hasSuffix)
         return isTable && !columns.isEmpty ? Self.csv : nil

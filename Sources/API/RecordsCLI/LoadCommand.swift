@@ -93,7 +93,7 @@ struct LoadCommand: AsyncParsableCommand {
             let loaded = try await loader.run(rest) { display.show($0) }
             var report = LoadReport(isDryRun: importing.dryRun, loaded: loaded)
             display.clear()
-            // Last, for they may be about patients of the same load.
+            // Imports go last, because they may refer to patients of the same load.
             if report.loaded.stopped == nil { report.imported = try await imports.send(files) }
             report.skipped = plan.fileCount - files.count - rest.fileCount
             report.seconds = (ContinuousClock.now - start) / .seconds(1)

@@ -88,7 +88,7 @@ struct PutCommand: AsyncParsableCommand {
     }
 }
 
-/// Shows how far a file is: its upload's id first, then a share on a terminal.
+/// Shows upload progress: the resume command first, then a percentage on a terminal.
 private final class PutDisplay: Sendable {
     private let file: String
     private let isSilent: Bool

@@ -101,7 +101,7 @@ final class FileReading {
 
     init(_ file: OpenFile) { self.file = file }
 
-    /// So many bytes; fewer at the end.
+    /// The next `count` bytes; fewer at the end of the file.
     func next(_ count: Int) throws -> [UInt8] {
         let bytes = try file.read(at: offset, max: count)
         offset += bytes.count
