@@ -1,7 +1,7 @@
 import HTTPKit
 
 extension APIOperation {
-    /// A page, unless a known application asked wrongly.
+    /// An authorization page, or an error redirect for a registered client's invalid request.
     private static func question(_ summary: String, problems: [Int]) -> APIOperation {
         APIOperation(
             summary: summary, query: asked,

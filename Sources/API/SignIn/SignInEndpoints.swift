@@ -32,7 +32,7 @@ package enum SignInEndpoints: EndpointProvider {
             .post, "/oauth/authorize", name: "authorizeForm", permission: .open, traits: [.page],
             documentation: .authorizeForm
         ) { try await $0.authorizeForm($1) },
-        // What an application asks for, to whom it asks.
+        // The approval page.
         Endpoint(
             .get, "/oauth/request", name: "applicationRequest", permission: .everyone,
             traits: [.page], documentation: .applicationRequest
@@ -74,7 +74,7 @@ package enum SignInEndpoints: EndpointProvider {
             .post, "/console/links", name: "makeLink", permission: .everyoneByOwnKey,
             documentation: .makeLink
         ) { try await $0.makeLink($1) },
-        // Whoever they are, the service with their account says.
+        // Open, because the identity provider authenticates the user.
         Endpoint(
             .get, "/console/account", name: "leaveToSignIn", permission: .open, traits: [.page],
             documentation: .leaveToSignIn

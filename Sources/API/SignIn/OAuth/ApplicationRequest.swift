@@ -2,25 +2,24 @@ import FHIRAPI
 import Identity
 import NodeSupport
 
-/// What an application asks of a person: the query with which it sends them here (RFC 6749 section
-/// 4.1.1, SMART App Launch 2.2).
+/// An application's authorization request (RFC 6749 section 4.1.1, SMART App Launch 2.2).
 struct ApplicationRequest {
     let client: OAuthClient
-    /// Where the answer goes, registered for this client.
+    /// The redirect URI, which is registered for this client.
     let redirect: String
     /// The node's own address: an application that asks several servers sees whose answer it got.
     private let issuer: String
     private let state: String?
     let challenge: String
     let scopes: String
-    /// The application's own mark of its question, for the ID token.
+    /// The OpenID Connect nonce, echoed in the ID token.
     let nonce: String?
     /// The patient from whose page the application was opened, by FHIR id.
     let launch: String?
 
     /// Reads a query.
     ///
-    /// - Parameter base: under which applications know this node.
+    /// - Parameter base: this node's public URL.
     /// - Throws: `NodeError.badRequest`, for the person to read, where client or redirect are not
     ///   registered: nobody is sent to an address that may be a stranger's. ``SentBack`` for any
     ///   other fault.
@@ -50,7 +49,7 @@ struct ApplicationRequest {
         } catch { throw sentBack(error) }
     }
 
-    /// Whether an application that is known asks as it should.
+    /// Validates the remaining parameters of a registered client's request.
     private static func check(_ form: OAuthForm, base: String) throws(OAuthError) {
         let type = try form.require("response_type")
         guard type == "code" else {
@@ -72,13 +71,13 @@ struct ApplicationRequest {
         scopes.split(separator: " ").contains { $0 == "launch/patient" || $0.hasPrefix("patient/") }
     }
 
-    /// Whose address that is, for people.
+    /// The redirect URI's host, or else the client's name, to show to the user.
     var destination: String {
         let parts = redirect.split(separator: "/", maxSplits: 3, omittingEmptySubsequences: false)
         return parts.count > 2 && !parts[2].isEmpty ? String(parts[2]) : client.name
     }
 
-    /// The address with an answer to the application (RFC 9207).
+    /// The redirect URI with a response parameter, the issuer (RFC 9207) and the state.
     func location(_ name: String, _ value: String) -> String {
         var text = redirect + (redirect.contains("?") ? "&" : "?")
         text += "\(name)=\(SearchLinks.encoded(value))&iss=\(SearchLinks.encoded(issuer))"
@@ -86,7 +85,7 @@ struct ApplicationRequest {
         return text
     }
 
-    /// Tells the application what is wrong with its question.
+    /// The error redirect back to the application.
     func sentBack(_ error: OAuthError) -> SentBack {
         let words = SearchLinks.encoded(error.message)
         return SentBack(
@@ -94,8 +93,7 @@ struct ApplicationRequest {
     }
 }
 
-/// A person goes back to an application that is known, for it asked wrongly (RFC 6749 section
-/// 4.1.2.1).
+/// An error that redirects the user back to a registered client (RFC 6749 section 4.1.2.1).
 struct SentBack: Error {
     let location: String
 }

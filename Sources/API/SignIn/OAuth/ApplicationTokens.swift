@@ -38,7 +38,7 @@ extension Handlers {
         return base
     }
 
-    /// Answers a form with JSON; what OAuth names a failure looks as RFC 6749 section 5.2 has it.
+    /// Answers a form with JSON, formatting OAuth errors as in RFC 6749 section 5.2.
     func formAnswer(
         _ call: Call, _ answer: (OAuthForm, Call) async throws -> [UInt8]
     ) async throws -> Response {
@@ -49,7 +49,7 @@ extension Handlers {
                 }
                 return try await answer(try OAuthForm(text), call)
             }
-            // SMART App Launch asks for it beside Cache-Control, and tests of conformance look.
+            // SMART App Launch requires Pragma besides Cache-Control, and conformance tests check.
             return Response.json(body, isFHIR: false, headers: [.own("Pragma"): "no-cache"])
         } catch let error as OAuthError {
             var writer = JSONWriter()
@@ -67,8 +67,8 @@ extension Handlers {
     func issue(_ form: OAuthForm, _ call: Call) async throws -> [UInt8] {
         let client = try await client(form, call)
         let nowMs = clock()
-        // Nobody remembers it: it comes with something that counts once, and a stranger could fill
-        // the memory in which everybody's signatures are.
+        // The proof is not recorded against replay: it comes with a single-use credential, and an
+        // anonymous client could otherwise fill the shared replay cache.
         let proof = try authenticator.proof(call.head, token: nil)
         try proof?.requireFresh(nowSeconds: Int64(clamping: nowMs / 1_000))
         let key = proof?.key
@@ -93,7 +93,7 @@ extension Handlers {
                 "grant_type must be authorization_code, refresh_token or client_credentials")
         }
         let grant = issued.grant
-        // Tokens that open nothing would have the application ask for the next ones, on and on.
+        // Refuse instead of issuing useless tokens, which the client would refresh forever.
         guard grant.registration == client.registration,
             try authenticator.holder(of: grant, nowMs: nowMs) != nil
         else {
@@ -119,7 +119,7 @@ extension Handlers {
         return writer.bytes
     }
 
-    /// Who let an application in, where it may know; it is told once.
+    /// The ID token of a grant; `nil` if the application may not learn the user's identity.
     private func idToken(_ grant: ApplicationGrant, _ call: Call) throws -> String? {
         guard let introduction = grant.introduction else { return nil }
         let base = try publicBase(call)
@@ -140,7 +140,7 @@ extension Handlers {
         return try authenticator.idTokens.sign(writer.bytes)
     }
 
-    /// What an application may do that acts by itself: what its person may, and no more.
+    /// The grant of a backend service, limited to the rights of the person it is registered with.
     private func serviceGrant(
         _ client: OAuthClient, _ scopes: String, _ key: Digest?
     ) throws -> ApplicationGrant {
@@ -161,8 +161,8 @@ extension Handlers {
             words: asked.words, key: key, registration: client.registration)
     }
 
-    /// POST /oauth/introspect: what a token is worth; of others' where the client proves who it is,
-    /// for services to which applications show them.
+    /// POST /oauth/introspect. A confidential client, such as a resource server, may also
+    /// introspect other clients' tokens.
     func introspect(_ form: OAuthForm, _ call: Call) async throws -> [UInt8] {
         let client = try await introspectingClient(form, call)
         let grant = applications.grant(ofAccess: try form.require("token"), nowMs: clock())
@@ -180,7 +180,7 @@ extension Handlers {
         writer.member("client_id", grant.scope.client)
         writer.member("token_type", grant.key == nil ? "Bearer" : "DPoP")
         if let key = grant.key {
-            // Whoever is shown the token compares it with the proof's (RFC 9449 section 6.2).
+            // The resource server compares this with the DPoP proof's key (RFC 9449 section 6.2).
             writer.key("cnf")
             writer.beginObject()
             writer.member("jkt", Base64.encodeURL(key.bytes))
@@ -223,15 +223,15 @@ extension Handlers {
         return client
     }
 
-    /// POST /oauth/revoke: ends all that hangs on a token; of others' tokens it says nothing.
+    /// POST /oauth/revoke: revokes a token and its grant. Other clients' tokens are ignored.
     func revoke(_ form: OAuthForm, _ call: Call) async throws -> [UInt8] {
         let client = try await client(form, call)
         try applications.end(try form.require("token"), client: client.id)
         return Array("{}".utf8)
     }
 
-    /// Who asks. A client that has keys proves it with an assertion; one without can be anybody,
-    /// and gets nothing but for a code or token that only it has.
+    /// The calling client. A confidential one authenticates with an assertion; a public one is
+    /// unauthenticated, and gets tokens only for a code or refresh token that it holds.
     private func client(_ form: OAuthForm, _ call: Call) async throws -> OAuthClient {
         let clients = try clients()
         let refusal = OAuthError(
@@ -255,15 +255,14 @@ extension Handlers {
         let nowSeconds = Int64(clamping: nowMs / 1_000)
         try assertion.check(
             keys, audience: "\(try publicBase(call))/oauth/token", nowSeconds: nowSeconds)
-        // It may come again until it expires: remembered as if it were made then.
+        // It could be replayed until it expires, so record it as if it were made then.
         try authenticator.admit(
             assertion.id, of: .sha256(Array("client \(client.id)".utf8)),
             created: nowSeconds + ReplayGuard.windowSeconds, nowMs: nowMs, or: .invalidClient)
         return client
     }
 
-    /// What a client is called that proves nothing. Many leave that out when they refresh a token,
-    /// as they may (RFC 6749 section 6).
+    /// A public client's id. A refresh request may omit it (RFC 6749 section 6).
     private func clientID(_ form: OAuthForm) throws(OAuthError) -> String {
         guard form["client_id"] == nil, form["grant_type"] == "refresh_token" else {
             return try form.require("client_id")
@@ -271,11 +270,11 @@ extension Handlers {
         return try applications.client(ofRefresh: try form.require("refresh_token"))
     }
 
-    /// Those that an operator registered, or that stand at the address which they registered.
+    /// A client's keys: the registered ones, or those fetched from its registered JWKS URL.
     private func keys(
         of client: OAuthClient, for assertion: ClientAssertion
     ) async throws -> [JWK] {
-        // Whoever makes an assertion does not choose where this node looks.
+        // The assertion must not choose which URL this node fetches.
         guard assertion.keysURL == nil || assertion.keysURL == client.keysURL else {
             throw OAuthError(
                 .invalidClient, "jku does not match the client's registered JWKS URL")

@@ -11,9 +11,9 @@ import LedgerCore
 import NodeSupport
 import RecordStore
 
-/// A person lets an application in, or not.
+/// The OAuth authorization flow, in which a person approves or denies an application.
 extension Handlers {
-    /// All that has an application's question in its address.
+    /// Dispatches the routes whose query is an authorization request, and handles ``SentBack``.
     func answerQuestion(_ call: Call) async throws -> Response {
         do {
             switch call.operation {
@@ -23,7 +23,7 @@ extension Handlers {
             default: return try await answerApplication(call)
             }
         } catch let back as SentBack {
-            // A script asked, which goes there by itself.
+            // The page's script made this request, and navigates by itself.
             guard call.operation != "answerApplication" else { return place(back.location) }
             return Response.redirect(back.location, status: .found)
         }
@@ -125,7 +125,7 @@ extension Handlers {
             })
     }
 
-    /// POST /oauth/request: the person's answer, and where it is to be taken.
+    /// POST /oauth/request: takes the person's decision, and returns the redirect location.
     private func answerApplication(_ call: Call) async throws -> Response {
         let (request, asked) = try await requested(call)
         let isAllowed = try await call.body.collect(limitBytes: GatewayLimits.tokenBodyBytesMax) {
@@ -170,7 +170,7 @@ extension Handlers {
         return Response.json(writer.bytes, isFHIR: false)
     }
 
-    /// Where a patient's page opens applications: their names and addresses.
+    /// The names and launch URLs of the applications that a patient's page offers.
     package func launches(_ call: Call, patient: String) throws -> [(name: String, address: String)]
     {
         guard call.session != nil, let base = authenticator.address.base(call.head) else {
@@ -185,7 +185,7 @@ extension Handlers {
         }
     }
 
-    /// What an application asks, as it stands in the query.
+    /// Parses the authorization request in the query.
     func applicationQuestion(_ call: Call) throws -> ApplicationRequest {
         try ApplicationRequest(call.query ?? "", try clients(), base: try publicBase(call))
     }
@@ -202,14 +202,15 @@ extension Handlers {
         if patient == nil, caller.holds(.patient) {
             patient = try records.patients(ofPerson: caller.person).first?.fhirID
         }
-        // Whoever may not read the patient's own page has nothing to hand on.
+        // A user who cannot read the Patient cannot grant access to it.
         var name: String?
         if let patient {
             let stored = try await reader(call).read(type: "Patient", id: patient)
             name = try JSONDocument(parsing: try stored.served()).root["name"]?.humanName
         }
         let profile = await profile(of: caller)
-        // Nothing says here when a work account ends: what outlasts the day has to end with a key.
+        // The node is not told when a single sign-on account ends, so offline access needs a key
+        // whose revocation ends it.
         let wanted =
             caller.key == nil
             ? request.scopes.replacing("offline_access", with: "online_access") : request.scopes
@@ -247,8 +248,8 @@ struct AskedOfPerson {
     /// `Type/id` of the resource that says who the person is.
     let profile: String?
 
-    /// What the application may do. Where it is told which resource the person is, it may read that
-    /// one: SMART App Launch has it do so, whatever else it asks for.
+    /// The granted scopes, plus read access to the `fhirUser` resource, which SMART App Launch lets
+    /// the application read whatever else it asks for.
     var grants: [TokenScope.Grant] {
         let parts = scopes.isProfiled ? profile?.split(separator: "/") ?? [] : []
         guard parts.count == 2 else { return scopes.grants }
@@ -257,7 +258,7 @@ struct AskedOfPerson {
         return scopes.grants + [own]
     }
 
-    /// When it is over.
+    /// The sentence that tells the user when the access ends.
     var end: String {
         scopes.isOffline
             ? "Its access lasts until you end it under “Your keys”, or it goes unused for 90 days."

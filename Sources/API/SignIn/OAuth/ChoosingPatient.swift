@@ -9,10 +9,10 @@ import LedgerCore
 import NodeSupport
 import RecordStore
 
-/// An application that staff, or a guardian, did not open from a patient's page may want a patient
-/// all the same: they say which.
+/// The patient picker, for an application that needs a patient but was not launched from a
+/// patient's page.
 extension Handlers {
-    /// The page on which they do so; `nil` where there is nothing to choose.
+    /// The picker page for staff and guardians; `nil` if there is nothing to choose.
     func choosePatient(_ call: Call) async throws -> Response? {
         let request = try applicationQuestion(call)
         let caller = try call.requireCaller()

@@ -8,9 +8,9 @@ package import LedgerCore
 import LedgerRuntime
 import NodeSupport
 
-/// Applications that go on while the people who let them in are away.
+/// Offline grants, which let applications act while the person is logged out.
 extension Handlers {
-    /// One of them, with what people call it.
+    /// An offline grant with its application's display name.
     package typealias LastingApplication = (name: String, lasting: LastingGrant)
 
     /// GET /api/v1/people/{id}/applications
@@ -41,7 +41,7 @@ extension Handlers {
         return Response.json(writer.bytes, isFHIR: false)
     }
 
-    /// DELETE /api/v1/people/{id}/applications/{grant}: it is out at once.
+    /// DELETE /api/v1/people/{id}/applications/{grant}: revokes the grant immediately.
     func endApplication(_ call: Call) throws -> Response {
         try requireNoQuery(call)
         try call.body.requireNone()
@@ -59,7 +59,7 @@ extension Handlers {
         return Response.empty(.noContent)
     }
 
-    /// What goes on for a person, but for applications that were removed since.
+    /// A person's active offline grants, without those of clients that were removed since.
     package func lastingApplications(of person: Identifier) throws -> [LastingApplication] {
         let clients = try clients()
         let nowMs = clock()
@@ -85,11 +85,11 @@ extension Handlers {
         return id
     }
 
-    /// Between two looks at all of them, where nobody's roles or keys change: ten minutes.
+    /// The interval between sweeps of all grants, unless somebody's roles or keys change.
     private static let tendingSeconds = 600
 
-    /// Ends what is over, until it is cancelled: what ended with somebody's last role does not go
-    /// on with their next one. What fails is tried again.
+    /// Removes ended grants until cancelled, so that one that ended with a person's last role does
+    /// not revive with their next. Failures are retried in the next sweep.
     package func tendApplications() async {
         let applications = authenticator.applications
         while !Task.isCancelled {

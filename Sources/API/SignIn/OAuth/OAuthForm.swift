@@ -1,14 +1,14 @@
 import FHIR
 import Identity
 
-/// The parameters of a request of OAuth: each stands once, unknown ones mean nothing, and an empty
-/// one is none (RFC 6749 section 3.1).
+/// The parameters of an OAuth request: none may repeat, unknown ones are ignored, and an empty one
+/// counts as absent (RFC 6749 section 3.1).
 struct OAuthForm {
     private let values: [String: String]
 
     /// Reads a query, or a form.
     ///
-    /// - Parameter once: what must not stand there twice; `nil`: nothing may.
+    /// - Parameter once: the names that must not repeat; `nil` for all.
     init(_ text: String, once: Set<String>? = nil) throws(OAuthError) {
         guard let pairs = try? QueryString.pairs(text).filter({ !$0.value.isEmpty }) else {
             throw OAuthError(.invalidRequest, "the parameters are malformed")

@@ -3,7 +3,7 @@ import HTTPKit
 import Hummingbird
 import Identity
 
-/// What applications read first (SMART App Launch 2.2, conformance; OpenID Connect Discovery 1.0).
+/// The discovery documents (SMART App Launch 2.2, conformance; OpenID Connect Discovery 1.0).
 extension Handlers {
     func smartConfiguration(_ call: Call) throws -> Response {
         try call.body.requireNone()
@@ -30,7 +30,7 @@ extension Handlers {
         return Response.json(writer.bytes, isFHIR: false)
     }
 
-    /// GET /oauth/keys: by which ID tokens are signed.
+    /// GET /oauth/keys: the JWK Set that verifies ID tokens.
     func signingKeys(_ call: Call) throws -> Response {
         try call.body.requireNone()
         return Response.json(try authenticator.idTokens.keys(), isFHIR: false)

@@ -11,9 +11,9 @@ import LedgerRuntime
 import Logging
 package import NodeSupport
 
-/// Staff who log in with the account that they have elsewhere (OpenID Connect).
+/// Single sign-on for staff (OpenID Connect).
 extension Handlers {
-    /// Where that is; `nil` where no operator has said it.
+    /// The identity provider; `nil` if none is configured.
     func accountProvider() throws -> OpenIDProvider? {
         let path = node.configuration.directory.accountsFile
         guard FileSystem.exists(path) else { return nil }
@@ -29,8 +29,8 @@ extension Handlers {
         return provider
     }
 
-    /// Where the log-in page leads those who have an account; `nil` where nobody has one. An
-    /// application's question, which that page stands in place of, goes along.
+    /// The login page's single sign-on link; `nil` if that is not configured. It carries any
+    /// authorization request that the login interrupted.
     package func accountLink(from target: RequestTarget? = nil) -> String? {
         guard configuration.outside != nil,
             FileSystem.exists(node.configuration.directory.accountsFile)
@@ -44,8 +44,8 @@ extension Handlers {
     /// The page on which people answer applications.
     private static let question = "/oauth/request"
 
-    /// GET /console/account: sends somebody to their provider, with an application's question as
-    /// the query where one waits for them.
+    /// GET /console/account: redirects to the identity provider. The query, if any, is a pending
+    /// authorization request.
     func leaveToSignIn(_ call: Call) throws -> Response {
         if call.query != nil { _ = try applicationQuestion(call) }
         let (provider, back) = try requireProvider(call)
@@ -56,9 +56,9 @@ extension Handlers {
         return response
     }
 
-    /// Where an attempt begins.
+    /// The identity provider's authorization URL for a sign-in attempt.
     ///
-    /// - Parameter isAnew: whether the provider asks who they are although it knows.
+    /// - Parameter isAnew: whether to force reauthentication.
     package static func place(
         of attempt: OpenIDAttempt, at provider: OpenIDProvider, _ back: String,
         isAnew: Bool = false
@@ -128,9 +128,9 @@ extension Handlers {
         return " (\(code))"
     }
 
-    /// Exchanges the code for an ID token, and that for a person; gives its digest, too.
+    /// Redeems the code, and returns the person whom the ID token names and the token's digest.
     ///
-    /// - Parameter start: since when they must have signed in; `nil`: they may have before.
+    /// - Parameter start: the earliest acceptable authentication time; `nil` for any.
     package func signedIn(
         _ code: String, _ attempt: OpenIDAttempt, _ provider: OpenIDProvider, _ back: String,
         since start: ContinuousClock.Instant? = nil
@@ -168,7 +168,7 @@ extension Handlers {
                 ("grant_type", "authorization_code"), ("code", code), ("redirect_uri", back),
                 ("code_verifier", attempt.verifier),
             ] + (provider.secret == nil ? [("client_id", provider.client)] : []))
-        // The one way that every provider takes a secret (RFC 6749 section 2.3.1).
+        // HTTP Basic is the only method that every provider supports (RFC 6749 section 2.3.1).
         let credentials = provider.secret.map { secret in
             let both = [provider.client, secret].map(SearchLinks.encoded).joined(separator: ":")
             return "Basic \(Base64.encode(Array(both.utf8)))"
@@ -207,15 +207,15 @@ extension Handlers {
 }
 
 extension SessionCookie {
-    /// The cookie of somebody who is away to log in elsewhere.
+    /// The cookie that holds a sign-in attempt while the user is at the identity provider.
     package var away: SessionCookie { SessionCookie(name: "\(name)-account") }
 
-    /// What browsers keep of one cookie.
+    /// The largest cookie value that browsers keep.
     private static let bytesMax = 4_000
 
-    /// Sets it for ten minutes. It comes along when another site sends them back.
+    /// Sets it for ten minutes, with SameSite=Lax so that the provider's redirect carries it.
     ///
-    /// - Parameter question: an application's, for afterwards. One that is too long is left out.
+    /// - Parameter question: an authorization request to resume; dropped if it is too long.
     package func setAway(_ secret: String, question: String?, isSecure: Bool) -> String {
         let all = secret + (question.map { "." + Base64.encodeURL(Array($0.utf8)) } ?? "")
         let value = all.utf8.count <= Self.bytesMax ? all : secret
@@ -223,13 +223,13 @@ extension SessionCookie {
             + (isSecure ? "; Secure" : "")
     }
 
-    /// What was set.
+    /// The values that `setAway` stored.
     fileprivate func held(_ fields: HTTPFields) -> (secret: String, question: String?)? {
         guard let value = value(fields, bytesMax: Self.bytesMax) else { return nil }
         let parts = value.split(separator: ".", maxSplits: 1)
         guard let secret = parts.first else { return nil }
         let question = parts.count == 2 ? Base64.decodeURL(String(parts[1])) : nil
-        // Nothing that would end the header field in which it stands next.
+        // Allow only visible ASCII, because the value goes into a header next.
         guard let question, question.allSatisfy({ (0x21...0x7e).contains($0) }) else {
             return (String(secret), nil)
         }
@@ -239,7 +239,7 @@ extension SessionCookie {
 
 /// A feature that has people confirm an action by signing in again at their OpenID provider.
 package protocol SignInConfirmation: Feature {
-    /// What the browser keeps meanwhile, in place of an application's question.
+    /// The marker kept in the sign-in cookie, in place of an authorization request.
     static var question: String { get }
 
     /// Answers the provider's redirect, whose code has not been redeemed yet.

@@ -40,8 +40,8 @@ extension Handlers {
         return Response.json(writer.bytes, isFHIR: false)
     }
 
-    /// Whom a caller may make a link for. Whoever could make one for somebody else could act as
-    /// them unnoticed: that is for sample people alone.
+    /// Checks whom a caller may create a link for. A link for somebody else allows impersonating
+    /// them unnoticed, so only sample networks permit it.
     private func linked(_ person: Identifier, by caller: Caller) throws -> Identifier {
         guard person == caller.person || node.identity.genesis.body.parameters.sample else {
             throw NodeError(
@@ -97,9 +97,9 @@ extension Handlers {
         }
     }
 
-    /// The secret of a session for somebody who has shown who they are.
+    /// Starts a session for an authenticated person, and returns its secret.
     ///
-    /// - Parameter key: the one that showed it; `nil` where none did.
+    /// - Parameter key: the key that they authenticated with, if any.
     package func beginSession(of person: Identifier, by key: Digest? = nil) throws -> String {
         do {
             let link = try sessions.makeLink(for: person, by: key, nowMs: clock())
@@ -141,15 +141,15 @@ extension Handlers {
         if isHere, caller.holds(.guardian), let wards = try await wards(call) { return wards }
         if isHere, caller.holds(.patient) {
             let own = try records.patients(ofPerson: caller.person)
-            // Whoever was registered twice has something in each.
+            // A patient who was registered twice has records under each registration.
             if own.count > 1, let all = try await wards(call) { return all }
             if let first = own.first { return Response.redirect("/patients/\(first.fhirID)") }
         }
         return Response.redirect("/network")
     }
 
-    /// Leads to whom somebody acts for, and to their own record where they are a patient, too;
-    /// `nil` where there is none of these.
+    /// A list of, or a redirect to, the patients whom the caller is or acts for; `nil` if there are
+    /// none.
     private func wards(_ call: Call) async throws -> Response? {
         let found = try await found("", try reader(call)).versions
         guard let first = found.first else { return nil }
@@ -212,10 +212,10 @@ struct LinkRequest {
     }
 }
 
-/// The page for whom the node does not know.
+/// The page for unauthenticated visitors.
 package enum LogInPage {
     /// - Parameters:
-    ///   - accountLink: leads staff to the account that they have elsewhere.
+    ///   - accountLink: the single sign-on link.
     ///   - sections: other ways to log in.
     package static func answer(
         network: String, problem: NodeError? = nil, accountLink: String?,

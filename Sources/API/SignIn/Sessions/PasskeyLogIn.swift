@@ -19,8 +19,8 @@ extension Handlers {
         return Response.json(writer.bytes, isFHIR: false)
     }
 
-    /// POST /console/passkey: begins a session with the answer. Only a good one uses its challenge
-    /// up, so that nobody stands in others' way, and why a bad one is bad is not said.
+    /// POST /console/passkey: starts a session from an assertion. Only a valid one consumes its
+    /// challenge, so nobody can block another's login. A refusal gives no reason.
     func logInByPasskey(_ call: Call) async throws -> Response {
         try requireNoQuery(call)
         guard SessionGuard.isSameOrigin(call.head) else {
@@ -39,14 +39,14 @@ extension Handlers {
                 .forbidden, "this passkey was not accepted",
                 hint: "try another one, or use a log-in link")
         }
-        // An emergency may come next: a copy keeps nobody out, and the pages tell of it.
+        // A cloned passkey must not block a login in an emergency; the console warns instead.
         node.passkeys.take(answer.evidence, of: key)
         let secret = try beginSession(of: person.id, by: key)
         return Response.empty(
             .noContent, headers: [.setCookie: cookie.set(secret, isSecure: call.isSecure)])
     }
 
-    /// Which of the person's passkeys made the answer, on a page that the ledger names.
+    /// Which of the person's passkeys signed the assertion, at an origin registered on the ledger.
     private func signer(
         of answer: PasskeyAnswer, _ person: PeopleDirectory.Person
     ) throws -> Digest? {
@@ -62,7 +62,7 @@ extension Handlers {
     }
 }
 
-/// What a page sends of a passkey's answer.
+/// A WebAuthn assertion, as the login page sends it.
 struct PasskeyAnswer {
     let challenge: [UInt8]
     let person: Identifier
