@@ -42,5 +42,5 @@ for folder in "$cache"/*-linux-gnu/release; do
     for target in "$folder"/*.build; do
         is_dependency "$target" || rm -rf "$target" "$folder/Modules/$(basename "$target" .build)".*
     done
-    rm -rf "$folder"/cairn* "$folder"/*.product
+    rm -rf "$folder"/cairn* "$folder"/*.product "$folder/ModuleCache"
 done
