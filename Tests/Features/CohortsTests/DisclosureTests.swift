@@ -90,6 +90,7 @@ import Testing
             // The first has diabetes and is homeless, and the second neither.
             let victims = [people.subjects[8], people.subjects[1]]
             var random = SeededGenerator(seed: 40)
+            let alone = NoiseShare(members: 1, coversAll: true)
             /// How often in 100 the sign of a score, over all that the budget pays for, is right.
             func percentRight(
                 of runs: Int, _ requests: (Subject) -> CohortRequest, _ score: ([Int64]) -> Int64
@@ -108,7 +109,7 @@ import Testing
                             sum
                                 + score(
                                     question.statistics[0].noisy(
-                                        exact, milliEpsilon: question.milliEpsilon, &random))
+                                        exact, milliEpsilon: question.milliEpsilon, alone, &random))
                         }
                         let guess = sum == 0 ? Bool.random(using: &random) : sum > 0
                         if guess == victim.hasDiabetes { right += 1 }
@@ -139,6 +140,45 @@ import Testing
                     .init(criteria: [victims[0].singledOut, diabetes + ",x\(number)"]))
                 #expect(reply.status == (number <= 10 ? 200 : 403), "\(reply.text)")
             }
+        }
+    }
+
+    /// Her diagnosis is on record at all three members, so it changes a count by three. Each group
+    /// of a table without patients has the noise of one study that spends a default budget at once.
+    @Test func aPatientOfThreeMembersIsNoEasierToGuess() async throws {
+        try await TestNetwork.with(["North", "South", "West"]) { network in
+            let people = try await StudyPopulation(network, patients: 3)
+            let victim = Subject(number: 4)
+            for member in network.members { try await people.register([victim], at: member) }
+            let node = network[0].node
+            let study = try node.studies.study(try await people.study(budget: 4))
+            people.protect(addsNoise: false)
+            let request = CohortRequest(criteria: [victim.singledOut, diabetes], epsilon: 1)
+            #expect(try await people.count(request).total == 3)
+
+            people.protect()
+            let table = try QueryPlan(
+                .init(
+                    criteria: ["Condition?code=none"],
+                    by: ["gender,age,race,ethnicity,housing,food"]),
+                budget: study.budget, day: "2026-01-01"
+            ).question.statistics[1]
+            let question = try CohortQuestion(statistics: [table], milliEpsilon: 1_000).sumQuestion
+            func noise(without absent: Set<Identifier>) async throws -> [Int64] {
+                let round = await node.secureSums.open(study, without: absent)
+                return try await node.secureSums.sum(question, in: round).values
+            }
+            let sums = try await noise(without: [])
+            // The best guess is "yes" from a count of 2 on. With equal noise at each member, it
+            // would be right 77 times in 100.
+            let right = sums.count { $0 < 2 } + sums.count { $0 + 3 >= 2 }
+            #expect(sums.count > 3_000 && (63...71).contains(100 * right / (2 * sums.count)))
+            let margin = DiscreteLaplace(sensitivity: 1, milliEpsilon: 1_000).margin(members: 3)
+            #expect(100 * sums.count { abs($0) <= margin } / sums.count >= 94)
+
+            // The noise follows the members that take part: the variances are 7.8 and 1.8.
+            let ofTwo = try await noise(without: [network[1].id])
+            #expect((7...11).contains(ofTwo.reduce(0) { $0 + $1 * $1 } / Int64(ofTwo.count)))
         }
     }
 

@@ -20,7 +20,8 @@ import Testing
     @Test(arguments: [300, 1_000]) func samplerHasTheDiscreteLaplaceDistribution(milli: Int) {
         var random = Seeded()
         let noise = DiscreteLaplace(sensitivity: 1, milliEpsilon: milli)
-        let draws = (0..<10_000).map { _ in noise.sample(using: &random) }
+        let alone = NoiseShare(members: 1, coversAll: true)
+        let draws = (0..<10_000).map { _ in noise.sample(alone, using: &random) }
         let ratio = exp(-Double(milli) / 1_000)
         for value in Int64(-4)...4 {
             let expected = 10_000 * (1 - ratio) / (1 + ratio) * pow(ratio, Double(abs(value)))
@@ -32,9 +33,10 @@ import Testing
     func intervalsHoldNineteenTimesInTwenty(sensitivity: Int64, members: Int) {
         var random = Seeded()
         let noise = DiscreteLaplace(sensitivity: sensitivity, milliEpsilon: 500)
-        let margin = noise.margin(draws: members)
+        let margin = noise.margin(members: members)
+        let shares = (0..<members).map { NoiseShare(members: members, coversAll: $0 == 0) }
         let inside = (0..<2_000).count { _ in
-            abs((0..<members).reduce(0) { sum, _ in sum + noise.sample(using: &random) }) <= margin
+            abs(shares.reduce(0) { $0 + noise.sample($1, using: &random) }) <= margin
         }
         #expect((1_870...1_960).contains(inside))
     }
@@ -171,10 +173,11 @@ import Testing
         #expect((95...100).contains(plan.question.cost + (plan.regionQuestion?.cost ?? 0)))
     }
 
-    @Test(arguments: [1, 33, 100, 1_000]) func onePatientsRegionIsNamedOnceInAMillion(milli: Int) {
-        let ratio = exp(-Double(milli) / 1_000)
-        let noise = Double(Statistic.regionThreshold(milliEpsilon: milli) - 1)
-        #expect(pow(ratio, noise) / (1 + ratio) < 1e-6)
+    @Test(arguments: [1, 33, 100, 1_000], [1, 3, 256])
+    func onePatientsRegionIsNamedOnceInAMillion(milli: Int, members: Int) {
+        let ratio = exp(-Double(milli) / 1_000 / Double(members))
+        let noise = Double(Statistic.regionThreshold(milliEpsilon: milli, members: members) - 1)
+        #expect(Double(members) * pow(ratio, noise) / (1 + ratio) < 1e-6)
     }
 
     @Test func tooManyValuesAreRefusedBeforeThePayment() throws {

@@ -66,20 +66,24 @@ struct StudyPopulation {
         self.network = network
         subjects = (0..<patients).map(Subject.init)
         researcher = try await network[0].enrol(.researcher, .practitioner)
-        let year = try #require(Int(FHIRTime.date(Int64(network.nowMs)).prefix(4)))
         for member in network.members {
-            let own = subjects.filter { home(of: $0) === member }
-            let entries = own.flatMap { $0.resources(year: year) }.map { type, id, members in
-                #"{"resource":{"resourceType":"\#(type)","id":"\#(id)",\#(members)},"#
-                    + #""request":{"method":"PUT","url":"\#(type)/\#(id)"}}"#
-            }
-            let reply = try await member.administrator.post(
-                "/fhir",
-                json: #"{"resourceType":"Bundle","type":"transaction","entry":["#
-                    + entries.joined(separator: ",") + "]}")
-            try #require(reply.status == 200, "\(reply.text)")
-            try await record(.yes, own.filter(\.consents), at: member)
+            try await register(subjects.filter { home(of: $0) === member }, at: member)
         }
+    }
+
+    /// Stores patients' records and their consent.
+    func register(_ own: [Subject], at member: TestMember) async throws {
+        let year = try #require(Int(FHIRTime.date(Int64(network.nowMs)).prefix(4)))
+        let entries = own.flatMap { $0.resources(year: year) }.map { type, id, members in
+            #"{"resource":{"resourceType":"\#(type)","id":"\#(id)",\#(members)},"#
+                + #""request":{"method":"PUT","url":"\#(type)/\#(id)"}}"#
+        }
+        let reply = try await member.administrator.post(
+            "/fhir",
+            json: #"{"resourceType":"Bundle","type":"transaction","entry":["#
+                + entries.joined(separator: ",") + "]}")
+        try #require(reply.status == 200, "\(reply.text)")
+        try await record(.yes, own.filter(\.consents), at: member)
     }
 
     func home(of subject: Subject) -> TestMember { network[subject.number % network.members.count] }

@@ -1,5 +1,6 @@
 import AccessPolicy
 import CairnClient
+import Cohorts
 import Consent
 import Contracts
 import FHIR
@@ -72,7 +73,7 @@ extension JSONView {
 
 /// The steps share one network, since starting it costs more than they do.
 @Suite(.needsBcftools) struct GenomeNetworkTests {
-    private let people = (0..<12).map(Carrier.init)
+    private let people = (0..<16).map(Carrier.init)
     private let snp = "assemblyId=GRCh38&referenceName=7&start=99&referenceBases=A&alternateBases=G"
 
     @Test func genomesAreStoredSearchedCountedAndErased() async throws {
@@ -99,6 +100,7 @@ extension JSONView {
             try await study("Genes", classes: ["gdis"], of: geneticist, network)
             #expect(try await geneticist.get("/api/v1/patients/p0/variants").status == 403)
             try await noisyCounts(geneticist)
+            try await noiseCoversAllMembers(network[0].node)
             for member in network.members { member.node.beacon.addsNoise.withLock { $0 = false } }
             try await exactCounts(geneticist)
             try await protocolDetails(geneticist)
@@ -231,6 +233,17 @@ extension JSONView {
             return
         }
         Issue.record("absent variants were always counted as absent")
+    }
+
+    private func noiseCoversAllMembers(_ node: CairnNode) async throws {
+        let study = try node.studies.study(named: "Genes")
+        let query = try VariantQuery(["referenceName": "9", "start": "1", "alternateBases": "T"])
+        let part = try await node.beacon.summand(
+            SumQuestion(
+                name: "beacon", body: try query.jsonBytes[...].text, milliEpsilon: 1_000, length: 1),
+            of: study, try node.studies.participants(of: study),
+            NoiseShare(members: 1_000_000_000, coversAll: true))
+        #expect(abs(part.values[0]) > 100)
     }
 
     private func expected(_ test: (Carrier) -> Bool) -> Int {

@@ -150,6 +150,17 @@ import Testing
         }
         // Each is 0 without noise.
         #expect(sizes != [0])
+
+        // The noise that covers a patient of 256 members is far beyond that for one.
+        let node = people.network[0].node
+        let study = try node.studies.study(named: "Diabetes")
+        let question = FitQuestion(
+            specification: try FitPlan(risk, budget: 1, day: "2026-01-01").specification,
+            coefficients: [0, 0, 0, 0])
+        let part = try node.fits.compute(
+            try question.sumQuestion(milliEpsilon: 1_000), of: study,
+            try node.studies.participants(of: study), NoiseShare(members: 256, coversAll: true))
+        #expect(part.values.contains { abs($0) > 500 * NewtonSums.one })
         people.addNoise(false)
     }
 

@@ -28,7 +28,8 @@ import Testing
     @Test(arguments: [Specification.Family.linear, .logistic])
     func intervalsHoldTheTruthNineteenTimesInTwenty(family: Specification.Family) {
         let (layout, truth) = (NewtonSums(family, covariates.prefix(1)), [-0.4, 0.3])
-        let noise = layout.noise(milliEpsilon: 500)
+        let noise = layout.noise(milliEpsilon: 1_000)
+        let shares = (0..<3).map { NoiseShare(members: 3, coversAll: $0 == 0) }
         var random = SeededGenerator(seed: 1)
         var (covered, trials) = (0, 0)
         for _ in 0..<Soak.times(100, long: 1_000) {
@@ -42,11 +43,11 @@ import Testing
                 ]
             }
             var solver = NewtonSolver(
-                layout, deviation: layout.deviation(milliEpsilon: 500, members: 3))
+                layout, deviation: layout.deviation(milliEpsilon: 1_000, members: 3))
             while solver.status == .notConverged, solver.rounds < FitRequest.roundsDefault {
                 solver.step(
                     layout.sums(of: rows, at: solver.coefficients).map { sum in
-                        (0..<3).reduce(sum) { sum, _ in sum + noise.sample(using: &random) }
+                        shares.reduce(sum) { $0 + noise.sample($1, using: &random) }
                     })
             }
             for place in 0..<2 {

@@ -3,13 +3,13 @@ import FHIRAPI
 extension DemoResearch {
     /// Fits a risk model, which doctors can ask about a patient, and compares two drugs.
     func setUpModels() async throws {
-        let (researcher, age) = (try layout.client(.researcher), "age@25..85")
+        let (researcher, age) = (try layout.client(.researcher), "age@35..75")
         try await layout.step("risk-model") {
             try await researcher.post(
                 "models",
                 [
                     "outcome": "Type 2 diabetes=Condition?code=44054006",
-                    "covariates": [age, "39156-5@19..39"], "epsilon": 1, "rounds": 5,
+                    "covariates": [age, "39156-5@24..34"], "epsilon": 1, "rounds": 5,
                 ])
         }
         try await layout.step("drug-comparison") {

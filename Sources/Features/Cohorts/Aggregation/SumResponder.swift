@@ -119,7 +119,11 @@ final class SumResponder: MemberCallHandler {
         let study = try await studies.admit(
             id, askedBy: member, query: digest, epsilon: order.question.milliEpsilon,
             height: order.height)
-        try check(order.offers, of: study)
+        let members = try members(of: order.offers, in: study)
+        // The researcher's node knows its own noise, so another member adds the larger one.
+        let share = NoiseShare(
+            members: members.count,
+            coversAll: members.first { $0 != study.sponsor } == identity.member)
         let turn = await turns.take(["\(digest)"])
         defer { turn.end() }
         switch use(key, of: id, for: digest) {
@@ -128,7 +132,7 @@ final class SumResponder: MemberCallHandler {
             let participants = try await BlockingPool.run {
                 try self.studies.participants(of: study)
             }
-            let plain = try await source.summand(order.question, of: study, participants)
+            let plain = try await source.summand(order.question, of: study, participants, share)
             try await studies.recordUse(of: participants, query: digest)
             let masked = try PairwiseMasks.masked(
                 plain.values, by: try .init(rawRepresentation: secret),
@@ -155,9 +159,9 @@ final class SumResponder: MemberCallHandler {
     }
 
     /// Each key must come from a different member of the study.
-    private func check(_ offers: [SumOffer], of study: Study) throws {
+    private func members(of offers: [SumOffer], in study: Study) throws -> [Identifier] {
         var open = Set(study.members)
-        for offer in offers {
+        return try offers.map { offer in
             let message = SumOffer.message(study: study.id, key: offer.key)
             guard let id = Identifier(hex: offer.node), let node = try records.state.node(id),
                 !node.retired, let member = Identifier(node.description_p.member),
@@ -166,6 +170,7 @@ final class SumResponder: MemberCallHandler {
                     $0.verifies([UInt8](offer.signature), over: message)
                 })
             else { throw NodeError(.forbidden, "a key of the sum is not from one of its members") }
+            return member
         }
     }
 }

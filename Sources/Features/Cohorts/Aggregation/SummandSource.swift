@@ -23,23 +23,25 @@ package protocol SummandSource: Sendable {
     /// Computes the part with its noise. It is called once for each payment.
     ///
     /// It MUST refuse a question whose privacy loss exceeds `question.milliEpsilon`, which is what
-    /// the ledger shows as paid.
-    func summand(_ question: SumQuestion, of study: Study, _ participants: Participants)
-        async throws -> Summand
+    /// the ledger shows as paid, and MUST draw its noise with `share`.
+    func summand(
+        _ question: SumQuestion, of study: Study, _ participants: Participants, _ share: NoiseShare
+    ) async throws -> Summand
 }
 
 /// A source that computes from the index, on a thread that may block.
 package protocol BlockingSummandSource: SummandSource {
     /// As `summand`.
-    func compute(_ question: SumQuestion, of study: Study, _ participants: Participants) throws
-        -> Summand
+    func compute(
+        _ question: SumQuestion, of study: Study, _ participants: Participants, _ share: NoiseShare
+    ) throws -> Summand
 }
 
 extension BlockingSummandSource {
-    package func summand(_ question: SumQuestion, of study: Study, _ participants: Participants)
-        async throws -> Summand
-    {
-        try await BlockingPool.run { try self.compute(question, of: study, participants) }
+    package func summand(
+        _ question: SumQuestion, of study: Study, _ participants: Participants, _ share: NoiseShare
+    ) async throws -> Summand {
+        try await BlockingPool.run { try self.compute(question, of: study, participants, share) }
     }
 }
 

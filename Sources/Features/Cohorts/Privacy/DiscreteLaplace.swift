@@ -1,5 +1,3 @@
-import Foundation
-
 /// The discrete Laplace (two-sided geometric) mechanism: P(x) is proportional to
 /// exp(-|x| / scale).
 ///
@@ -17,8 +15,11 @@ package struct DiscreteLaplace: Sendable {
         (numerator, denominator) = (sensitivity * 1_000, Int64(milliEpsilon))
     }
 
-    /// One draw.
-    package func sample(using random: inout some RandomNumberGenerator) -> Int64 {
+    /// One draw for a member's part of a sum.
+    package func sample(_ share: NoiseShare, using random: inout some RandomNumberGenerator)
+        -> Int64
+    {
+        let numerator = numerator * Int64(share.factor)
         while true {
             let remainder = Int64.random(in: 0..<numerator, using: &random)
             guard Self.coin(exponent: remainder, over: numerator, &random) else { continue }
@@ -40,30 +41,10 @@ package struct DiscreteLaplace: Sendable {
         return round % 2 == 1
     }
 
-    /// A bound that the sum of some draws exceeds, in either direction, with a probability of at
-    /// most `risk`. It is that of the continuous distribution, rounded up.
-    package func margin(draws: Int, risk: Double = 0.05) -> Int64 {
-        var (low, high) = (0.0, 20.0 + 2 * Double(draws))
-        for _ in 0..<40 {
-            let middle = (low + high) / 2
-            if 2 * Self.tail(middle, draws: draws) > risk { low = middle } else { high = middle }
-        }
-        return Int64((high * Double(numerator) / Double(denominator)).rounded(.up))
-    }
-
-    /// P(sum > x) at scale 1. The positive half is a mixture of gamma distributions.
-    private static func tail(_ x: Double, draws: Int) -> Double {
-        var (term, gammaTail, gammaTails) = (exp(-x), 0.0, [Double]())
-        for shape in 0..<draws {
-            gammaTail += term
-            gammaTails.append(gammaTail)
-            term *= x / Double(shape + 1)
-        }
-        var (weight, sum) = (pow(0.5, Double(draws)), 0.0)
-        for (step, tail) in gammaTails.reversed().enumerated() {
-            sum += weight * tail
-            weight *= Double(draws + step) / Double(2 * step + 2)
-        }
-        return sum
+    /// A bound that the noise in a sum exceeds, in either direction, with a probability of at most
+    /// `risk`. It is that of the continuous distribution, rounded up.
+    package func margin(members: Int, risk: Double = 0.05) -> Int64 {
+        let scale = Double(numerator) / Double(denominator)
+        return Int64((NoiseShare.margin(members: members, risk: risk) * scale).rounded(.up))
     }
 }

@@ -1,3 +1,4 @@
+import Foundation
 import NodeSupport
 
 /// One vector that members compute, add noise to and are paid for. Equal statistics on unchanged
@@ -20,11 +21,13 @@ struct Statistic: Hashable, Codable, Sendable {
     static let regionBytesMax = 100
     /// Above this, a single answer says too much about one patient.
     static let milliEpsilonMax = 1_000
-    /// With three members, a count is then within 10 of the truth 19 times in 20.
+    /// With three members, a count is then within 20 of the truth 19 times in 20.
     static let milliEpsilonDefaultMax: UInt64 = 500
 
-    /// One patient's region passes it with a probability below 10^-6, which is e^-13.816.
-    static func regionThreshold(milliEpsilon: Int) -> Int64 { Int64(2 + 13_816 / milliEpsilon) }
+    /// One patient's region passes it at any of the members with a probability below 10^-6.
+    static func regionThreshold(milliEpsilon: Int, members: Int) -> Int64 {
+        2 + Int64(Double(1_000 * members) * log(1e6 * Double(members)) / Double(milliEpsilon))
+    }
 
     let kind: Kind
     var cohort = Cohort()
@@ -58,11 +61,12 @@ struct Statistic: Hashable, Codable, Sendable {
     }
 
     /// Its exact vector with a member's noise.
-    func noisy(_ exact: [Int64], milliEpsilon: Int, _ random: inout some RandomNumberGenerator)
-        -> [Int64]
-    {
+    func noisy(
+        _ exact: [Int64], milliEpsilon: Int, _ share: NoiseShare,
+        _ random: inout some RandomNumberGenerator
+    ) -> [Int64] {
         exact.enumerated().map {
-            $1 + noise(at: $0, milliEpsilon: milliEpsilon).sample(using: &random)
+            $1 + noise(at: $0, milliEpsilon: milliEpsilon).sample(share, using: &random)
         }
     }
 

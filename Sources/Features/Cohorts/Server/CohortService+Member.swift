@@ -50,10 +50,9 @@ struct CohortQuestion: Codable {
 extension CohortService: BlockingSummandSource {
     var sumName: String { CohortQuestion.name }
 
-    /// Each member adds the whole noise, so its patients' privacy depends on no other member.
-    func compute(_ sum: SumQuestion, of study: Study, _ participants: Participants) throws
-        -> Summand
-    {
+    func compute(
+        _ sum: SumQuestion, of study: Study, _ participants: Participants, _ share: NoiseShare
+    ) throws -> Summand {
         guard
             let question = try? JSONDecoder().decode(CohortQuestion.self, from: Data(sum.body.utf8))
         else { throw NodeError(.badRequest, "the query is not in the expected format") }
@@ -66,17 +65,21 @@ extension CohortService: BlockingSummandSource {
         var evaluator = CohortEvaluator(records.index, participants)
         var summand = Summand(values: [])
         for statistic in question.statistics {
-            func noisy(_ exact: [Int64]) -> [Int64] {
-                addsNoise
-                    ? statistic.noisy(exact, milliEpsilon: question.milliEpsilon, &random) : exact
+            func noisy(_ exact: [Int64], _ share: NoiseShare) -> [Int64] {
+                guard addsNoise else { return exact }
+                return statistic.noisy(exact, milliEpsilon: question.milliEpsilon, share, &random)
             }
-            summand.values += noisy(try evaluator.vector(statistic))
+            summand.values += noisy(try evaluator.vector(statistic), share)
             guard statistic.kind == .regions else { continue }
             // Laplace thresholding: Korolova et al., "Releasing Search Queries and Clicks
-            // Privately" (2009).
+            // Privately" (2009). Labels are not masked, so every member needs the larger noise.
+            let unmasked = NoiseShare(members: share.members, coversAll: true)
             let threshold =
-                addsNoise ? Statistic.regionThreshold(milliEpsilon: question.milliEpsilon) : 1
-            summand.labels = try evaluator.regions().map { (count: noisy([$1])[0], name: $0) }
+                addsNoise
+                ? Statistic.regionThreshold(
+                    milliEpsilon: question.milliEpsilon, members: share.members) : 1
+            summand.labels = try evaluator.regions()
+                .map { (count: noisy([$1], unmasked)[0], name: $0) }
                 .filter { $0.count >= threshold && !$0.name.isEmpty }
                 .sorted { $0 > $1 }.prefix(Statistic.regionsMax).map(\.name).sorted()
         }

@@ -21,7 +21,7 @@ struct Estimate {
 
     private func margin(at place: Int, risk: Double) -> Int64 {
         statistic.noise(at: place, milliEpsilon: vector.milliEpsilon)
-            .margin(draws: vector.draws, risk: risk)
+            .margin(members: vector.draws, risk: risk)
     }
 
     /// Counts that are not negative and add up to `total`, or to their own noisy sum.

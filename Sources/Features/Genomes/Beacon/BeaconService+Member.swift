@@ -12,10 +12,9 @@ extension BeaconService: SummandSource {
     var sumName: String { "beacon" }
 
     /// A patient changes the count by one at most, however many genomes and variants they have.
-    /// Each member adds the whole noise.
-    func summand(_ question: SumQuestion, of study: Study, _ participants: Participants)
-        async throws -> Summand
-    {
+    func summand(
+        _ question: SumQuestion, of study: Study, _ participants: Participants, _ share: NoiseShare
+    ) async throws -> Summand {
         try Self.requireGenomes(in: study)
         guard Self.milliEpsilons.contains(question.milliEpsilon),
             let query = try? JSONDecoder().decode(VariantQuery.self, from: Data(question.body.utf8))
@@ -24,8 +23,8 @@ extension BeaconService: SummandSource {
         let count = try await carriers(query, among: genomes)
         var random = SystemRandomNumberGenerator()
         let noise = DiscreteLaplace(sensitivity: 1, milliEpsilon: Int(question.milliEpsilon))
-        return Summand(
-            values: [Int64(count) + (addsNoise.withLock { $0 } ? noise.sample(using: &random) : 0)])
+        let draw = addsNoise.withLock { $0 } ? noise.sample(share, using: &random) : 0
+        return Summand(values: [Int64(count) + draw])
     }
 
     private func genomes(of participants: Participants) throws -> [FoundRecord] {

@@ -140,7 +140,7 @@ final class BeaconService: Sendable {
         -> CarrierCount
     {
         let margin = DiscreteLaplace(sensitivity: 1, milliEpsilon: Int(answer.milliEpsilon))
-            .margin(draws: round.members.count)
+            .margin(members: round.members.count)
         return CarrierCount(
             study: "\(study.id)", total: max(0, answer.sum),
             interval: .init(low: max(0, answer.sum - margin), high: max(0, answer.sum) + margin),

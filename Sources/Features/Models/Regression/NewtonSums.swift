@@ -38,7 +38,7 @@ struct NewtonSums {
 
     /// The standard deviation of an entry's noise.
     func deviation(milliEpsilon: UInt64, members: Int) -> Double {
-        Double(length) * 1_000 / Double(milliEpsilon) * Double(2 * members).squareRoot()
+        Double(length) * 1_000 / Double(milliEpsilon) * NoiseShare.deviation(members: members)
     }
 
     /// The exact sums at some coefficients.

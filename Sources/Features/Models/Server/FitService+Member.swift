@@ -28,10 +28,10 @@ struct FitQuestion: Codable {
 extension FitService: BlockingSummandSource {
     var sumName: String { FitQuestion.name }
 
-    /// The noise follows from what was paid. Each member adds all of it.
-    func compute(_ sum: SumQuestion, of study: Study, _ participants: Participants) throws
-        -> Summand
-    {
+    /// The noise follows from what was paid.
+    func compute(
+        _ sum: SumQuestion, of study: Study, _ participants: Participants, _ share: NoiseShare
+    ) throws -> Summand {
         guard let question = try? JSONDecoder().decode(FitQuestion.self, from: Data(sum.body.utf8)),
             (1...FitRequest.milliEpsilonMax).contains(sum.milliEpsilon),
             question.coefficients.count > 1,
@@ -48,6 +48,6 @@ extension FitService: BlockingSummandSource {
         guard addsNoise.withLock({ $0 }) else { return Summand(values: sums) }
         let noise = layout.noise(milliEpsilon: sum.milliEpsilon)
         var random = SystemRandomNumberGenerator()
-        return Summand(values: sums.map { $0 + noise.sample(using: &random) })
+        return Summand(values: sums.map { $0 + noise.sample(share, using: &random) })
     }
 }

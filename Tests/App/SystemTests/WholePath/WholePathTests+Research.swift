@@ -11,8 +11,8 @@ extension WholePathTests {
         ])
         let result = try #require(
             try JSONSerialization.jsonObject(with: Data(counted.stdout.utf8)) as? [String: Any])
-        // The institute alone has 281. The noise is below 60 in all but one run in a billion.
-        #expect((220...360).contains(result["total"] as? Int ?? 0), "\(counted)")
+        // The institute alone has 281. The noise is below 130 in all but one run in a billion.
+        #expect((150...430).contains(result["total"] as? Int ?? 0), "\(counted)")
         #expect(Self.list(result, "groups").count == 4 && result["missing"] as? [String] == [])
         #expect(try await FullDemo.current.client("researcher").count("Patient?") == 0)
 
