@@ -166,10 +166,11 @@ let features = [
     Feature("PatientIdentity", uses: ["Consent", "MemberCalls"], [.assets, .tests]),
     Feature(
         "Orders", uses: ["Directory", "Notifications"], [.assets, .tests], settings: unoptimised),
-    Feature("Corrections", uses: ["MemberCalls", "Orders"]),
+    Feature("Corrections", uses: ["MemberCalls", "Orders", "Sharing"]),
     Feature("Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
     Feature(
-        "Portal", uses: ["AuditReports", "FHIROperations", "MemberCalls", "Notifications"],
+        "Portal",
+        uses: ["AuditReports", "FHIROperations", "MemberCalls", "Notifications", "Sharing"],
         [.assets]),
     Feature("KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests]),
     Feature(
@@ -192,11 +193,11 @@ let features = [
     Feature(
         "Trials", uses: ["Cohorts", "Notifications"], [.assets, .tests], settings: unoptimised),
     Feature(
-        "PeerSupport", uses: ["MemberCalls", "Notifications"], [.assets, .tests],
+        "PeerSupport", uses: ["AuditReports", "MemberCalls", "Notifications"], [.assets, .tests],
         settings: unoptimised),
     Feature("Genomes", uses: ["ChildProcess", "Cohorts", "Intake"], [.assets, .tests]),
     Feature("PublicHealth", uses: ["MemberCalls", "Notifications", "Sharing"], [.assets, .tests]),
-    Feature("Intake", uses: ["PatientIdentity"], [.tests]),
+    Feature("Intake", uses: ["Erasure", "PatientIdentity"], [.tests]),
     Feature("Spreadsheets", uses: ["Intake"], [.parser, .tests]),
     Feature("HL7v2", uses: ["Intake", "Orders"], [.parser, .tests]),
     Feature("Imaging", uses: ["ChildProcess", "Intake"], [.parser, .assets, .tests]),
