@@ -6,8 +6,8 @@ import NodeSupport
 struct RetryStatusLogger {
     private let logger: Logger
     private let queues: [any RetryStatusSource]
-    /// By queue: the last warning, while its jobs fail.
-    private var warnings: [String: (reason: String, repeatAt: ContinuousClock.Instant)] = [:]
+    /// By queue, while its jobs fail: the reasons that were logged, and when each is logged again.
+    private var warnings: [String: [String: ContinuousClock.Instant]] = [:]
 
     /// Between two lines with the same reason.
     private static let pause = Duration.seconds(600)
@@ -26,15 +26,14 @@ struct RetryStatusLogger {
                 }
                 continue
             }
-            if let last = warnings[status.name], last.reason == reason, last.repeatAt > .now {
-                continue
-            }
+            var recent = warnings[status.name, default: [:]].filter { $0.value > .now }
+            guard recent.updateValue(.now + Self.pause, forKey: reason) == nil else { continue }
             logger.warning(
                 "a job failed; retrying",
                 metadata: [
                     "queue": "\(status.name)", "jobs": "\(status.failingJobs)", "why": "\(reason)",
                 ])
-            warnings[status.name] = (reason, .now + Self.pause)
+            warnings[status.name] = recent
         }
     }
 }

@@ -8,9 +8,10 @@ package enum DevicesFeature: NodeFeature {
         let service = DeviceService(context.access)
         context.services.add(service)
         context.services.add(service.alerts)
-        context.services.add(SilenceWatch(service))
+        context.services.add(SilenceWatch(service, context.services))
         context.services.add(
-            MQTTSubscriber(try MQTTSettings(in: context.configuration.directory), service))
+            MQTTSubscriber(
+                try MQTTSettings(in: context.configuration.directory), service, context.services))
     }
 }
 

@@ -86,15 +86,22 @@ package final class RetryQueue<Job: Hashable & Sendable>: RetryStatusSource {
         while let pause = await attempt(job, perform), (try? await Task.sleep(for: pause)) != nil {}
     }
 
-    /// Returns the pause before the next attempt, or `nil` if none is needed.
-    private func attempt(_ job: Job, _ perform: () async throws -> Void) async -> Duration? {
+    /// Ends a job's failure and its back-off: one that lasts, such as a connection, works again, or
+    /// it is no longer wanted.
+    package func clear(_ job: Job) { state.withLock { $0.failing[job] = nil } }
+
+    /// Tries one job once, and reports its failure. For a loop that comes back to it anyway.
+    ///
+    /// - Returns: the pause before the next attempt, or `nil` if none is needed.
+    @discardableResult
+    package func attempt(_ job: Job, _ perform: () async throws -> Void) async -> Duration? {
         do {
             try await perform()
-            state.withLock { $0.failing[job] = nil }
+            clear(job)
             return nil
         } catch {
             guard !Task.isCancelled else { return nil }
-            let reason = (error as? NodeError)?.message ?? "\(error)"
+            let reason = Self.reason(error)
             return state.withLock { state in
                 let earlier = state.failing[job]
                 let pause = min(
@@ -105,6 +112,13 @@ package final class RetryQueue<Job: Hashable & Sendable>: RetryStatusSource {
                 return pause
             }
         }
+    }
+
+    /// An error in words for the log, without the values that it quotes and the ids of resources.
+    private static func reason(_ error: any Error) -> String {
+        ((error as? NodeError)?.message ?? "\(error)")
+            .replacing(/"(?:[^"\\]|\\.)*"/, with: "\"…\"")
+            .replacing(/([A-Z][a-z][A-Za-z]+)[\/?][A-Za-z0-9_][^\s,;)]*/) { "\($0.1)/…" }
     }
 
     package var status: RetryStatus {

@@ -13,6 +13,8 @@ struct SilenceWatch: PrimaryWorker {
     private typealias Schedule = [String: (version: UInt32, dueMs: Int64)]
 
     private let service: DeviceService
+    /// A job is a device's id, or `nil` for the list of devices.
+    private let retries: RetryQueue<String?>
 
     private static let pause = Duration.milliseconds(500)
     /// Between looks for devices that were changed through FHIR, and attempts after a failure.
@@ -22,7 +24,9 @@ struct SilenceWatch: PrimaryWorker {
     /// Checked side by side, so that the alerts of a whole ward share blocks and syncs.
     private static let checksMax = 128
 
-    init(_ service: DeviceService) { self.service = service }
+    init(_ service: DeviceService, _ services: FeatureServices) {
+        (self.service, retries) = (service, RetryQueue("device-silence", services))
+    }
 
     func run(_ environment: WorkerEnvironment) async {
         let startMs = service.nowMs
@@ -33,7 +37,8 @@ struct SilenceWatch: PrimaryWorker {
             if service.hasChanged.exchange(false, ordering: .acquiringAndReleasing)
                 || abs(nowMs - refreshedMs) >= Self.refreshMs
             {
-                (schedule, refreshedMs) = ((try? refreshed(schedule)) ?? schedule, nowMs)
+                await retries.attempt(nil) { schedule = try refreshed(schedule) }
+                refreshedMs = nowMs
             }
             let due = schedule.filter { $0.value.dueMs <= nowMs }.map(\.key)
             for (id, next) in await check(due, startMs: startMs) {
@@ -48,7 +53,11 @@ struct SilenceWatch: PrimaryWorker {
             var results: [(id: String, dueMs: Int64?)] = []
             for (index, id) in ids.enumerated() {
                 if index >= Self.checksMax, let done = await group.next() { results.append(done) }
-                group.addTask { (id, try? await check(id, startMs: startMs)) }
+                group.addTask {
+                    var dueMs: Int64?
+                    await retries.attempt(id) { dueMs = try await check(id, startMs: startMs) }
+                    return (id, dueMs)
+                }
             }
             for await done in group { results.append(done) }
             return results
@@ -62,6 +71,7 @@ struct SilenceWatch: PrimaryWorker {
             let known = old[row.fhirID]
             schedule[row.fhirID] = known?.version == row.version ? known : (row.version, 0)
         }
+        for id in old.keys where schedule[id] == nil { retries.clear(id) }
         return schedule
     }
 

@@ -8,6 +8,8 @@ import Replication
 struct CallPoller: PrimaryWorker {
     let calls: MemberCalls
     let engine: LedgerEngine
+    /// A job is the node or the partner that is polled.
+    private let retries: RetryQueue<String>
 
     /// A new node comes with a block. This only bounds the wait for one.
     private static let idleMs = 60_000
@@ -18,6 +20,13 @@ struct CallPoller: PrimaryWorker {
     /// Before the next poll after an empty one, so that a faulty node causes no busy loop.
     private static let pause = Duration.milliseconds(50)
 
+    init(calls: MemberCalls, engine: LedgerEngine, _ services: FeatureServices) {
+        (self.calls, self.engine) = (calls, engine)
+        // Another member's restart is no reason for a warning here.
+        retries = RetryQueue(
+            "member-calls", services, pauses: Self.retry...Self.retry, warnsAfter: .seconds(600))
+    }
+
     func prepare(_ environment: WorkerEnvironment) { calls.connect(environment) }
 
     func run(_ environment: WorkerEnvironment) async {
@@ -25,7 +34,7 @@ struct CallPoller: PrimaryWorker {
             for (position, partner) in environment.partners.enumerated() {
                 guard let post = partner.post else { continue }
                 group.addTask {
-                    await poll(post) {
+                    await poll("partner \(position)", post) {
                         let member = try await partner.peer().member
                         calls.note(partner: position, of: member)
                         return member
@@ -37,7 +46,7 @@ struct CallPoller: PrimaryWorker {
                 let height = engine.heads.height
                 for node in environment.peers.nodes() where polled.insert(node).inserted {
                     group.addTask {
-                        await poll(MemberCalls.route(to: node, environment.peers)) {
+                        await poll("\(node)", MemberCalls.route(to: node, environment.peers)) {
                             try calls.otherMember(of: node)
                         }
                     }
@@ -60,20 +69,13 @@ struct CallPoller: PrimaryWorker {
     }
 
     /// - Parameter member: whose node it is; `nil` if that is not to be polled now.
-    private func poll(_ post: @escaping MemberCalls.Post, member: () async throws -> Identifier?)
-        async
-    {
+    private func poll(
+        _ job: String, _ post: @escaping MemberCalls.Post, member: () async throws -> Identifier?
+    ) async {
         while !Task.isCancelled {
-            let pause: Duration
-            do {
-                if let member = try await member() {
-                    pause = try await serve(member, post)
-                } else {
-                    pause = CallPoller.rest
-                }
-            } catch {
-                // The caller over there sees this member as unreachable.
-                pause = CallPoller.retry
+            var pause = CallPoller.rest
+            await retries.retry(job) {
+                if let member = try await member() { pause = try await serve(member, post) }
             }
             try? await Task.sleep(for: pause)
         }

@@ -28,16 +28,19 @@ final class MQTTSubscriber: PrimaryWorker, HealthSource {
 
     private let settings: MQTTSettings?
     private let service: DeviceService
+    private let retries: RetryQueue<String>
     private let state = Mutex(State())
     private let outputs = Mutex<(logger: Logger, metrics: PrometheusRegistry)?>(nil)
 
     private static let pingSeconds: UInt16 = 30
-    private static let retrySecondsMax = 15
+    private static let pause = Duration.seconds(1)
+    private static let job = "connection"
     /// Messages that are stored side by side, and so share blocks.
     private static let batchMessages = 64
 
-    init(_ settings: MQTTSettings?, _ service: DeviceService) {
+    init(_ settings: MQTTSettings?, _ service: DeviceService, _ services: FeatureServices) {
         (self.settings, self.service) = (settings, service)
+        retries = RetryQueue("mqtt", services, pauses: Self.pause...Duration.seconds(15))
     }
 
     func report(to logger: Logger, _ metrics: PrometheusRegistry) {
@@ -52,17 +55,12 @@ final class MQTTSubscriber: PrimaryWorker, HealthSource {
 
     func run(_ environment: WorkerEnvironment) async {
         guard let settings else { return }
-        var pauseSeconds = 1
-        repeat {
-            guard environment.servesRecords() else { continue }
-            do {
-                try await subscribe(settings)
-            } catch {
-                if !Task.isCancelled { warn("The MQTT connection failed", "\(error)") }
-            }
-            let wasSubscribed = state.withLock { exchange(&$0.isSubscribed, with: false) }
-            pauseSeconds = wasSubscribed ? 1 : min(2 * pauseSeconds, Self.retrySecondsMax)
-        } while (try? await Task.sleep(for: .seconds(pauseSeconds))) != nil
+        await retries.retry(Self.job) {
+            while !environment.servesRecords() { try await Task.sleep(for: Self.pause) }
+            defer { state.withLock { $0.isSubscribed = false } }
+            try await subscribe(settings)
+            throw Refusal(description: "the connection to the broker has ended")
+        }
     }
 
     private func connect(_ settings: MQTTSettings) async throws -> Connection {
@@ -131,7 +129,9 @@ final class MQTTSubscriber: PrimaryWorker, HealthSource {
         case .connected(code: 0): return MQTTPacket.subscribe(settings.topic + "/+")
         case .connected(let code):
             throw Refusal(description: "the broker refused the client with return code \(code)")
-        case .subscribed(code: 1): state.withLock { $0.isSubscribed = true }
+        case .subscribed(code: 1):
+            retries.clear(Self.job)
+            state.withLock { $0.isSubscribed = true }
         case .subscribed: throw Refusal(description: "the broker refused the topic at QoS 1")
         case .pong: break
         case .message(let topic, let id, let payload):
