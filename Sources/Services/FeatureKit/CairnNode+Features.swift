@@ -32,7 +32,9 @@ extension NodeContext {
         -> [any BlockObserver]
     {
         if let role { services.add(role) }
-        services.add(role?.stores ?? FeatureStores(features, configuration.directory, identity))
+        let stores = role?.stores ?? FeatureStores(features, configuration.directory, identity)
+        for folder in stores.folders { try folder.completeInventory() }
+        services.add(stores)
         services.add(access.shares)
         services.add(OrphanObserver(collector: orphans, node: identity.node))
         for feature in features.all((any NodeFeature.Type).self) { try await feature.open(self) }

@@ -10,9 +10,9 @@ import NodeSupport
 ///     }
 ///     let entries = try FeatureStore<Entry>(Roster.declaration, context)
 ///
-/// The declaration is all that `cairn verify`, backups and replicas need. A file that does not
-/// decrypt or decode throws `NodeError.damaged`, and is never taken for an absent one. All calls
-/// block, and changes are durable when they return.
+/// The declaration is all that `cairn verify`, backups and replicas need. A file that is lost, or
+/// does not decrypt or decode, throws `NodeError.damaged` and is never taken for an absent value.
+/// All calls block, and changes are durable when they return.
 package struct FeatureStore<Value>: Sendable {
     private let folder: StoreFolder
     private let encode: @Sendable (Value) throws -> [UInt8]

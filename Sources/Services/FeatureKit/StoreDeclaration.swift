@@ -17,6 +17,8 @@ package struct StoreDeclaration: Sendable, Equatable {
         /// Like `shared`, for values that can be fetched again. A replica may add some for its own
         /// use, which last until it restarts.
         case fetched
+        /// Backed up, and not copied to replicas: each node writes its own.
+        case perNode
         /// Neither backed up nor copied to replicas: for state that must not come back once it
         /// was removed, and whose loss is safe.
         case local

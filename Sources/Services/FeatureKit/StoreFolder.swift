@@ -14,6 +14,8 @@ package final class StoreFolder: Sendable {
     package let declaration: StoreDeclaration
     let path: String
     private let seal: AccessSeal
+    /// `nil` for the kinds whose files may vanish.
+    private let inventory: StoreInventory?
     private let changes = Atomic<UInt64>(0)
     /// The files that a read has found damaged.
     private let damaged = Mutex(Set<Identifier>())
@@ -25,6 +27,9 @@ package final class StoreFolder: Sendable {
         self.declaration = declaration
         path = "\(directory.path)/\(declaration.path)"
         seal = AccessSeal(identity)
+        inventory =
+            [.local, .legacy].contains(declaration.kind)
+            ? nil : StoreInventory(of: declaration, in: directory)
     }
 
     var revision: UInt64 { changes.load(ordering: .acquiring) }
@@ -38,10 +43,15 @@ package final class StoreFolder: Sendable {
         return damaged.withLock { $0.count }
     }
 
-    /// The names of its files, sorted.
+    /// The names of its files, sorted, with those that are lost.
     package func names() throws -> [Identifier] {
-        guard !FileSystem.isAbsent(path) else { return [] }
-        return try FileSystem.names(in: path).compactMap { Identifier(hex: $0) }
+        Set(try Identifier.files(in: path) + (inventory?.names() ?? [])).sorted()
+    }
+
+    /// Adds the files to the inventory that it lacks.
+    func completeInventory() throws {
+        guard let inventory else { return }
+        try mirror.withLock { _ in try Identifier.files(in: path).forEach(inventory.add) }
     }
 
     /// A file as it is on disk, once it was seen to decrypt; `nil` if there is none.
@@ -53,7 +63,10 @@ package final class StoreFolder: Sendable {
 
     private func open(_ name: Identifier) throws -> (file: [UInt8], content: [UInt8])? {
         let file: [UInt8]
-        guard !FileSystem.isAbsent("\(path)/\(name)") else { return nil }
+        guard !FileSystem.isAbsent("\(path)/\(name)") else {
+            if isLost(name) { throw damage(name, "is missing") }
+            return nil
+        }
         do {
             file = try FileSystem.read("\(path)/\(name)", limitBytes: StoreFolder.fileBytesMax)
         } catch {
@@ -66,13 +79,20 @@ package final class StoreFolder: Sendable {
         }
     }
 
+    /// Looks at the inventory before and after, since the value may be written or removed now.
+    private func isLost(_ name: Identifier) -> Bool {
+        guard let inventory else { return false }
+        return inventory.has(name) && FileSystem.isAbsent("\(path)/\(name)") && inventory.has(name)
+    }
+
     /// Callers of the API see this too, so it does not say where the data directory is.
     func damage(_ name: Identifier, _ fault: String = "is damaged") -> NodeError {
         damaged.withLock { _ = $0.insert(name) }
+        let entry = inventory.map { " and \($0.relativePath)/\(name)" } ?? ""
         let repair =
             declaration.isBackedUp
             ? "restore a backup into a new directory and copy that file from there; without a "
-                + "backup, delete the file, which loses what it held"
+                + "backup, delete the file\(entry), which loses what it held"
             : "delete that file, which loses what it held"
         return NodeError(
             .damaged, "the file \(declaration.path)/\(name) in the data directory \(fault)",
@@ -121,6 +141,7 @@ package final class StoreFolder: Sendable {
 
     private func put(_ file: [UInt8]?, as name: Identifier) throws {
         defer { changes.add(1, ordering: .releasing) }
+        if file == nil { try inventory?.remove(name) }
         if FileSystem.isAbsent(path) {
             guard file != nil else { return }
             try FileSystem.makeDirectory(path, mode: 0o700)
@@ -128,6 +149,7 @@ package final class StoreFolder: Sendable {
         }
         guard let file else { return try FileSystem.remove("\(path)/\(name)") }
         try FileSystem.write(file, to: "\(path)/\(name)", mode: 0o600)
+        inventory?.add(name)
     }
 
     func removeLegacy() throws {

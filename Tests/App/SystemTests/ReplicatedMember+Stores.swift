@@ -35,7 +35,9 @@ extension ReplicatedMember {
         let name = try #require(try manager.contentsOfDirectory(atPath: folders[0]).first)
         for isUpgraded in [true, false] {
             try await second.stop()
-            try manager.removeItem(atPath: "\(folders[0])/\(name)")
+            for folder in [first.settings.data + "/inventory/roster", folders[0]] {
+                try manager.removeItem(atPath: "\(folder)/\(name)")
+            }
             if isUpgraded {
                 try manager.removeItem(atPath: second.settings.data + "/stores-replicated")
             }

@@ -170,6 +170,44 @@ import Vault
         #expect(later.filter { $0.hasPrefix("notes") } == ["notes-copies"])
     }
 
+    @Test func aDeletedFileIsDamageAndItsBackupStays() async throws {
+        let (planted, removed) = (Identifier.random(), Identifier.random())
+        func damaged() async throws -> Set<String> {
+            let report = try await DataVerifier(directory, features: Self.features).run()
+            return Set(report.findings.filter { $0.severity == .damage }.map(\.place))
+        }
+        try await withNode { _, opened in
+            for name in [first, second, removed] { try opened.notes.write("kept", as: name) }
+            try opened.notes.remove(removed)
+        }
+        // As from an earlier release, a restore, or a crash before the inventory had it.
+        try plant(#""kept""#, as: planted, in: "notes")
+        #expect(try await damaged() == [])
+        try backUp()
+
+        let lost = [first, planted].map { "\(directory.path)/notes/\($0)" }
+        try await withNode { node, opened in
+            for file in lost { try FileSystem.remove(file) }
+            let error = #expect(throws: NodeError.self) { try opened.notes.read(first) }
+            #expect(error?.code == .damaged && error?.message.contains("is missing") == true)
+            #expect(error?.hint?.contains("inventory/notes/\(first)") == true)
+            #expect(throws: NodeError.self) { try opened.notes.all() }
+            #expect(node.services[FeatureStores.self].healthWarnings.count == 1)
+            #expect(try opened.notes.read(removed) == nil)
+        }
+        #expect(try await damaged() == Set(lost))
+        #expect(throws: NodeError.self) { try backUp() }
+
+        // One is copied from the backup, and the other given up.
+        let copy = try contents("\(try restore())/notes/\(first)")
+        try FileSystem.write(copy, to: lost[0], mode: 0o600)
+        try FileSystem.remove("\(directory.path)/inventory/notes/\(planted)")
+        #expect(try await damaged() == [])
+        try backUp()
+        FileSystem.removeTree(directory.path + "/notes")
+        #expect(try await damaged().count == 2)
+    }
+
     @Test func siteFilesComeBackAndTheirSecretsAreEncrypted() async throws {
         try await withNode { _, _ in }
         let (plain, secret) = (
@@ -218,6 +256,8 @@ import Vault
             try flipBit("\(directory.path)/notes/\(first)")
             try replica.follow(try rows(primary))
             #expect(try rows(replica) == good)
+            try FileSystem.remove("\(directory.path)/notes/\(first)")
+            #expect(try rows(primary).map(\.value) == [[], good[1].value])
 
             // The primary adopts only what it lacks.
             try opened.notes.remove(first)

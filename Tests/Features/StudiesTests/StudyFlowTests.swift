@@ -242,7 +242,7 @@ struct StudyFlowTests {
             try FileSystem.write(
                 try seal.seal(bytes, number: atMs | 1 << 62), to: "\(former)/\(atMs)", mode: 0o600)
         }
-        FileSystem.removeTree(current)
+        for folder in [current, path + "/inventory"] { FileSystem.removeTree(folder) }
         try await stage.network.start(stage.hospital)
         try await stage.network.eventually("the files are migrated") {
             try FileSystem.names(in: former).isEmpty

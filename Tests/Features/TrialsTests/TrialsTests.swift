@@ -192,6 +192,7 @@ private struct TrialStage {
         #expect(try await ann.get(api + "/protocol").bytes == Self.file)
         let folder = hospital.directory.path + "/trials"
         let part = try required(try FileSystem.names(in: folder).first { $0 != "\(study)" })
+        FileSystem.removeTree(hospital.directory.path + "/inventory/trials")
         try FileSystem.remove("\(folder)/\(part)")
         #expect(try await ann.get(page).shows("does not match the ledger"))
         try FileSystem.remove("\(folder)/\(study)")

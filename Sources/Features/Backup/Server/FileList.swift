@@ -71,7 +71,7 @@ struct FileList {
             throw NodeError(
                 .damaged, "\(source.path)/\(path) is missing, but the last backup has it",
                 hint: "restore that backup into a new directory and copy the folder from there; "
-                    + "or create it empty, and the next backup drops its files")
+                    + "or create it empty and delete inventory/\(path), which gives up its files")
         }
         for name in try store.names() {
             if let file = try store.verifiedFile(name) { try add(file, as: "\(path)/\(name)") }
