@@ -9,26 +9,28 @@ import Synchronization
 
 /// Inboxes, live streams, FHIR Subscriptions and mail.
 package enum NotificationsFeature: NodeFeature {
-    package static func open(_ context: NodeContext) throws {
+    package static func open(_ context: NodeContext) async throws {
         let services = context.services
         services.add(LedgerEventCache(context.records.reader, services))
         services.add(RecentActs(context.records.state, services))
         services.add(ErasurePages())
-        let subscriptions = try Subscriptions(context.access)
+        let subscriptions = try await Subscriptions(context)
         services.add(NoticeDelivery(subscriptions))
         services.add(QueuedAddresses(subscriptions: subscriptions))
-        let (queue, clock) = (subscriptions.breakGlassMail, context.clock)
         context.access.emergencies.onOpened.withLock {
-            $0 = { queue.add($0, untilMs: clock() + Subscriptions.givenUpMs) }
+            $0 = { [weak subscriptions] in subscriptions?.queueMail(aboutOpened: $0) }
         }
     }
 }
 
-extension NotificationsFeature: BackupParticipant {
-    /// Before the chain, so that no subscription goes on from behind the copy's end.
+extension NotificationsFeature: StoreOwner, BackupParticipant {
+    package static let stores = [
+        Subscriptions.declaration, BreakGlassMailQueue.declaration, PeoplePlace.declaration,
+    ]
+    /// The files of earlier releases, until they are migrated.
     package static let backupFolders = [
-        BackupFolder("notices", precedesChain: true, filesMayVanish: true) {
-            Subscriptions.isKept($0)
+        BackupFolder(Subscriptions.declaration.path, precedesChain: true, filesMayVanish: true) {
+            [PeoplePlace.formerFileName, BreakGlassMailQueue.formerFileName].contains($0)
         }
     ]
 
@@ -72,7 +74,6 @@ private final class NoticeDelivery: BackgroundWorker, ErasureParticipant {
     }
 
     func erase(_ records: [Identifier], for erasure: Digest) throws {
-        try subscriptions.breakGlassMail.remove(records)
         try subscriptions.erase(records)
     }
 }

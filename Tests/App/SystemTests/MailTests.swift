@@ -141,7 +141,7 @@ struct MailTests {
         let client = try await node.client()
         let record = #"{"resourceType":"Patient","id":"ann","identifier":[{"value":"4711"}]}"#
         #expect(try await client.send("PUT", "/fhir/Patient/ann", Data(record.utf8)).status == 201)
-        let queue = node.data + "/notices/break-glass"
+        let queue = node.data + "/notice-mail"
         for (arguments, isQueued) in [
             (["person", "grant", "privacy-officer", try await Self.id(client)], false),
             (["emergency", "open", "4711", "--reason", "unconscious"], true),
@@ -149,7 +149,8 @@ struct MailTests {
         ] {
             let result = try await node.run(arguments)
             #expect(result.exit == 0, "\(result)")
-            #expect(FileManager.default.fileExists(atPath: queue) == isQueued, "\(arguments)")
+            let files = (try? FileManager.default.contentsOfDirectory(atPath: queue)) ?? []
+            #expect(files.isEmpty != isQueued, "\(arguments)")
         }
         #expect(try await node.stop().exit == 0)
     }

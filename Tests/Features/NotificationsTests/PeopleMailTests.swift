@@ -22,7 +22,7 @@ extension SubscriptionTests {
         var outside = Line().transport
         outside.notices?.mail = { address in mails.withLock { $0.append(address) } }
         var test = try await TestNode(folder.path + "/node", outside: outside)
-        let place = test.directory.notices + "/people"
+        let place = test.directory.path + "/notice-progress"
         try await TwoNodes.eventually("the ledger was looked through") {
             FileManager.default.fileExists(atPath: place)
         }
@@ -69,7 +69,7 @@ extension SubscriptionTests {
         var outside = Line().transport
         outside.notices?.mail = { address in mails.withLock { $0.append(address) } }
         test = try await TestNode(folder.path, outside: outside)
-        let place = test.directory.notices + "/people"
+        let place = test.directory.path + "/notice-progress"
         try await TwoNodes.eventually("the ledger was looked through") {
             FileManager.default.fileExists(atPath: place)
         }
@@ -99,9 +99,10 @@ extension SubscriptionTests {
         _ = try await test.node.access.emergencies.breakGlass(
             wanted, reason: "unconscious", at: nil,
             by: AccessRequest(test.caller, purpose: .etreat, workstation: ""))
-        let queue = test.directory.notices + "/break-glass"
-        let stored = String(decoding: try Data(contentsOf: URL(filePath: queue)), as: UTF8.self)
-        #expect(!stored.contains("\(patient)"))
+        let queue = test.directory.path + "/notice-mail"
+        let name = try required(try FileSystem.names(in: queue).first)
+        let file = try FileSystem.read("\(queue)/\(name)", limitBytes: 1_000)
+        #expect(!(name + String(decoding: file, as: UTF8.self)).contains("\(patient)"))
         try await test.stop()
 
         var outside = Line().transport
@@ -110,7 +111,7 @@ extension SubscriptionTests {
         try await TwoNodes.eventually("sending has failed") {
             test.node.subscriptions.mailFailures.reason == "down"
         }
-        #expect(!FileManager.default.fileExists(atPath: queue))
+        #expect(try FileSystem.names(in: queue).isEmpty)
         try await test.stop()
 
         let mails = Mutex([String]())
@@ -150,9 +151,8 @@ extension SubscriptionTests {
             folder.path, clock: { TestNode.clock() + aheadMs.withLock { $0 } }, outside: outside)
         let (files, notices) = (FileManager.default, test.directory.notices)
         try await TwoNodes.eventually("the ledger was looked through") {
-            files.fileExists(atPath: notices + "/people")
+            files.fileExists(atPath: test.directory.path + "/notice-progress")
         }
-        try files.removeItem(atPath: notices)
         try Data().write(to: URL(filePath: notices))
         test.node.access.emergencies.note(opened: patient)
         try await TwoNodes.eventually("an attempt has failed") {

@@ -1,57 +1,98 @@
 import AccessAudit
+import FeatureKit
 import LedgerCore
 import NodeSupport
 import Synchronization
+import Vault
 
 /// Patient records that were opened by break-glass access and whose mail address has not been
 /// looked up yet. After the lookup the mail waits as a one-time subscription.
-///
-/// The queue is one encrypted file with a line for each record: its id and its deadline.
 final class BreakGlassMailQueue: Sendable {
     struct Item {
+        /// Of its file; random, so that the folder does not show whose record it is.
+        let name: Identifier
         /// When the mail is dropped.
         let untilMs: UInt64
         /// When the lookup is tried next; not stored.
         var nextMs: UInt64 = 0
     }
 
-    static let fileName = "break-glass"
-    /// What the file's encryption is bound to: no batch of audit events has this number.
-    private static let sealNumber = UInt64.max
+    static let declaration = StoreDeclaration("notice-mail", .perNode)
+    /// Up to release 0.5.0, the whole queue was this file in `DIR/notices`.
+    static let formerFileName = "break-glass"
     /// Room for a few hundred thousand records.
-    private static let fileBytesMax = 16 << 20
+    private static let formerBytesMax = 16 << 20
 
-    private let folder: String
-    private let seal: AccessSeal
+    private let store: FeatureStore<(record: Identifier, untilMs: UInt64)>
     private let items = Mutex<[Identifier: Item]>([:])
-    /// Whether a stored queue could not be read, so that its mail is lost.
-    let wasDamaged: Bool
-    private var path: String { "\(folder)/\(Self.fileName)" }
 
-    /// Loads the queue. A damaged file does not keep the node from starting.
-    init(folder: String, seal: AccessSeal) {
-        self.folder = folder
-        self.seal = seal
-        let path = "\(folder)/\(Self.fileName)"
-        let bytes = try? seal.open(
-            FileSystem.read(path, limitBytes: Self.fileBytesMax), number: Self.sealNumber)
-        wasDamaged = bytes == nil && FileSystem.exists(path)
-        for line in String(decoding: bytes ?? [], as: UTF8.self).split(separator: "\n") {
-            let fields = line.split(separator: " ").map(String.init)
-            guard fields.count == 2, let record = Identifier(hex: fields[0]),
-                let untilMs = UInt64(fields[1])
-            else { continue }
-            items.withLock { $0[record] = Item(untilMs: untilMs) }
+    init(_ context: NodeContext) throws {
+        store = try FeatureStore(
+            Self.declaration, context, encode: { Array("\($0.record) \($0.untilMs)".utf8) },
+            decode: { try Self.parse($0[...]) })
+    }
+
+    private static func parse(_ line: ArraySlice<UInt8>) throws -> (
+        record: Identifier, untilMs: UInt64
+    ) {
+        let fields = String(decoding: line, as: UTF8.self).split(separator: " ").map(String.init)
+        guard fields.count == 2, let record = Identifier(hex: fields[0]),
+            let untilMs = UInt64(fields[1])
+        else { throw MalformedBytes("queued mail", .badField) }
+        return (record, untilMs)
+    }
+
+    /// Reads the stored items that it does not know yet.
+    ///
+    /// - Throws: `NodeError.damaged`, after it has read all the others.
+    func load() throws {
+        try items.withLock { items in
+            let known = Set(items.values.map(\.name))
+            var damage: (any Error)?
+            for name in try store.names() where !known.contains(name) {
+                do {
+                    guard let (record, untilMs) = try store.read(name) else { continue }
+                    guard items[record] == nil else {
+                        try store.remove(name)
+                        continue
+                    }
+                    items[record] = Item(name: name, untilMs: untilMs)
+                } catch { damage = error }
+            }
+            if let damage { throw damage }
         }
+    }
+
+    /// Moves the former file into the store. It may be interrupted and repeated.
+    ///
+    /// - Returns: `false` if that file was damaged, so that its mail is lost.
+    func migrate(from folder: String, _ seal: AccessSeal) throws -> Bool {
+        let path = "\(folder)/\(Self.formerFileName)"
+        guard FileSystem.exists(path) else { return true }
+        let file = try FileSystem.read(path, limitBytes: Self.formerBytesMax)
+        let bytes = try? seal.open(file, number: .max)
+        for line in (bytes ?? []).split(separator: UInt8(ascii: "\n")) {
+            let (record, untilMs) = try Self.parse(line)
+            try items.withLock { items in
+                let item = items[record] ?? Item(name: .random(), untilMs: untilMs)
+                items[record] = item
+                try store.write((record, item.untilMs), as: item.name)
+            }
+        }
+        try FileSystem.remove(path)
+        return bytes != nil
     }
 
     var all: [Identifier: Item] { items.withLock { $0 } }
 
-    /// Adds a record. A full disk must not block break-glass access, so an item that cannot be
-    /// stored waits in memory.
-    func add(_ record: Identifier, untilMs: UInt64) {
-        items.withLock { items in
-            if items.updateValue(Item(untilMs: untilMs), forKey: record) == nil { try? save(items) }
+    /// Adds a record.
+    ///
+    /// - Throws: if it cannot be stored. It then waits in memory.
+    func add(_ record: Identifier, untilMs: UInt64) throws {
+        try items.withLock { items in
+            let item = Item(name: items[record]?.name ?? .random(), untilMs: untilMs)
+            items[record] = item
+            try store.write((record, untilMs), as: item.name)
         }
     }
 
@@ -59,22 +100,14 @@ final class BreakGlassMailQueue: Sendable {
         items.withLock { $0[record]?.nextMs = nextMs }
     }
 
-    /// Removes records; if the file cannot be written, they all stay.
+    /// Removes records; one whose file cannot be removed stays.
     func remove(_ records: some Sequence<Identifier>) throws {
         try items.withLock { items in
-            var rest = items
-            for record in records { rest[record] = nil }
-            guard rest.count < items.count else { return }
-            try save(rest)
-            items = rest
+            for record in records {
+                guard let item = items[record] else { continue }
+                try store.remove(item.name)
+                items[record] = nil
+            }
         }
-    }
-
-    private func save(_ items: [Identifier: Item]) throws {
-        guard !items.isEmpty else { return try FileSystem.remove(path) }
-        let text = items.map { "\($0.key) \($0.value.untilMs)\n" }.joined()
-        try FileSystem.makeDirectory(folder, mode: 0o700)
-        try FileSystem.write(
-            try seal.seal(Array(text.utf8), number: Self.sealNumber), to: path, mode: 0o600)
     }
 }

@@ -22,10 +22,14 @@ extension Subscriptions {
 
     /// Looks for what is new to everybody.
     func look() async {
-        guard let newest = try? access.newestPlace() else { return }
-        for id in ids where !Task.isCancelled {
-            // Where that fails the place stands where it was: the next look finds the same.
-            try? await look(id, upTo: newest)
+        await retries.attempt("look") {
+            let newest = try access.newestPlace()
+            var failure: (any Error)?
+            for id in ids where !Task.isCancelled {
+                // Where that fails the place stands where it was: the next look finds the same.
+                do { try await look(id, upTo: newest) } catch { failure = error }
+            }
+            if let failure { throw failure }
         }
     }
 

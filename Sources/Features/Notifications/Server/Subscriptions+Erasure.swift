@@ -11,6 +11,9 @@ extension Subscriptions {
     /// Ends those about erased Patients, and those of people who were nothing else here. One last
     /// mail goes to such a person, and their address goes with that.
     func erase(_ records: [Identifier]) throws {
+        // A damaged file may be about this patient, and must not come back with its repair.
+        try load()
+        try breakGlassMail.remove(records)
         guard !ids.isEmpty else { return }
         let index = access.records.index
         let subjects = Set(
@@ -48,11 +51,13 @@ extension Subscriptions {
 
     /// Whether somebody has no role but patient, and no Patient but erased ones.
     private func isGone(_ person: Identifier, with erased: Set<Identifier>) throws -> Bool {
-        guard try access.state.person(person)?.roles == [Role.patient.rawValue] else {
-            return false
-        }
+        guard try isOnlyPatient(person) else { return false }
         let own = try subjects(of: person)
         return !own.isEmpty && own.allSatisfy(erased.contains)
+    }
+
+    func isOnlyPatient(_ person: Identifier) throws -> Bool {
+        try access.state.person(person)?.roles == [Role.patient.rawValue]
     }
 
     /// Whether a subscription is about another member's Patient, which that member has erased.

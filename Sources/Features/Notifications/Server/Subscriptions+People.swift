@@ -1,6 +1,7 @@
 import AccessPolicy
 import BreakGlass
 import FHIR
+import FeatureKit
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -20,12 +21,7 @@ extension Subscriptions {
     /// Logged instead of the error itself, which may name the record.
     private static let notQueued = "the recipient's record cannot be read, or the mail not stored"
 
-    /// Up to where the ledger was looked through, and when the last emergency was escalated that
-    /// somebody was written to about: in decimal digits.
-    static let peoplePlace = "people"
-    private var placePath: String { "\(folder)/\(Subscriptions.peoplePlace)" }
-
-    /// How far that is.
+    /// How far the node has looked for people to write to.
     struct PeopleProgress {
         /// The height to which the ledger was looked through; `nil` after a start.
         var height: UInt64?
@@ -41,7 +37,7 @@ extension Subscriptions {
     func writeAboutPeople(_ progress: inout PeopleProgress) async throws {
         let (known, now) = (progress.height, access.clock())
         let newest = try access.newestPlace().height
-        let kept = known == nil ? keptPlace() : nil
+        let kept = try known == nil ? peoplePlace.read() : nil
         if let kept { progress.escalatedMs = kept.escalatedMs }
         // The ledger may have been put back to before that place.
         let first = min(known ?? kept?.height ?? newest, newest)
@@ -61,9 +57,11 @@ extension Subscriptions {
         let escalated = try access.escalated(after: progress.escalatedMs, upTo: now)
         for event in escalated { people.formUnion(event.told) }
         progress.escalatedMs = escalated.map(\.dueMs).max() ?? progress.escalatedMs
-        for source in access.recordNoticeSources {
+        for (number, source) in access.recordNoticeSources.enumerated() {
             // A source that fails is asked again, and holds up no other mail.
-            people.formUnion((try? await source.takeUrgentRecipients(atMs: now)) ?? [])
+            await retries.attempt("source \(number)") {
+                people.formUnion(try await source.takeUrgentRecipients(atMs: now))
+            }
         }
         progress.height = last
         for person in people { progress.waiting[person] = now + Subscriptions.givenUpMs }
@@ -89,9 +87,7 @@ extension Subscriptions {
         let isDue = last / Subscriptions.savedBlocks != first / Subscriptions.savedBlocks
         // Who waits is found again after a crash.
         if progress.waiting.isEmpty, known == nil || hadWaiting || isDue {
-            try FileSystem.makeDirectory(folder, mode: 0o700)
-            try FileSystem.write(
-                Array("\(last) \(progress.escalatedMs)".utf8), to: placePath, mode: 0o600)
+            try peoplePlace.write(.init(height: last, escalatedMs: progress.escalatedMs))
         }
     }
 
@@ -101,6 +97,15 @@ extension Subscriptions {
         for record in erasure.records.compactMap({ Identifier($0) }) {
             // No erasure waits for a record that does not open.
             do { try await write(toPatient: record) } catch { countDroppedMail() }
+        }
+    }
+
+    /// A full disk must not block break-glass access, so that mail then waits in memory.
+    func queueMail(aboutOpened record: Identifier) {
+        do {
+            try breakGlassMail.add(record, untilMs: access.clock() + Subscriptions.givenUpMs)
+        } catch {
+            countFailedMail(Subscriptions.notQueued)
         }
     }
 
@@ -127,14 +132,6 @@ extension Subscriptions {
         try writeOnce(
             to: found.person, at: found.address,
             untilMs: access.clock() + Subscriptions.givenUpMs)
-    }
-
-    private func keptPlace() -> (height: UInt64, escalatedMs: UInt64)? {
-        guard let text = try? FileSystem.read(placePath, limitBytes: 41) else { return nil }
-        let numbers = text.split(separator: UInt8(ascii: " ")).compactMap {
-            UInt64(String(decoding: $0, as: UTF8.self))
-        }
-        return numbers.first.map { (height: $0, escalatedMs: numbers.dropFirst().first ?? 0) }
     }
 }
 

@@ -1,5 +1,7 @@
+import AccessPolicy
 import LedgerCore
 import NodeSupport
+import RecordStore
 
 /// Subscriptions that come back from a backup.
 ///
@@ -9,17 +11,22 @@ extension Subscriptions {
     /// Is there until the node has seen that its subscriptions come from a backup.
     static func restored(_ folder: String) -> String { folder + "/restored" }
 
-    /// Whether a backup takes a file of this folder: a subscription, queued mail, or up to where
-    /// people were written to. Without that nobody would hear of a key that came between backup
-    /// and restore.
-    static func isKept(_ name: String) -> Bool {
-        Identifier(hex: name) != nil || name == peoplePlace || name == BreakGlassMailQueue.fileName
-    }
-
     /// Has the subscriptions of this folder begin again at the next start.
     static func noteRestore(_ folder: String) throws {
         guard FileSystem.exists(folder) else { return }
         try FileSystem.write([], to: restored(folder), mode: 0o600)
+    }
+
+    /// Whether a restored one is about a Patient, or of a patient, whom this node no longer has.
+    /// The backup's ledger knows nothing of an erasure since; only the keys are gone.
+    func hasLostItsPatient(_ kept: WireSubscription) throws -> Bool {
+        let index = access.records.index
+        guard index.lost.count > 0, !kept.once else { return false }
+        if let subject = Identifier(kept.subject) {
+            return try !index.found(ofSubject: subject).contains { $0.row.type == "Patient" }
+        }
+        guard let person = Identifier(kept.person) else { return false }
+        return try isOnlyPatient(person) && access.records.patients(ofPerson: person).isEmpty
     }
 }
 

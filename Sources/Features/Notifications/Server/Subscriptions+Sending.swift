@@ -1,4 +1,5 @@
 import AccessPolicy
+import FeatureKit
 import Identity
 import LedgerCore
 import NodeSupport
@@ -28,13 +29,14 @@ extension Subscriptions {
             var people = PeopleProgress()
             while !Task.isCancelled {
                 if isCurrent() {
+                    await retries.attempt("load", load)
                     if transport.mail != nil {
-                        try? await writeAboutPeople(&people)
+                        await retries.attempt("people") { try await writeAboutPeople(&people) }
                         await writeAboutEmergencies()
                     } else {
                         let now = access.clock()
-                        try? breakGlassMail.remove(
-                            breakGlassMail.all.filter { $0.value.untilMs <= now }.keys)
+                        let expired = breakGlassMail.all.filter { $0.value.untilMs <= now }.keys
+                        await retries.attempt("expiry") { try breakGlassMail.remove(expired) }
                     }
                     await look()
                     for id in due() { group.addTask { [self] in await send(id, transport) } }

@@ -1,6 +1,7 @@
 package import AccessAudit
 import AccessPolicy
 import Contracts
+import FeatureKit
 package import Identity
 package import LedgerCore
 package import NodeSupport
@@ -16,8 +17,9 @@ import Synchronization
 ///   decided when it happens, and again when it goes out.
 package final class Subscriptions: Sendable {
     let access: AccessControl
-    let folder: String
-    private let seal: AccessSeal
+    private let store: FeatureStore<WireSubscription>
+    let peoplePlace: PeoplePlace
+    let retries: RetryQueue<String>
     let breakGlassMail: BreakGlassMailQueue
     let failures = Mutex(MailFailures())
 
@@ -42,40 +44,65 @@ package final class Subscriptions: Sendable {
     /// address of somebody else's flooded.
     private let rests = Mutex<[Identifier: UInt64]>([:])
 
+    /// The files that were not read yet: after the start, the damaged ones.
+    private let unread: Mutex<Set<Identifier>>
+    /// Whether all stored state is in memory.
+    private let isLoaded = Mutex(false)
+
+    static let declaration = StoreDeclaration("notices", .perNode)
     /// Of all people, at some kilobytes each.
     private static let allMax = 4_096
     /// Of one person.
     private static let onesMax = 16
-    /// Of one with some thousand events, and as many copies as a patient has records.
-    private static let fileBytesMax = 16 << 20
     /// Blocks without anything to tell after which a place is written down.
     static let savedBlocks: UInt64 = 1_000
 
-    /// Reads what there is. A file that does not open is left alone: its person is not told.
-    init(_ access: AccessControl) throws {
-        self.access = access
-        folder = access.directory.notices
-        seal = AccessSeal(access.identity)
-        breakGlassMail = BreakGlassMailQueue(folder: folder, seal: seal)
-        if breakGlassMail.wasDamaged { countDroppedMail() }
-        guard FileSystem.exists(folder) else { return }
-        let isRestored = FileSystem.exists(Subscriptions.restored(folder))
-        for name in try FileSystem.names(in: folder) {
-            guard let id = Identifier(hex: name),
-                let sealed = try? FileSystem.read(
-                    "\(folder)/\(name)", limitBytes: Subscriptions.fileBytesMax),
-                let bytes = try? seal.open(sealed, number: AccessSeal.number(id)),
-                var kept = try? Wire.decode(
-                    WireSubscription.self, from: bytes, what: "subscription",
-                    limitBytes: Subscriptions.fileBytesMax)
-            else { continue }
-            if isRestored {
-                kept.beginAgain()
-                try save(kept)
-            }
-            entries.withLock { [kept] in $0[id] = Entry(kept: kept, savedHeight: kept.height) }
+    /// Reads what there is. Damage does not stop the node: whatever needs `load` reports it.
+    init(_ context: NodeContext) async throws {
+        access = context.access
+        store = try FeatureStore(Self.declaration, context) {
+            Wire.encode($0)
+        } decode: {
+            try Wire.decode(
+                WireSubscription.self, from: $0, what: "subscription",
+                limitBytes: StoreFolder.valueBytesMax)
         }
-        if isRestored { try FileSystem.remove(Subscriptions.restored(folder)) }
+        unread = Mutex(Set(try store.names()))
+        (peoplePlace, breakGlassMail) = (try PeoplePlace(context), try BreakGlassMailQueue(context))
+        retries = RetryQueue("notifications", context.services)
+        await retries.attempt("load", load)
+        let marker = Subscriptions.restored(access.directory.notices)
+        guard FileSystem.exists(marker) else { return }
+        for (id, entry) in entries.withLock({ $0 }) {
+            if try hasLostItsPatient(entry.kept) { try end(id) }
+            try change(id, saves: true) { $0.kept.beginAgain() }
+        }
+        try FileSystem.remove(marker)
+    }
+
+    /// Reads what is stored and not yet in memory, such as a file that was repaired.
+    ///
+    /// - Throws: `NodeError.damaged`, after it has read all the rest.
+    func load() throws {
+        try isLoaded.withLock { isLoaded in
+            guard !isLoaded else { return }
+            var results = unread.withLock { $0 }.map { id in Result { try load(id) } }
+            results.append(Result { try breakGlassMail.load() })
+            let (folder, seal) = (access.directory.notices, AccessSeal(access.identity))
+            if try !breakGlassMail.migrate(from: folder, seal) { countDroppedMail() }
+            for result in results { try result.get() }
+            isLoaded = true
+        }
+    }
+
+    private func load(_ id: Identifier) throws {
+        try unread.withLock { unread in
+            guard unread.contains(id) else { return }
+            if let kept = try store.read(id) {
+                entries.withLock { $0[id] = Entry(kept: kept, savedHeight: kept.height) }
+            }
+            unread.remove(id)
+        }
     }
 
     /// With which messages are signed.
@@ -151,7 +178,7 @@ package final class Subscriptions: Sendable {
         }
     }
 
-    /// Those of one person, by id.
+    /// Those of one person, by id. They are complete once `load` has succeeded.
     package func all(of person: Identifier) -> [Known] {
         entries.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value)
             .filter { Identifier($0.kept.person) == person && !$0.kept.once }
@@ -162,6 +189,7 @@ package final class Subscriptions: Sendable {
     ///
     /// - Throws: `NodeError.notFound`, also for another person's.
     package func one(_ id: String, of person: Identifier) throws -> Known {
+        if let id = Identifier(hex: id) { try load(id) }
         guard let id = Identifier(hex: id), let entry = entries.withLock({ $0[id] }),
             Identifier(entry.kept.person) == person
         else { throw NodeError(.notFound, "you have no such subscription") }
@@ -177,7 +205,7 @@ package final class Subscriptions: Sendable {
     func end(_ id: Identifier) throws {
         try entries.withLock { entries in
             guard let kept = entries[id]?.kept else { return }
-            try FileSystem.remove(path(id))
+            try store.remove(id)
             entries[id] = nil
             guard kept.channel == SubscriptionDocument.mail, !kept.once,
                 let person = Identifier(kept.person)
@@ -210,12 +238,8 @@ package final class Subscriptions: Sendable {
 
     private func save(_ kept: WireSubscription) throws {
         guard let id = Identifier(kept.id) else { return }
-        let sealed = try seal.seal(Wire.encode(kept), number: AccessSeal.number(id))
-        try FileSystem.makeDirectory(folder, mode: 0o700)
-        try FileSystem.write(sealed, to: path(id), mode: 0o600)
+        try store.write(kept, as: id)
     }
-
-    private func path(_ id: Identifier) -> String { "\(folder)/\(id)" }
 }
 
 extension WireToldCopy {

@@ -40,6 +40,7 @@ extension Handlers {
         }
         switch call.operation {
         case "subscriptions":
+            try node.subscriptions.load()
             let all = node.subscriptions.all(of: person)
             var bundle = BundleWriter(
                 .searchset, total: all.count, selfLink: "\(call.fhirBase)/Subscription")
