@@ -20,7 +20,9 @@ extension JSONView {
     /// This Claim's bill. It adjudicates as the whole Claim does.
     var bill: JSONView {
         get throws {
-            let named = try bill(containing: []).references
+            let bare = try bill(containing: [])
+            guard self["contained"] != nil else { return bare }
+            let named = bare.references
             return try bill(
                 containing: items("contained").filter {
                     let type = $0["resourceType"]?.string ?? ""

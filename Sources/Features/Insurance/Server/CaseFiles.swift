@@ -188,6 +188,10 @@ enum InsuranceCall: String {
     case eligibility = "insurance.eligibility"
     /// A `Cover`, answered with the id of the signed policy, in an array that may be empty.
     case cover = "insurance.cover"
+    /// A `NewShares`, answered with a `ShareExchange.Progress`.
+    case shares = "insurance.shares"
+    /// The batches of those shares, as `[Data]`.
+    case copies = "insurance.copies"
     /// A `[ClaimSubmission]`, answered with `[ClaimReport?]`.
     case submit = "insurance.submit"
     /// A claim's id, answered with a `ClaimReport`.
@@ -202,6 +206,12 @@ enum InsuranceCall: String {
     case grants = "insurance.grants"
     /// A claim's id, from the insurer; answered with `Evidence`.
     case evidence = "insurance.evidence"
+
+    struct NewShares: Codable {
+        let ids: [String]
+        /// A block that has them all.
+        let height: UInt64
+    }
 
     struct Cover: Codable {
         let insured: Insured

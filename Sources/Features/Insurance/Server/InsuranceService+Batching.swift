@@ -1,7 +1,11 @@
+import Contracts
 import FoundationEssentials
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
+import Ordering
 import RecordStore
+import Sharing
 import Synchronization
 
 /// Submissions on their way to insurers, by claim.
@@ -59,7 +63,10 @@ extension InsuranceService {
         let unanswered = NodeError(.conflict, "the insurer could not adjudicate the claim")
         if !batch.isEmpty {
             var (reports, failure): ([ClaimReport?], any Error) = ([], unanswered)
-            do { reports = try await ask(insurer, .submit, batch) } catch { failure = error }
+            do {
+                try await handOverShares(of: batch, to: insurer)
+                reports = try await ask(insurer, .submit, batch)
+            } catch { failure = error }
             outbox.withLock { [reports, failure] outbox in
                 for (place, sent) in batch.enumerated() {
                     let report = place < reports.count ? reports[place] : nil
@@ -69,6 +76,35 @@ extension InsuranceService {
         }
         let answer = outbox.withLock { $0.answers.removeValue(forKey: submission.id) }
         return try (answer ?? .failure(unanswered)).get()
+    }
+
+    /// Sends the records of all new shares ahead of their claims. If that fails, the exchange
+    /// brings them one by one, and reports what it cannot.
+    ///
+    /// - Throws: `unavailable` if the insurer does not answer at all.
+    private func handOverShares(of batch: [ClaimSubmission], to insurer: Data) async throws {
+        let named = batch.flatMap { $0.evidence?.shares ?? [] }.compactMap { Digest(hex: $0) }
+        let new = try exchange.unsent(Set(named))
+        guard !new.isEmpty else { return }
+        let question = InsuranceCall.NewShares(
+            ids: new.map { "\($0)" }, height: records.committer.engine.head.tip.height)
+        var progress: ShareExchange.Progress?
+        do {
+            let answer: ShareExchange.Progress = try await ask(insurer, .shares, question)
+            progress = answer
+            let batches = try await exchange.batches(
+                after: answer, for: try Identifier(field: insurer, of: "insurer"))
+            let _: Bool = try await ask(insurer, .copies, batches)
+        } catch let error as NodeError where progress != nil || error.code != .unavailable {}
+    }
+
+    /// At the insurer, once its ledger has the shares.
+    func progress(_ shares: InsuranceCall.NewShares, from provider: Identifier) async throws
+        -> ShareExchange.Progress
+    {
+        _ = await records.committer.engine.heads.wait(
+            above: max(1, shares.height) - 1, atMostMs: Int(Self.lagMax / .milliseconds(1)))
+        return try exchange.progress(of: shares.ids.compactMap { Digest(hex: $0) }, from: provider)
     }
 
     /// Adjudicates claims side by side; `nil` for one that the provider has to send again.

@@ -7,6 +7,7 @@ import MemberCalls
 import NodeSupport
 import Proofs
 import RecordStore
+import Sharing
 import Synchronization
 
 /// A question from another member, or from this one where it is provider and insurer.
@@ -40,6 +41,11 @@ extension InsuranceService: MemberCallHandler {
             return true
         case .eligibility:
             return try await eligibility(call.question(as: InsuranceCall.Eligibility.self))
+        case .shares:
+            return try await progress(call.question(as: InsuranceCall.NewShares.self), from: asker)
+        case .copies:
+            try await exchange.take(call.question(as: [Data].self), from: asker)
+            return true
         case .submit:
             return try await receive(call.question(as: [ClaimSubmission].self), from: asker)
         case .report:

@@ -40,7 +40,7 @@ extension InsuranceService {
             }
         }
         guard !isOwn(entry.member), try !isHere() else { return true }
-        return try await services[ShareExchange.self].awaitCopies(
+        return try await exchange.awaitCopies(
             of: evidence.shares.compactMap { Digest(hex: $0) },
             from: try Identifier(field: entry.member, of: "provider"), atMost: Self.copiesWait,
             until: isHere)

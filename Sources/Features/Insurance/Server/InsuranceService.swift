@@ -25,6 +25,7 @@ final class InsuranceService: Sendable {
     let access: AccessControl
     let records: Records
     let store: CaseStore
+    let exchange: ShareExchange
     let clock: @Sendable () -> UInt64
     /// The node owns them.
     unowned let services: FeatureServices
@@ -43,20 +44,20 @@ final class InsuranceService: Sendable {
     private let officers = Mutex<(changes: Int, byMember: [Identifier: [Identifier]])?>(nil)
 
     /// How long a node waits for a block that another member has seen. A call lasts 5 seconds.
-    private static let lagMax = Duration.seconds(4)
+    static let lagMax = Duration.seconds(4)
     /// Of a note, a statement or a payment's reference.
     static let textBytesMax = 4_000
 
     init(_ context: NodeContext) {
         (access, records, clock) = (context.access, context.records, context.clock)
         store = CaseStore(records: context.records)
-        services = context.services
+        (services, exchange) = (context.services, context.services[ShareExchange.self])
         jobs = RetryQueue("insurance", context.services)
     }
 
     var member: Identifier { access.member }
     var state: LedgerState { records.state }
-    var disclosures: Disclosures { services[ShareExchange.self].disclosures }
+    var disclosures: Disclosures { exchange.disclosures }
     var people: PeopleDirectory { PeopleDirectory(state: state) }
 
     static func day(_ ms: UInt64) -> String {

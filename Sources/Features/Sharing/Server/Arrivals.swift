@@ -49,8 +49,20 @@ struct Arrivals {
     private let namedBy: Identifier?
     /// The custodian's Patient whom the records are about.
     private let patient: Identifier?
+    private let intents: Intents
+
     /// What accepted transactions wrote, and in which block.
-    private let intents: [Digest: (height: UInt64, writes: [RecordsCommand.Write])]
+    typealias Intents = [Digest: (height: UInt64, writes: [RecordsCommand.Write])]
+
+    static func intents(_ encoded: [Data], _ state: LedgerState) throws -> Intents {
+        var intents = Intents()
+        for bytes in encoded {
+            let intent = try ReceivedIntent(bytes: [UInt8](bytes))
+            guard let place = try state.store.transaction(intent.id) else { continue }
+            intents[intent.id] = (place.height, try RecordsCommand.writes(intent.intent.command))
+        }
+        return intents
+    }
 
     /// A version's place on the ledger.
     private struct Place {
@@ -63,9 +75,12 @@ struct Arrivals {
     }
 
     /// Opens and checks all of them; refuses a batch of which any does not hold.
+    ///
+    /// - Parameter intents: by default the batch's own.
     init(
         _ batch: WireShareBatch, _ share: Digest, _ custodian: Identifier, _ ring: Ring,
-        _ receiver: ShareReceiver, namedBy: Identifier?, patient: Identifier?
+        _ receiver: ShareReceiver, namedBy: Identifier?, patient: Identifier?,
+        intents: Intents? = nil
     ) async throws {
         self.share = share
         self.custodian = custodian
@@ -73,13 +88,7 @@ struct Arrivals {
         self.receiver = receiver
         self.namedBy = namedBy
         self.patient = patient
-        var intents: [Digest: (height: UInt64, writes: [RecordsCommand.Write])] = [:]
-        for bytes in batch.intents {
-            let intent = try ReceivedIntent(bytes: [UInt8](bytes))
-            guard let place = try receiver.state.store.transaction(intent.id) else { continue }
-            intents[intent.id] = (place.height, try RecordsCommand.writes(intent.intent.command))
-        }
-        self.intents = intents
+        self.intents = try intents ?? Self.intents(batch.intents, receiver.state)
         var seen: Set<Data> = []
         for version in batch.versions where seen.insert(version.locator).inserted {
             try await take(version)

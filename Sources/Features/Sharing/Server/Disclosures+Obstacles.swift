@@ -1,11 +1,12 @@
 import AccessPolicy
 import Consent
-import Contracts
+package import Contracts
 import FoundationEssentials
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
 package import RecordStore
+import Synchronization
 import Vault
 import VaultSharing
 
@@ -17,21 +18,16 @@ extension Disclosures {
     {
         guard disclosure.ground != .required else { return nil }
         let (data, member) = (found.data, disclosure.member)
-        let rules = try data.subject.map { try self.rules(of: $0, for: disclosure) } ?? []
+        var rules = try objections(of: data.subject, to: member, for: disclosure.purpose)
+        let needsConsent = disclosure.ground == .consent || !data.sensitivity.isEmpty
+        if needsConsent, let subject = data.subject {
+            rules += try patients(subject).flatMap { access.consents.given(about: $0) }
+                .compactMap { try consent($0, to: disclosure) }
+        }
         // What a patient says of a member's staff holds for this audience too.
         let staff = AccessCaller(
             person: member, member: member, roles: [.practitioner], attributes: [])
-        var question = AccessQuestion(
-            staff, disclosure.purpose, .read, record: data.record, custodian: access.member,
-            timeMs: access.clock())
-        (question.sensitivity, question.dataMs) = (data.sensitivity, data.dataMs)
-        if rules.contains(where: \.namesContexts) {
-            question.contexts = try records.contexts(of: data)
-        }
-        var house = PolicyEnvironment(member: member)
-        house.restricted = .all
-        let steps: [AccessStep] = [.objection, .consent, .restriction]
-        switch Access.decide(question, at: house, under: rules, steps: steps).step {
+        switch try step(data, by: staff, for: disclosure.purpose, under: rules) {
         case .objection: return .objection
         case .consent: return nil
         case nil where disclosure.ground == .agreement: return nil
@@ -39,18 +35,52 @@ extension Disclosures {
         }
     }
 
-    /// The patient's consents to that audience, and the objections of all her Patients here.
-    private func rules(of subject: Identifier, for disclosure: Disclosure) throws -> [AccessRule] {
-        let (patients, member) = (try patients(subject), disclosure.member)
-        let links = access.services.all((any PatientLinkSource).self).first { $0.mayHaveLinks }
-        let linked = try patients.flatMap { try links?.linked(to: $0) ?? [] }
+    /// Whether the patient objects that a person, or all staff of their member, get a record.
+    package func objects(
+        to person: AccessCaller, getting found: FoundRecord, for purpose: PurposeOfUse
+    ) throws -> Bool {
+        guard let subject = found.data.subject else { return false }
+        let rules =
+            try objections(of: subject, to: person.member, for: purpose)
+            + access.rules.rules(of: subject, for: person)
+        return try step(found.data, by: person, for: purpose, under: rules) == .objection
+    }
+
+    private func step(
+        _ data: AccessedData, by caller: AccessCaller, for purpose: PurposeOfUse,
+        under rules: [AccessRule]
+    ) throws -> AccessStep? {
+        var question = AccessQuestion(
+            caller, purpose, .read, record: data.record, custodian: access.member,
+            timeMs: access.clock())
+        (question.sensitivity, question.dataMs) = (data.sensitivity, data.dataMs)
+        if rules.contains(where: \.namesContexts) {
+            question.contexts = try records.contexts(of: data)
+        }
+        var house = PolicyEnvironment(member: caller.member)
+        house.restricted = .all
+        let steps: [AccessStep] = [.objection, .consent, .restriction]
+        return Access.decide(question, at: house, under: rules, steps: steps).step
+    }
+
+    /// The objections of all of a person's Patients here.
+    private func objections(
+        of subject: Identifier?, to member: Identifier, for purpose: PurposeOfUse
+    )
+        throws -> [AccessRule]
+    {
+        guard let subject else { return [] }
+        let sources = linkSources.withLock { sources in
+            if sources.isEmpty { sources = access.services.all((any PatientLinkSource).self) }
+            return sources
+        }
+        let linked = try sources.filter(\.mayHaveLinks)
+            .flatMap { try patients(subject).flatMap($0.linked(to:)) }
             .filter { $0.member == access.member }
             .compactMap { try records.index.subject(of: $0.record) }
-        let objections = try Set([subject] + linked).flatMap {
-            try access.rules.objections(of: $0, to: member, for: Choice([disclosure.purpose]))
+        return try Set([subject] + linked).flatMap {
+            try access.rules.objections(of: $0, to: member, for: Choice([purpose]))
         }
-        let given = patients.flatMap { access.consents.given(about: $0) }
-        return try objections + given.compactMap { try consent($0, to: disclosure) }
     }
 
     /// A consent for the audience or for all staff there, as a rule for all staff there.

@@ -45,6 +45,8 @@ package final class Disclosures: Sendable {
     private let bases: RecordBases
     private let state: Mutex<State>
     private let turns = KeyedMutex()
+    /// Looking them up among the services costs more than a decision.
+    let linkSources = Mutex<[any PatientLinkSource]>([])
 
     /// An objection may begin without a block. Reads stop on time, and copies go this much later.
     private static let reviewMs: UInt64 = 600_000

@@ -81,16 +81,24 @@ package final class ShareReceiver: Sendable {
 
     /// How far this node has come with everything that a member shares with it.
     func progress(for custodian: Identifier) throws -> WireShareProgressList {
-        var list = WireShareProgressList()
-        list.sealingKey = (try keys().first?.ownRecipient ?? []).field
-        list.ledgerHeight = engine.head.tip.height
-        list.emergencies = try emergencies.asked(of: custodian)
-        reads.add(to: &list, for: custodian)
         // Neither an emergency nor what is under way waits for its turn.
         let urgent = emergencies.asking().map(\.id)
         let first = urgent + arriving.shares.filter { !urgent.contains($0) }
         let wanted = urgent.isEmpty ? awaited.turn(of: custodian, in: table) : nil
-        for (id, share) in wanted ?? table.had(from: custodian, first: first, atMs: clock())
+        var list = try progress(
+            of: wanted ?? table.had(from: custodian, first: first, atMs: clock()))
+        list.emergencies = try emergencies.asked(of: custodian)
+        reads.add(to: &list, for: custodian)
+        return list
+    }
+
+    /// The same for these shares alone.
+    func progress(of shares: [(id: Digest, share: WireShareState)]) throws -> WireShareProgressList
+    {
+        var list = WireShareProgressList()
+        list.sealingKey = (try keys().first?.ownRecipient ?? []).field
+        list.ledgerHeight = engine.head.tip.height
+        for (id, share) in shares
         where !share.isOver(atMs: clock())
             && refused.withLock({ $0[id].map { $0 <= .now } ?? true })
         {
@@ -118,7 +126,7 @@ package final class ShareReceiver: Sendable {
     ) async throws -> WireShareProgressList {
         reads.note(batch, from: custodian)
         if let id = Digest(batch.share) {
-            do { try await take(batch, id, from: custodian) } catch {
+            do { try await take([batch], from: custodian) } catch {
                 refused.withLock { $0[id] = ContinuousClock.now + ShareReceiver.refusedFor }
                 throw error
             }
@@ -145,28 +153,58 @@ package final class ShareReceiver: Sendable {
         return member == custodian.bytes.field
     }
 
-    private func take(
-        _ batch: WireShareBatch, _ id: Digest, from custodian: Identifier
+    /// Takes batches of different shares and records, with one write to the vault for all.
+    ///
+    /// - Parameter intents: by default each batch's own.
+    func take(
+        _ batches: [WireShareBatch], from custodian: Identifier, intents: Arrivals.Intents? = nil
     ) async throws {
         // Everybody's copies wait for these, also in an emergency.
-        guard batch.versions.count <= ShareSender.versionsMax else {
+        guard batches.reduce(0, { $0 + $1.versions.count }) <= ShareSender.versionsMax else {
             throw NodeError(.tooLarge, "the shared batch contains too many versions")
         }
         let turn = await turns.take(Eraser.copies)
         defer { turn.end() }
-        guard let share = try state.share(id), Identifier(share.grantee) == identity.member,
+        var opened = [OpenedBatch]()
+        for batch in batches {
+            if let one = try await open(batch, from: custodian, intents) { opened.append(one) }
+        }
+        guard !opened.isEmpty else { return }
+        try await keep(opened.flatMap(\.arrivals.copies))
+        try opened.forEach(noteProgress)
+        emergencies.arrivals.step()
+        awaited.noteBatch()
+    }
+
+    /// A batch that was checked, and whose copies are yet to be kept.
+    private struct OpenedBatch {
+        let batch: WireShareBatch
+        let id: Digest
+        let kept: WireKeptShare
+        let arrivals: Arrivals
+    }
+
+    /// `nil` for a batch that brings no copies.
+    private func open(
+        _ batch: WireShareBatch, from custodian: Identifier, _ intents: Arrivals.Intents?
+    ) async throws -> OpenedBatch? {
+        guard let id = Digest(batch.share), let share = try state.share(id),
+            Identifier(share.grantee) == identity.member,
             Identifier(share.custodian) == custodian, !share.isOver(atMs: clock())
-        else { return }
+        else { return nil }
         var kept = try vault.keystore.kept(id) ?? WireKeptShare()
         // What the patient forbids is told by itself, and no key comes with it.
-        guard batch.hasKeyring else { return try note(forbidden: batch, of: id, kept) }
+        guard batch.hasKeyring else {
+            try note(forbidden: batch, of: id, kept)
+            return nil
+        }
         // It was on its way before that.
-        guard !kept.progress.withheld, !table.isWithheld(id) else { return }
+        guard !kept.progress.withheld, !table.isWithheld(id) else { return nil }
         // It came before, and another file is awaited by now.
         guard
             !batch.file || batch.locator.isEmpty
                 || batch.locator == kept.progress.files.first?.record
-        else { return }
+        else { return nil }
         let (ring, terms) = try open(batch.keyring, id, share, newest: kept.epoch)
         // What came otherwise is read by them, too.
         if !share.isByEmergency {
@@ -180,9 +218,14 @@ package final class ShareReceiver: Sendable {
         let namedBy = batch.file ? kept.progress.files.first?.namedBy : nil
         let arrivals = try await Arrivals(
             batch, id, custodian, ring, self, namedBy: namedBy.flatMap { Identifier($0) },
-            patient: terms.isOfOne ? nil : Identifier(terms.patient))
-        try await keep(arrivals.copies, of: id)
+            patient: terms.isOfOne ? nil : Identifier(terms.patient), intents: intents)
         kept.epoch = ring.epoch
+        return OpenedBatch(batch: batch, id: id, kept: kept, arrivals: arrivals)
+    }
+
+    private func noteProgress(_ opened: OpenedBatch) throws {
+        let (batch, id, arrivals) = (opened.batch, opened.id, opened.arrivals)
+        var kept = opened.kept
         kept.clearNote()
         kept.progress.segments = 0
         if batch.file {
@@ -200,8 +243,6 @@ package final class ShareReceiver: Sendable {
         kept.progress.files = ShareReceiver.joined(
             kept.progress.files, try arrivals.files.filter { try isMissing($0.record) })
         try vault.keystore.keep(kept, of: id)
-        emergencies.arrivals.step()
-        awaited.noteBatch()
     }
 
     private func isMissing(_ record: Data) throws -> Bool {
@@ -248,16 +289,16 @@ package final class ShareReceiver: Sendable {
     }
 
     /// Puts copies into the vault and the index.
-    func keep(_ copies: [ArrivedCopy], of share: Digest) async throws {
-        guard !copies.isEmpty else { return }
-        let compartment = try self.compartment(of: share)
+    func keep(_ copies: [ArrivedCopy]) async throws {
+        guard let share = copies.first?.held.share else { return }
         let sealing = copies.filter { !$0.isSealed }
         try vault.keystore.note(sealing.map(\.held))
         do {
             _ = try await vault.put(
                 sealing.map {
                     VersionToSeal(
-                        locator: $0.held.locator, compartment: compartment, secret: $0.secret,
+                        locator: $0.held.locator, compartment: try compartment(of: $0.held.share),
+                        secret: $0.secret,
                         commitment: $0.commitment, content: $0.content, sidecar: $0.sidecar.bytes)
                 }, isUrgent: state.share(share)?.isByEmergency == true)
         } catch {

@@ -7,6 +7,7 @@ import LedgerRuntime
 import NodeSupport
 import RecordStore
 import SearchIndex
+import Synchronization
 import Vault
 import VaultSharing
 
@@ -373,9 +374,12 @@ extension ShareSender {
 
     /// Those of them that are in one block, by transaction.
     private func intents(of versions: [Found], at height: UInt64) throws -> [Digest: Data] {
-        let wanted = Set(versions.map(\.place.transaction))
-        return try records.reader.transactions(wanted, at: height).mapValues {
-            $0.intentBytes.field
-        }
+        let wanted = Set(versions.filter { $0.place.height == height }.map(\.place.transaction))
+        let known = lastIntents.withLock { $0.filter { wanted.contains($0.key) } }
+        guard known.count < wanted.count else { return known }
+        let read = try records.reader.transactions(wanted, at: height)
+            .mapValues { $0.intentBytes.field }
+        lastIntents.withLock { $0 = read }
+        return read
     }
 }

@@ -62,6 +62,9 @@ package final class ShareSender: Sendable {
     /// Shares of which something could not be given when it was last asked for.
     private let troubled = Mutex<[Digest: String]>([:])
 
+    /// Shares often have records of one import, whose block is slow to decode.
+    let lastIntents = Mutex<[Digest: Data]>([:])
+
     /// Keyrings that are remembered, some 2 KiB each.
     private static let sealedMax = 4_096
     /// Versions of one batch, and after how many bytes of them it ends.
@@ -97,9 +100,7 @@ package final class ShareSender: Sendable {
         Wire.encode(try await answer(progress, to: peer))
     }
 
-    func answer(
-        _ progress: [UInt8], to peer: PeerDirectory.Node
-    ) async throws -> WireShareBatch {
+    func answer(_ progress: [UInt8], to peer: PeerDirectory.Node) async throws -> WireShareBatch {
         var progress = try Wire.decode(
             WireShareProgressList.self, from: progress, what: "progress",
             limitBytes: ShareSender.messageBytesMax)
@@ -119,7 +120,7 @@ package final class ShareSender: Sendable {
     }
 
     /// What comes next of all that is shared with a node's member.
-    private func next(
+    func next(
         _ progress: WireShareProgressList, to peer: PeerDirectory.Node
     ) async throws -> WireShareBatch {
         let key: SealingRecipient? =
@@ -129,11 +130,10 @@ package final class ShareSender: Sendable {
         // Where somebody here needs what that member keeps, it is its turn to give.
         let isAwaited = emergencies.awaitedMembers.contains(peer.member)
         for one in progress.shares {
-            guard let id = Digest(one.share), let share = try state.share(id),
+            guard let id = Digest(one.share), !isQuiet(id, one), let share = try state.share(id),
                 !isAwaited || share.isByEmergency,
                 Identifier(share.custodian) == identity.member,
                 Identifier(share.grantee) == peer.member, !share.isOver(atMs: clock()),
-                !isQuiet(id, one),
                 var given = try Given(id, share, state.basis(id)?.opened, vault.keystore),
                 given.rule.fromMs <= clock()
             else { continue }
