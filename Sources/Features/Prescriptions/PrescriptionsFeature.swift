@@ -1,17 +1,25 @@
+import AccessPolicy
 import Erasure
 package import FeatureKit
 import NodeSupport
+import Sharing
+import Synchronization
 
 /// Electronic prescriptions that any pharmacy of the network can redeem with the patient's token.
 package enum PrescriptionsFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {
-        let issuer = Issuer(PrescriptionLedger(access: context.access))
+    package static func open(_ context: NodeContext) throws {
+        let issuer = Issuer(
+            PrescriptionLedger(access: context.access),
+            context.services[ShareExchange.self].disclosures)
         let pharmacy = Pharmacy(issuer, Backlog(context.services), context.services)
         context.services.add(issuer)
         context.services.add(pharmacy)
         context.services.add(
             PrescriptionWorker(pharmacy: pharmacy, eraser: context.services[Eraser.self]))
         context.services.add(Recalls())
+        let reads = try DispenseReads(issuer.ledger)
+        context.services.add(reads)
+        context.access.addressee.withLock { $0 = { [weak reads] in try reads?.address($0) ?? $0 } }
     }
 }
 

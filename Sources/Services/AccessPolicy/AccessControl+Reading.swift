@@ -4,11 +4,13 @@ package import Identity
 package import LedgerCore
 import LedgerRuntime
 package import RecordStore
+import Synchronization
 
 extension AccessControl {
     /// A trail that collects one request's reads and stores them as audit events.
     package func trail() -> AccessTrail {
-        AccessTrail { [log] request, notes in try await log.keep(request, notes) }
+        let address = addressee.withLock { $0 }
+        return AccessTrail { [log] in try await log.keep($0, try $1.map(address)) }
     }
 
     /// A view of the records as one caller sees them, under the current rules.

@@ -1,3 +1,4 @@
+import AccessAudit
 import AccessPolicy
 import CairnClient
 import Consent
@@ -13,6 +14,8 @@ import NodeSupport
 import RecordStore
 import Sharing
 import Testing
+import Vault
+import VaultSharing
 
 @testable import Insurance
 @testable import NodeTestSupport
@@ -27,12 +30,53 @@ struct ClaimDisclosureTests {
             try await stage.condition("viral", label: "HIV")
             try await withholdWithoutAPolicy(stage)
             try await stage.insure()
+            try await auditOtherCalls(stage)
             let claim = try await discloseAndAudit(stage)
             try await labelAndErase(stage)
             try await withholdUntilConsent(stage)
             try await correct(stage)
             try await object(stage, after: claim)
         }
+    }
+
+    private func checkEligibility(_ service: String, _ stage: Stage) async throws -> Int {
+        try await stage.clerk.status(
+            "/fhir/CoverageEligibilityRequest/$submit",
+            """
+            {"resourceType":"CoverageEligibilityRequest","patient":{"reference":"Patient/41"},\
+            "insurer":{"display":"Meridian"},"item":[{"productOrService":{"text":"\(service)"}}]}
+            """)
+    }
+
+    private func auditOtherCalls(_ stage: Stage) async throws {
+        try await stage.auditEvents(atLeast: 1, naming: "Coverage/")
+        func handOvers() throws -> Int {
+            let (node, record) = (stage.hospital.node, try stage.record("Patient", "41"))
+            let subject = try #require(try node.records.index.subject(of: record))
+            return try node.access.log.receipts(of: subject, newest: 500).receipts.count {
+                $0.kind == "export" && $0.records == [record.bytes.field]
+                    && Identifier($0.member) == stage.network[1].id
+            }
+        }
+        #expect(try await checkEligibility("HIV viral load", stage) == 403)
+        #expect(try handOvers() == 0)
+        #expect(try await checkEligibility("MRI", stage) == 200)
+        #expect(try handOvers() == 1)
+    }
+
+    /// The officer keeps the amounts of a claim, and billing staff are told.
+    private func expectWithdrawn(_ claim: ClaimAnswer, _ service: String, _ stage: Stage)
+        async throws
+    {
+        for path in [claim.path, "/claims/\(claim.id)", "/claims"] {
+            let seen = try await stage.officer.get(path)
+            #expect(seen.status == 200 && !seen.text.lowercased().contains(service), "\(path)")
+        }
+        let seen = try await stage.officer.get(claim.path).json
+        #expect(seen.at("lines.billed") == "1.00" && seen.at("withheld.reason") == "bill-withdrawn")
+        #expect(try await stage.officer.get(claim.path + "/proofs/0").status == 404)
+        let told = try await stage.hospital.administrator.get(claim.path)
+        #expect(told.shows("bill-withdrawn") && told.text.lowercased().contains(service))
     }
 
     private func withholdWithoutAPolicy(_ stage: Stage) async throws {
@@ -96,6 +140,12 @@ struct ClaimDisclosureTests {
         }
         try await stage.insurerLoses("Condition", "later")
         #expect(try await !stage.officer.get(labelled.path).shows("later"))
+        let billed = try await stage.submit(Stage.claim(Stage.line("BIOPSY", "1")))
+        #expect(try await stage.officer.get(billed.path).shows("BIOPSY"))
+        _ = try await hospital.node.access.relabel(
+            type: "Claim", id: billed.id, as: Choice([.restricted]),
+            by: hospital.administrator.caller)
+        try await expectWithdrawn(billed, "biopsy", stage)
 
         let record = try stage.record("Condition", "erased")
         let act = ErasureAct.request(records: [record], ground: "unlawful", reason: "checked")
@@ -142,6 +192,7 @@ struct ClaimDisclosureTests {
         try await stage.patient.stamp("basis", Wire.encode(command))
         try await stage.insurerLoses("Condition", "viral")
         #expect(try await !stage.officer.get(cited.path).shows("viral"))
+        try await expectWithdrawn(held, "viral load", stage)
     }
 
     private func correct(_ stage: Stage) async throws {
@@ -156,6 +207,7 @@ struct ClaimDisclosureTests {
 
     private func object(_ stage: Stage, after claim: ClaimAnswer) async throws {
         try await stage.officer.wait(claim.path, for: "note on asthma")
+        let billed = try await stage.submit(Stage.claim(Stage.line("SPIROMETRY", "1")))
         var objection = ConsentDraft()
         objection.forbids = true
         try await stage.patientSigns(objection)
@@ -166,9 +218,48 @@ struct ClaimDisclosureTests {
         let seen = try await stage.officer.get(claim.path)
         #expect(seen.shows("approved") && !seen.shows("asthma"))
         let later = try await stage.submit("J", citing: "asthma")
-        #expect(
-            later.codes.contains("no-encounter") && later.disposition.contains("Encounter/visit"))
+        #expect(later.isHeld)
         #expect(try !stage.insurerHas("Condition", "asthma"))
+        try await expectWithdrawn(billed, "spirometry", stage)
+        #expect(try await checkEligibility("MRI", stage) == 403)
+        let policy = #"{"patient":"Patient/41","insurer":"Meridian","plan":"silver"}"#
+        #expect(try await stage.clerk.status("/api/v1/policies", policy) == 403)
+
+        try await stage.network.stop(stage.hospital)
+        let unconfirmed = try await stage.officer.get(billed.path)
+        #expect(unconfirmed.shows("bill-unconfirmed") && !unconfirmed.shows("SPIROMETRY"))
+    }
+
+    @Test func manySharesArriveInOneCall() async throws {
+        try await Stage.with(["City Hospital", "Meridian"]) { stage in
+            let (provider, insurer) = (stage.hospital.node, stage.network[1].node)
+            let names = ["a", "b", "c"]
+            var shares: [Digest] = []
+            for name in names { try await stage.condition(name) }
+            // No copy arrives before the batches are made.
+            let held = await insurer.services[Eraser.self].copyTurns.take(Eraser.copies)
+            for name in names {
+                let record = try stage.record("Condition", name)
+                shares += try await provider.sharing.disclosures.open(
+                    Disclosure(
+                        [record, try stage.record("Encounter", "visit")],
+                        to: .role("insurer-officer"), at: stage.network[1].id, for: .hpaymt,
+                        on: .agreement, topic: record))
+            }
+            try await stage.network.agree()
+            let progress = try insurer.sharing.progress(of: shares, from: stage.hospital.id)
+            await #expect(throws: NodeError.self) {
+                try await provider.sharing.batches(after: progress, for: stage.hospital.id)
+            }
+            let batches = try await provider.sharing.batches(
+                after: progress, for: stage.network[1].id)
+            #expect(try batches.count == 3 && provider.sharing.unsent(Set(shares)).isEmpty)
+            held.end()
+            try await insurer.sharing.take(batches, from: stage.hospital.id)
+            for name in names { #expect(try stage.insurerHas("Condition", name)) }
+            let visit = try stage.record("Encounter", "visit")
+            #expect(try insurer.records.vault.keystore.copies { $0.record == visit }.count == 1)
+        }
     }
 
     @Test func aMemberThatIsItsOwnInsurerWithholdsToo() async throws {

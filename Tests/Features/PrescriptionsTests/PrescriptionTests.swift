@@ -1,3 +1,5 @@
+import AccessPolicy
+import Consent
 import Contracts
 import FHIR
 import FHIRAPI
@@ -33,6 +35,7 @@ struct PrescriptionTests {
             #expect(seen.shows("Amoxicillin", "One at night", "Castellanos", "Dr Okafor"))
             #expect(try seen.json.at("prescriber.signature") == "verified")
             #expect(!seen.text.contains("Otitis"))
+            // Her own search may ask the pharmacy for a match, which her log names too.
             let lookups = try await stage.patient.find("AuditEvent?patient=41").filter {
                 $0.at("agent.who.identifier.value") == "\(linden.id)"
             }
@@ -65,7 +68,37 @@ struct PrescriptionTests {
             #expect(try await !linden.get("/fhir/MedicationDispense").text.contains("Castellanos"))
             #expect(
                 try await stage.patient.get("/prescriptions/a").shows("Fully dispensed", "Linden"))
+            try await auditAndObject(stage)
         }
+    }
+
+    private func auditAndObject(_ stage: PrescriptionStage) async throws {
+        let (linden, birch) = (stage.pharmacists[1], stage.pharmacists[2])
+        let token = try await stage.prescribe("b")
+        let reader = try await stage.net[1].enrol(.pharmacist)
+        let dispense = try #require(try await linden.dispense(token, "1").json.at("dispense"))
+        #expect(try await reader.get("/fhir/\(dispense)").status == 200)
+        try await stage.net.eventually("her log has the pharmacy's read") {
+            try await stage.patient.find("AuditEvent?patient=41&_count=500").contains {
+                let text = String(decoding: $0.rawBytes, as: UTF8.self)
+                return text.contains("\(reader.id)") && text.contains("Linden")
+            }
+        }
+
+        var (draft, command) = (ConsentDraft(), WireBasisCommand())
+        (draft.forbids, draft.grantee) = (true, stage.net[1].id)
+        command.open = try await stage.net[0].node.access.consents.prepare(
+            draft, of: "41", by: stage.patient.id
+        ).command
+        try await stage.patient.stamp("basis", Wire.encode(command))
+        for refused in [
+            try await linden.ask("status", ["token": token]), try await linden.dispense(token, "1"),
+        ] {
+            #expect(refused.status == 403 && refused.shows("objected"))
+        }
+        let undone = try await linden.ask("undo", ["dispense": dispense])
+        #expect(undone.shows(#""remaining":30,"#) && !undone.shows("Castellanos"))
+        #expect(try await birch.dispense(token, "1").status == 201)
     }
 
     @Test func refusesWhatWasNotPrescribedAndWhoMayNotAsk() async throws {

@@ -79,8 +79,8 @@ package struct OfficerReview: Sendable, Equatable, Codable {
 /// Who bears a line's cost: `billed` = `benefit` + `patientShare` + `otherPayer` + `writtenOff`.
 package struct LineOutcome: Sendable, Equatable, Codable {
     package let sequence: Int
-    package let code: String
-    package let display: String
+    package internal(set) var code: String
+    package internal(set) var display: String
     package let day: String
     package let billed: Int64
     /// What the plan recognises, before cost sharing.

@@ -178,7 +178,7 @@ struct ClaimFile: Codable, Sendable {
     var usage = Account.Usage()
 }
 
-/// The names of the calls from a provider or a patient's member to an insurer, and three back.
+/// The names of the calls from a provider or a patient's member to an insurer, and four back.
 enum InsuranceCall: String {
     /// Answered with the plans, as `[Data]`.
     case plans = "insurance.plans"
@@ -206,6 +206,8 @@ enum InsuranceCall: String {
     case grants = "insurance.grants"
     /// A claim's id, from the insurer; answered with `Evidence`.
     case evidence = "insurance.evidence"
+    /// Claims' ids, from the insurer; answered with whether each bill is still permitted, by id.
+    case bills = "insurance.bills"
 
     struct NewShares: Codable {
         let ids: [String]

@@ -20,7 +20,7 @@ struct Outbox: Sendable {
     /// By insurer, oldest first.
     var waiting: [Data: [ClaimSubmission]] = [:]
     var answers: [String: Result<ClaimReport, any Error>] = [:]
-    /// Unanswered claims whose hand-over is in the access log.
+    /// Unanswered claims and policies whose hand-over is in the access log.
     var audited = Set<Identifier>()
     /// Unanswered claims that may be waiting for the patient's consent.
     var held = Set<Identifier>()

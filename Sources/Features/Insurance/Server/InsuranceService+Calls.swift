@@ -61,6 +61,7 @@ extension InsuranceService: MemberCallHandler {
             let found = try await policy(of: asked.insured, on: asked.day)
             return [found].compactMap { $0 }.filter { $0.covers(asked.day) }.map { "\($0.id)" }
         case .evidence: return try await evidence(call.question(as: String.self), for: asker)
+        case .bills: return await permittedBills(try call.question(as: [String].self), for: asker)
         case .grants: return try await grants(call.question(as: String.self), for: asker)
         }
     }

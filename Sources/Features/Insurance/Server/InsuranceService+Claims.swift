@@ -58,14 +58,19 @@ extension InsuranceService {
     ///
     /// - Parameter fetches: whether it is asked for alone. It then has its cited and withheld
     ///   records, and an outcome that has not arrived yet.
+    /// - Parameter withheld: the bills whose services an officer may not see.
     private func localView(
-        _ id: Identifier, _ entry: WireInsuranceEntry, _ reader: RecordReader, fetches: Bool = false
+        _ id: Identifier, _ entry: WireInsuranceEntry, _ reader: RecordReader,
+        fetches: Bool = false,
+        withheld bills: [Identifier: WithheldRecord.Reason]
     ) async throws -> ClaimView? {
         var found: ClaimView?
         if isOfficer(reader), let file = try await file(id, entry) {
             try note(fetches ? .opening : .listing, of: entry, reader)
             found = try view(id, entry, file)
-            if fetches {
+            if let reason = bills[id] {
+                try found?.withholdServices(because: reason)
+            } else if fetches {
                 let (claim, cited) = try await openings(id, entry, file, by: reader)
                 found?.claim = claim.content
                 found?.cited = cited.map {
@@ -150,9 +155,13 @@ extension InsuranceService {
         let subjects = try subjects(patient, reader)
         let all =
             try subjects.map { try entries(about: $0, isPolicy: false) } ?? entries(where: isWanted)
+        let wanted = all.filter { isWanted($0.entry) }
+        let bills = try await withheldBills(among: wanted, atMost: limit, from: reader)
         var views = [ClaimView]()
-        for (id, entry) in all where isWanted(entry) && views.count < limit {
-            if let view = try await localView(id, entry, reader) { views.append(view) }
+        for (id, entry) in wanted where views.count < limit {
+            if let view = try await localView(id, entry, reader, withheld: bills) {
+                views.append(view)
+            }
         }
         // An insurer that cannot be reached hides no local claim.
         for (id, policy) in try ownPolicies(reader, about: subjects) {
@@ -167,7 +176,10 @@ extension InsuranceService {
 
     func claim(_ reader: RecordReader, _ text: String) async throws -> ClaimView {
         let (id, entry) = try entry(text, isPolicy: false)
-        if let view = try await localView(id, entry, reader, fetches: true) { return view }
+        let bills = try await withheldBills(among: [(id, entry)], from: reader)
+        if let view = try await localView(id, entry, reader, fetches: true, withheld: bills) {
+            return view
+        }
         for (policy, signed) in try ownPolicies(reader) where signed.insurer == entry.insurer {
             if let view = try await claims(on: policy, signed, reader, only: id).first {
                 return view
@@ -305,6 +317,11 @@ extension InsuranceService {
         let (id, entry) = try entry(text, isPolicy: false)
         guard let file = try await file(id, entry) else { throw Self.missing(isPolicy: false) }
         try note(.opening, of: entry, reader)
+        if let reason = try await withheldBills(among: [(id, entry)], from: reader)[id] {
+            throw NodeError(
+                reason == .billWithdrawn ? .notFound : .unavailable,
+                "withheld: " + WithheldRecord("Claim/\(id)", reason).words)
+        }
         let (claim, cited) = try await openings(id, entry, file, by: reader)
         guard (0...cited.count).contains(number) else {
             throw NodeError(.notFound, "the claim cites \(cited.count) records")

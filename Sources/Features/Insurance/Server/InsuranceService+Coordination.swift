@@ -67,7 +67,12 @@ extension InsuranceService {
         let stored = try await submitted(entry)
         let content = try ClaimContent(try JSONDocument(parsing: stored.content).root)
         let tokens = try await billing(stored, entry, try reader(for: entry)).tokens
-        return InsuranceCall.Grants(paidByOthers: try await grants(beside: id, content, tokens))
+        let paid = try await grants(beside: id, content, tokens)
+        if paid != nil {
+            try await noteHandOver(
+                of: stored.row.record, about: stored.sidecar.patient, to: entry.insurer)
+        }
+        return InsuranceCall.Grants(paidByOthers: paid)
     }
 
     /// At the insurer: the same for an officer's approval, which may come long after the claim.

@@ -11,6 +11,7 @@ import LedgerRuntime
 import NodeSupport
 import RecordStore
 import Sharing
+import Synchronization
 
 /// What of a claim may go to its insurer at one moment.
 struct Selection {
@@ -90,12 +91,8 @@ extension InsuranceService {
             !JSONView.directoryTypes.contains(ReferenceTarget($0.reference).typeName ?? "")
         }
         let bill = try claim.bill
-        var data = record.data
-        data.sensitivity = classes(of: bill, in: claim, record, stored, cited)
-        let billed = FoundRecord(row: record.row, data: data)
-        if !data.sensitivity.isEmpty,
-            try disclosures.obstacle(to: billed, in: disclosure([], entry, on: .consent)) != nil
-        {
+        let classes = classes(of: bill, in: claim, record, stored, cited)
+        guard try permits(record, as: classes, to: entry.insurer) else {
             return Selection(withheld: [.init(record.row.reference, .billNotPermitted)])
         }
         var selection = Selection()
@@ -122,8 +119,21 @@ extension InsuranceService {
         return selection
     }
 
+    /// Whether the patient lets an insurer have what a call says of one of her records.
+    ///
+    /// - Parameter classes: how sensitive that is.
+    func permits(_ found: FoundRecord, as classes: Choice<Sensitivity> = .none, to insurer: Data)
+        throws -> Bool
+    {
+        var data = found.data
+        data.sensitivity = classes
+        let terms = try disclosure([], of: found.row.record, to: insurer, on: .agreement)
+        return try disclosures.obstacle(to: FoundRecord(row: found.row, data: data), in: terms)
+            == nil
+    }
+
     /// How sensitive a bill is: by its own codes and labels, and as the drug that it bills.
-    private func classes(
+    func classes(
         of bill: JSONView, in claim: JSONView, _ record: FoundRecord, _ stored: StoredVersion,
         _ cited: [Cited]
     ) -> Choice<Sensitivity> {
@@ -145,10 +155,19 @@ extension InsuranceService {
     private func disclosure(
         _ records: [Identifier], _ entry: WireInsuranceEntry, on ground: Disclosure.Ground
     ) throws -> Disclosure {
+        try disclosure(
+            records, of: try Identifier(field: entry.record, of: "claim"), to: entry.insurer,
+            on: ground)
+    }
+
+    private func disclosure(
+        _ records: [Identifier], of topic: Identifier, to insurer: Data,
+        on ground: Disclosure.Ground
+    ) throws -> Disclosure {
         Disclosure(
             records, to: .role(Role.insurerOfficer.rawValue),
-            at: try Identifier(field: entry.insurer, of: "insurer"), for: .hpaymt, on: ground,
-            topic: try Identifier(field: entry.record, of: "claim"))
+            at: try Identifier(field: insurer, of: "insurer"), for: .hpaymt, on: ground,
+            topic: topic)
     }
 
     /// Shares what may go. A record that the insurer has for another claim takes no second share.
@@ -212,11 +231,11 @@ extension InsuranceService {
         let selection = try await select(stored, for: entry, reader) {
             try await hasPolicy(stored, entry, report) ?? true
         }
-        return selection.withheld.filter {
-            // Another reader may lack a record that the submitter could send.
-            ($0.reason != .unavailable || isSubmitter)
-                && ($0.reason != .billNotPermitted || entry.status == .submitted)
+        if selection.isHeld, entry.status != .submitted {
+            return [WithheldRecord(stored.row.reference, .billWithdrawn)]
         }
+        // Another reader may lack a record that the submitter could send.
+        return selection.withheld.filter { $0.reason != .unavailable || isSubmitter }
     }
 
     // MARK: The basis
@@ -265,14 +284,23 @@ extension InsuranceService {
         try ClaimContent(try JSONDocument(parsing: stored.content).root).lines[0].day
     }
 
-    /// Enters in the patient's access log that the insurer gets the bill and who she is.
-    func noteHandOver(of stored: StoredVersion, _ entry: WireInsuranceEntry) async throws {
-        guard !isOwn(entry.insurer) else { return }
+    /// Enters a Claim's or Coverage's hand-over in the access log, once while it is unanswered.
+    func noteHandOver(_ id: Identifier, of stored: StoredVersion, to insurer: Data) async throws {
+        guard !outbox.withLock({ $0.audited.contains(id) }) else { return }
+        try await noteHandOver(of: stored.row.record, about: stored.sidecar.patient, to: insurer)
+        outbox.withLock { _ = $0.audited.insert(id) }
+    }
+
+    /// Enters in the patient's access log that a call tells an insurer of one of her records.
+    func noteHandOver(of record: Identifier, about subject: Identifier?, to insurer: Data)
+        async throws
+    {
+        guard !isOwn(insurer) else { return }
         var receipt = WireAccessReceipt()
-        (receipt.atMs, receipt.member) = (clock(), entry.insurer)
+        (receipt.atMs, receipt.member) = (clock(), insurer)
         (receipt.purpose, receipt.rule) = (PurposeOfUse.hpaymt.rawValue, AccessStep.order.rawValue)
-        (receipt.kind, receipt.records) = (AccessNote.Kind.export.rawValue, [entry.record])
-        receipt.subject = stored.sidecar.patient?.bytes.field ?? Data()
+        (receipt.kind, receipt.records) = (AccessNote.Kind.export.rawValue, [record.bytes.field])
+        receipt.subject = subject?.bytes.field ?? Data()
         receipt.salt = WireAccessReceipt.freshSalt()
         try await access.log.keep([receipt])
     }

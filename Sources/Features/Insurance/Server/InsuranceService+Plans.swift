@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import Contracts
 import FHIR
 import FHIRAPI
 import FoundationEssentials
@@ -93,6 +94,7 @@ extension InsuranceService {
             "purpose": request["purpose"], "servicedDate": request["servicedDate"],
             "servicedPeriod": request["servicedPeriod"], "item": request["item"],
         ])
+        try await release(request.items("item"), of: local, to: insurer)
         let answer: Data = try await ask(
             insurer.id.bytes.field, .eligibility,
             InsuranceCall.Eligibility(insured: insured, request: Data(asked.bytes)))
@@ -106,6 +108,29 @@ extension InsuranceService {
             ]),
             "insurer": insurer.reference, "request": named,
         ])
+    }
+
+    /// Refuses a request that the patient does not permit, and enters any other in her access log.
+    private func release(_ items: [JSONView], of patient: FoundRecord?, to insurer: InsurerView)
+        async throws
+    {
+        let bill = JSONObject(["resourceType": "Claim", "item": items])
+        let label = SensitivityLabel(
+            of: try JSONDocument(parsing: bill.bytes).root, by: records.sensitivity)
+        let (classes, party) = (
+            Choice<Sensitivity>(names: Set(label.codes)), insurer.id.bytes.field
+        )
+        guard try patient.map({ try permits($0, as: classes, to: party) }) ?? classes.isEmpty else {
+            throw Self.notPermitted(insurer)
+        }
+        guard let patient else { return }
+        try await noteHandOver(of: patient.row.record, about: patient.data.subject, to: party)
+    }
+
+    static func notPermitted(_ insurer: InsurerView) -> NodeError {
+        NodeError(
+            .forbidden, "the patient has not permitted sending this to \(insurer.name)",
+            hint: "she can withdraw an objection, or consent for a sensitive service")
     }
 
     /// At the insurer: the response, to which the provider adds its own references.

@@ -11,6 +11,7 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
+import Synchronization
 
 /// A policy whose terms are those on the ledger.
 struct Policy: Sendable {
@@ -78,6 +79,9 @@ extension InsuranceService {
             let subject = patient.data.subject
         else { throw NodeError(.notFound, "this member has no Patient with this id") }
         let insurer = try insurer(named: [request.insurer])
+        guard try permits(patient, to: insurer.id.bytes.field) else {
+            throw Self.notPermitted(insurer)
+        }
         let offered = try await plans(reader, insurer: "\(insurer.id)")
         guard let plan = offered.first(where: { $0.id == request.plan }) else {
             throw NodeError(
@@ -155,8 +159,11 @@ extension InsuranceService {
                 [.init(type: row.type, id: row.fhirID, json: json, like: stored.sidecar)],
                 by: try reader(for: entry).request.caller)
         }
-        guard entry.officer.isEmpty, entry.endedMs == 0, let subject = stored.sidecar.patient
-        else { return }
+        guard entry.officer.isEmpty, entry.endedMs == 0, let subject = stored.sidecar.patient,
+            let found = try records.index.found(record: row.record),
+            try permits(found, to: entry.insurer)
+        else { return outbox.withLock { _ = $0.audited.remove(id) } }
+        try await noteHandOver(id, of: stored, to: entry.insurer)
         var file = policy.file
         file.insured = Insured(try await patient(subject)?.json)
         file.insured?.pseudonym = try pseudonym("\(subject)", at: entry.insurer)

@@ -28,13 +28,11 @@ extension InsuranceService {
         for _ in 0..<Self.sendingsMax {
             let selection = try await select(stored, for: entry, reader) {
                 if let known = try await hasPolicy(stored, entry, nil) { return known }
+                try await noteHandOver(id, of: stored, to: entry.insurer)
                 return try await askPolicy(stored, entry, insured)
             }
             guard !selection.isHeld else { return nil }
-            if !outbox.withLock({ $0.audited.contains(id) }) {
-                try await noteHandOver(of: stored, entry)
-                outbox.withLock { _ = $0.audited.insert(id) }
-            }
+            try await noteHandOver(id, of: stored, to: entry.insurer)
             let submission = ClaimSubmission(
                 id: "\(id)", claim: try opening(stored.row, try await open(stored.row)).billed,
                 cited: try await directory(citedBy: claim, reader), insured: insured,

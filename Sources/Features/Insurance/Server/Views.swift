@@ -68,6 +68,9 @@ struct WithheldRecord: Codable, Sendable {
     enum Reason: String, Codable, Sendable {
         case notPermitted = "not-permitted"
         case billNotPermitted = "bill-not-permitted"
+        case billWithdrawn = "bill-withdrawn"
+        /// At the insurer: the provider did not say whether the bill is still permitted.
+        case billUnconfirmed = "bill-unconfirmed"
         case noPolicy = "no-policy"
         case noPatient = "no-patient"
         case unavailable
@@ -87,6 +90,8 @@ struct WithheldRecord: Codable, Sendable {
         return switch reason {
         case .notPermitted: "\(what) (the patient has not permitted it)"
         case .billNotPermitted: "the whole claim, until the patient consents"
+        case .billWithdrawn: "the services billed (the patient no longer permits it)"
+        case .billUnconfirmed: "the services billed (until the provider's node answers)"
         case .noPolicy: "\(what) (no policy of the patient covers that day)"
         case .noPatient: "\(what) (filed under no patient)"
         case .unavailable: "\(what) (not among this member's records that you may pass on)"
@@ -115,7 +120,7 @@ struct ClaimView: Codable, Sendable {
     var events: [ClaimEvent] = []
     /// For officers only.
     var cited: [CitedRecord] = []
-    /// At the provider, for a claim that is asked for alone.
+    /// At the provider, for a claim that is asked for alone. At the insurer, only a whole bill.
     var withheld: [WithheldRecord]?
     var actions: Set<ClaimAction> = []
 

@@ -14,6 +14,7 @@ import NodeSupport
 import PrescriptionsContract
 import RecordStore
 import SearchIndex
+import Sharing
 import Vault
 
 import struct LedgerCore.Digest
@@ -26,6 +27,8 @@ struct PrescriptionQuestion: Codable, Sendable {
     let pharmacist: String
     /// The version that was dispensed; `nil` for the newest.
     var version: UInt32?
+    /// The dispense that it asks about, if that was made.
+    var fill: String?
 }
 
 /// The answer. The issuer vouches for the names; the prescriber signed what is disclosed.
@@ -61,9 +64,12 @@ final class Issuer: Sendable {
     }
 
     let ledger: PrescriptionLedger
+    private let disclosures: Disclosures
     private let turns = KeyedMutex()
 
-    init(_ ledger: PrescriptionLedger) { self.ledger = ledger }
+    init(_ ledger: PrescriptionLedger, _ disclosures: Disclosures) {
+        (self.ledger, self.disclosures) = (ledger, disclosures)
+    }
 
     private var access: AccessControl { ledger.access }
     private var records: Records { access.records }
@@ -209,6 +215,20 @@ final class Issuer: Sendable {
         guard var source = try await synchronize(token.record),
             try source.id == token.id(issuer: access.member), try ledger.entry(source.id) != nil
         else { throw PrescriptionToken.unknown }
+        let request = AccessRequest(pharmacist, purpose: .treat, workstation: "prescription token")
+        let objects =
+            try pharmacist.member != access.member
+            && disclosures.objects(
+                to: access.caller(pharmacist), getting: source.found, for: .treat)
+        // A pharmacy that has dispensed must still be able to record and to undo that.
+        if objects, try !isDispensed(question.fill, from: source, by: pharmacist.member) {
+            try await access.log.keep(
+                request, [AccessNote(.refusal, of: source.found.data.subject, nil)])
+            throw NodeError(
+                .forbidden, "the patient has objected to sharing with this pharmacy",
+                hint: "she can withdraw her objection at \(try ledger.name(of: access.member)), "
+                    + "or use another pharmacy")
+        }
         if let version = question.version, version != source.stored.row.version {
             guard let earlier = try await self.source(token.record, version: version),
                 earlier.stored.sidecar.patient == source.found.data.subject
@@ -224,22 +244,29 @@ final class Issuer: Sendable {
         answer.sensitivity = source.found.data.sensitivity.codes
         answer.prescriber = "\(stored.sidecar.author)"
         answer.prescriberName = await records.practitionerName(stored.sidecar.author)
-        let person = try JSONDocument(parsing: try patient.served()).root
+        let person = objects ? nil : try JSONDocument(parsing: try patient.served()).root
         answer.patient = "\(patient.row.record)"
-        answer.patientName = person["name"]?.humanName
-        answer.birthDate = person["birthDate"]?.string
+        answer.patientName = person?["name"]?.humanName
+        answer.birthDate = person?["birthDate"]?.string
         // A pharmacy that has dispensed must be able to call about a recall.
         answer.phone =
-            person.items("telecom").first {
+            person?.items("telecom").first {
                 question.version != nil && $0["system"]?.string == "phone"
             }?["value"]?.string
         var note = AccessNote(.opening, of: source.found.data.subject, nil)
         note.step = .order
         let trail = access.trail()
         for record in [token.record, patient.row.record] { trail.add(note, record: record) }
-        try await trail.settle(
-            AccessRequest(pharmacist, purpose: .treat, workstation: "prescription token"))
+        try await trail.settle(request)
         return answer
+    }
+
+    private func isDispensed(_ fill: String?, from source: Source, by member: Identifier) throws
+        -> Bool
+    {
+        guard let id = fill.flatMap({ Identifier(hex: $0) }) else { return false }
+        let made = try ledger.state.overlay.value(.fill(id, of: member), as: WireFillState.self)
+        return made.flatMap { Digest($0.prescription) } == source.id
     }
 
     /// The Patient whom a prescription is for.

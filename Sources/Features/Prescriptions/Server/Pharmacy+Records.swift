@@ -60,7 +60,7 @@ extension Pharmacy {
         if row == nil {
             let redeemed =
                 if let known { known } else {
-                    try await redeem(token, as: pharmacist, version: memo.version)
+                    try await redeem(token, as: pharmacist, version: memo.version, for: id)
                 }
             body = try await resource(id, fill, memo, redeemed, token.record, pharmacist).bytes
         } else if let row, !row.deleted, fill.undoneMs != 0 {

@@ -53,13 +53,17 @@ final class Pharmacy: Sendable {
     var member: Identifier { ledger.access.member }
 
     /// Fetches a prescription from its issuer, and checks it against the ledger.
-    func redeem(_ token: PrescriptionToken, as pharmacist: Caller, version: UInt32? = nil)
-        async throws -> Redeemed
-    {
+    ///
+    /// - Parameter fill: the dispense for whose sake it asks, which may be yet to be made.
+    func redeem(
+        _ token: PrescriptionToken, as pharmacist: Caller, version: UInt32? = nil,
+        for fill: Identifier? = nil
+    ) async throws -> Redeemed {
         try ledger.requireActive()
         let custodian = try await custodian(of: token)
         let question = PrescriptionQuestion(
-            token: token.text, pharmacist: "\(pharmacist.person)", version: version)
+            token: token.text, pharmacist: "\(pharmacist.person)", version: version,
+            fill: fill.map { "\($0)" })
         let answer: PrescriptionAnswer =
             if custodian == member {
                 try await issuer.present(question, to: pharmacist)
@@ -117,7 +121,8 @@ final class Pharmacy: Sendable {
             key: key.map { "\(pharmacist.person)/\($0)" } ?? "\(Identifier(using: &random))")
         return try await working(on: id) {
             var redeemed: Redeemed
-            do { redeemed = try await redeem(token, as: pharmacist) } catch let error as NodeError
+            do { redeemed = try await redeem(token, as: pharmacist, for: id) } catch let error
+                as NodeError
                 where error.code == .unavailable && (try? ledger.fill(id)) != nil
             {
                 throw NodeError(
@@ -163,7 +168,7 @@ final class Pharmacy: Sendable {
             guard var memo = WireFillMemo(decrypting: fill.memo, of: id, records),
                 let token = PrescriptionToken(bytes: [UInt8](memo.token))
             else { throw Self.error(.fillTooOld) }
-            var redeemed = try await redeem(token, as: pharmacist, version: memo.version)
+            var redeemed = try await redeem(token, as: pharmacist, version: memo.version, for: id)
             if fill.undoneMs == 0 {
                 memo.name(pharmacist)
                 var undo = WireUndoFill()

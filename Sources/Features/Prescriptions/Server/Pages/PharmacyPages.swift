@@ -143,7 +143,8 @@ extension Prescribing {
         if let memo = WireFillMemo(decrypting: fill.memo, of: id, records),
             let token = PrescriptionToken(bytes: [UInt8](memo.token))
         {
-            redeemed = try? await pharmacy.redeem(token, as: pharmacist(), version: memo.version)
+            redeemed = try? await pharmacy.redeem(
+                token, as: pharmacist(), version: memo.version, for: id)
         }
         let recalledMs = try Identifier(fill.pack).flatMap {
             try Packs.recall(ofPack: $0, ledger.state.overlay)

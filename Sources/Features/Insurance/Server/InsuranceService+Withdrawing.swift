@@ -1,0 +1,109 @@
+import AccessPolicy
+import Contracts
+import FHIR
+import FHIRAPI
+import FoundationEssentials
+import InsuranceContract
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Sharing
+
+/// Keeps a bill's services from the insurer's officers once the patient no longer permits them.
+///
+/// The insurer's rules need the bill for duplicates, deductibles and appeals, so its file stays.
+/// But each read by a person asks the provider, which applies her wishes as they are then.
+extension InsuranceService {
+    /// At the insurer: the claims whose services an officer may not see now.
+    ///
+    /// - Parameter limit: how many of those that have a file are asked about. Any further one is
+    ///   unconfirmed.
+    func withheldBills(
+        among claims: [(id: Identifier, entry: WireInsuranceEntry)], atMost limit: Int = 1,
+        from reader: RecordReader
+    ) async throws -> [Identifier: WithheldRecord.Reason] {
+        guard isOfficer(reader) else { return [:] }
+        let own = try claims.filter { try isOwn($0.entry.insurer) && !isErased($0.entry) }
+        let filed = own.filter { $0.entry.fileVersion > 0 }.prefix(limit)
+        let permitted = await withTaskGroup(of: [String: Bool].self) { group in
+            for (provider, some) in Dictionary(grouping: filed, by: \.entry.member) {
+                let ids = some.map { "\($0.id)" }
+                group.addTask { await self.ask(provider, aboutBills: ids) }
+            }
+            return await group.reduce(into: [String: Bool]()) { $0.merge($1) { $0 && $1 } }
+        }
+        var withheld = [Identifier: WithheldRecord.Reason]()
+        for (id, _) in own where permitted["\(id)"] != true {
+            withheld[id] = permitted["\(id)"] == nil ? .billUnconfirmed : .billWithdrawn
+        }
+        return withheld
+    }
+
+    /// Leaves out those that the provider says nothing of.
+    private func ask(_ provider: Data, aboutBills ids: [String]) async -> [String: Bool] {
+        var answer = [String: Bool]()
+        do { answer = try await ask(provider, .bills, ids) } catch {
+            // A node of release 0.5.0 does not know the question, and withdraws nothing.
+            if (error as? NodeError)?.code == .notFound { for id in ids { answer[id] = true } }
+        }
+        let asked = Set(ids)
+        return answer.filter { asked.contains($0.key) }
+    }
+
+    /// At the provider. A claim that cannot be read is left out, and so stays withheld.
+    func permittedBills(_ ids: [String], for asker: Identifier) async -> [String: Bool] {
+        var answer = [String: Bool]()
+        for id in ids.prefix(Self.listMax) { answer[id] = try? await permitsBill(id, to: asker) }
+        return answer
+    }
+
+    private func permitsBill(_ text: String, to asker: Identifier) async throws -> Bool {
+        let (_, entry) = try entry(text, isPolicy: false)
+        guard isOwn(entry.member), Identifier(entry.insurer) == asker,
+            let record = try Identifier(entry.record).flatMap(records.index.found(record:))
+        else { throw Self.missing(isPolicy: false) }
+        let stored = try await submitted(entry)
+        let claim = try JSONDocument(parsing: stored.content).root
+        let mayBillDrug = claim["prescription"] != nil || claim["supportingInfo"] != nil
+        let cited = mayBillDrug ? try cited(by: claim, try reader(for: entry)) : []
+        let classes = classes(of: try claim.bill, in: claim, record, stored, cited)
+        if try permits(record, as: classes, to: entry.insurer) { return true }
+        // A shared copy of the Claim has the same lines.
+        try await disclosures.end(topic: record.row.record, because: "superseded")
+        return false
+    }
+}
+
+extension ClaimView {
+    private static let placeholder = "Withheld service"
+
+    /// Leaves the patient, the days and the amounts.
+    mutating func withholdServices(because reason: WithheldRecord.Reason) throws {
+        let bare = try resource.changing { name, value in
+            switch name {
+            case "resourceType", "id", "status", "use", "type", "patient", "created", "insurer",
+                "billablePeriod", "total":
+                value
+            case "item": value.elements.map(Self.withoutService)
+            default: nil
+            }
+        }
+        (claim, withheld) = (Data(bare.bytes), [WithheldRecord("Claim/\(id)", reason)])
+        for place in (adjudication?.lines ?? []).indices {
+            adjudication?.lines[place].code = Self.placeholder.uppercased()
+            adjudication?.lines[place].display = Self.placeholder
+            adjudication?.lines[place].authorisation = nil
+        }
+    }
+
+    private static func withoutService(_ line: JSONView) -> JSONObject {
+        line.changing { name, value in
+            switch name {
+            case "sequence", "servicedDate", "servicedPeriod", "net": value
+            case "productOrService": JSONObject(["text": placeholder])
+            default: nil
+            }
+        }
+    }
+}
