@@ -5,6 +5,7 @@ import NodeSupport
 /// Corrections of records, notices to those who read them, and patients' requests for them.
 package enum CorrectionsFeature: NodeFeature {
     package static func open(_ context: NodeContext) throws {
+        context.services.add(MovedRecords(access: context.access))
         context.services.add(CorrectionLog(context))
         context.services.add(try CorrectionRequests(context))
     }

@@ -7,8 +7,8 @@ package import RecordStore
 
 /// An importer whose records name many files, which it rewrites when such a record is moved.
 package protocol Refiler: Sendable {
-    /// The resource type of those records.
-    var refiledType: String { get }
+    /// Whether a record is one of those.
+    func refiles(_ stored: StoredVersion) throws -> Bool
 
     /// Replaces each of `Refiling.files` in the record, in one or more commits.
     func refile(_ refiling: inout Refiling) async throws

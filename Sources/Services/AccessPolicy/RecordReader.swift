@@ -136,7 +136,7 @@ package struct RecordReader: Sendable {
             throw try records.state.missing(type, id)
         }
         guard try note(operation == .export ? .export : .opening, found, operation) else {
-            let missing = try records.state.missing(type, id)
+            let missing = try withholding(of: found.row) ?? records.state.missing(type, id)
             throw try rests(found, operation) ? silence ?? sensitiveSilence ?? missing : missing
         }
         return found

@@ -2,7 +2,7 @@ import Contracts
 import FHIR
 import FHIRSearch
 import LedgerCore
-import RecordStore
+package import RecordStore
 import SearchIndex
 
 /// Least privilege: what each staff role reads (docs/reference/access-rules.md). Practitioners and
@@ -119,5 +119,22 @@ extension RecordReader {
         var reader = self
         reader.house.unlimitedTypes = ["Encounter", "Procedure"]
         return reader
+    }
+
+    /// A copy for the front desk's pages, which list and change all ordinary appointments and
+    /// visits. They MUST NOT show the reasons of one for which `hidesReasons` holds.
+    package func forReception() -> RecordReader {
+        var reader = self
+        reader.house.unlimitedTypes = ["Appointment", "Encounter"]
+        return reader
+    }
+
+    /// Whether the caller reads a version only because this reader lifts the limit on its type.
+    package func hidesReasons(of stored: StoredVersion) throws -> Bool {
+        guard isLimitedByRole, house.unlimitedTypes.contains(stored.row.type) else { return false }
+        guard let data = try records.index.found(record: stored.row.record)?.data else {
+            return true
+        }
+        return try RoleLimits.fit(data, caller) { try RoleMark.entries(of: stored) } != .within
     }
 }

@@ -12,12 +12,6 @@ extension Records {
     /// were read from a clinical document.
     package static let (importPrefix, queuePrefix, entryPrefix) = ("import-", "intake-", "doc-")
 
-    /// Media types of files that may name their patient in a header.
-    private static let typesWithPatient = [
-        "application/bdf", "application/cda+xml", "application/dicom", "application/edf",
-        "application/fhir+", "application/x-bdf", "application/x-edf", "application/xml",
-        "text/xml", "x-application/hl7-v2",
-    ]
     /// Longest chain of patient merges that is followed.
     private static let mergesMax = 16
 
@@ -44,41 +38,10 @@ extension Records {
         return readers.isEmpty || readers.contains { [nil, subject].contains($0.data.subject) }
     }
 
-    /// The former patient that a file may name, if its study or document was refiled since.
+    /// The former patient that a file may name, if a record that refers to it was refiled since.
     package func formerPatient(in file: VersionRow, of holder: FoundRecord) throws -> Identifier? {
-        guard holder.row.version > 1,
-            ["DocumentReference", "ImagingStudy"].contains(holder.row.type),
-            let former = try formerPatient(of: holder, whenStored: file)
-        else { return nil }
-        guard holder.row.type == "DocumentReference" else { return former }
-        let hasHeader = try index.ask { try $0.entries(holder.row.record) }.contains { entry in
-            guard entry.parameter == "contenttype", case .token(_, let code) = entry.value else {
-                return false
-            }
-            return Self.typesWithPatient.contains(where: code.lowercased().hasPrefix)
-        }
-        return hasHeader ? former : nil
-    }
-
-    /// The former patient whose attributes a version of a moved ImagingStudy still has, because it
-    /// was written before its files were rewritten.
-    package func formerPatient(shownIn stored: StoredVersion) throws -> Identifier? {
-        guard stored.row.type == "ImagingStudy", stored.sidecar.form == .fhirJSON,
-            let study = try index.found(record: stored.row.record), try wasMoved(study)
-        else { return nil }
-        for id in Attachments.ids(in: try JSONDocument(parsing: try stored.served()).root) {
-            guard let file = try index.current(type: "Binary", fhirID: id) else { continue }
-            if let former = try formerPatient(in: file, of: study) { return former }
-        }
-        return nil
-    }
-
-    /// Whether any version of one of this member's records was another patient's.
-    package func wasMoved(_ record: FoundRecord) throws -> Bool {
-        guard record.row.version > 1, record.data.share == nil else { return false }
-        return try index.history(record: record.row.record).contains {
-            try formerPatient(of: record, in: $0.locator) != nil
-        }
+        guard Self.isMovable(holder.row.type) else { return nil }
+        return try formerPatient(of: holder, whenStored: file)
     }
 
     /// The imported files that contain any of these records, excluding mere attachments.
@@ -185,8 +148,7 @@ extension Records {
     }
 
     /// A version's key stays in the key scope of the patient it was filed under.
-    private func formerPatient(of record: FoundRecord, in locator: Identifier) throws -> Identifier?
-    {
+    func formerPatient(of record: FoundRecord, in locator: Identifier) throws -> Identifier? {
         let former: Identifier?
         do { former = try vault.keystore.slot(locator)?.compartment.patient } catch {
             throw VaultProblem.error(error)
@@ -197,7 +159,7 @@ extension Records {
     }
 
     /// The surviving patient after following merges.
-    private func survivor(_ subject: Identifier) throws -> Identifier {
+    func survivor(_ subject: Identifier) throws -> Identifier {
         var seen = [subject]
         while seen.count < Self.mergesMax,
             let patient = try index.records(ofSubject: seen[seen.count - 1], type: "Patient").first,

@@ -11,9 +11,25 @@ package enum RoleMark {
         "Coverage", "Location", "Organization", "Patient", "Practitioner", "PractitionerRole",
         "RelatedPerson",
     ]
+    /// Elements that say why somebody is cared for, in codes or in free text.
+    private static let reasons: Set<String> = [
+        "cancelationReason", "comment", "description", "diagnosis", "note", "patientInstruction",
+        "reason", "reasonCode", "reasonReference", "supportingInformation",
+    ]
+    /// Types without such an element.
+    private static let withoutReasons: Set<String> = [
+        "Consent", "Coverage", "Linkage", "Person", "RelatedPerson",
+    ]
 
     static func entries(of resource: JSONView, _ sidecar: Sidecar) -> [SearchEntry] {
-        [entry(sidecar.author)] + (statesDiagnosis(resource) ? [diagnosis] : [])
+        guard statesDiagnosis(resource) else { return [entry(sidecar.author)] }
+        // Whoever closes a visit or cancels an appointment has not written its reason.
+        let isInherited =
+            ["Appointment", "Encounter"].contains(sidecar.type)
+            && sidecar.earlierAuthors.contains { $0 != sidecar.author }
+        return [
+            isInherited ? SearchEntry(writer, .text("several")) : entry(sidecar.author), diagnosis,
+        ]
     }
 
     /// The marks of an earlier version, which the index no longer has.
@@ -26,19 +42,22 @@ package enum RoleMark {
         SearchEntry(writer, .text("\(person)"))
     }
 
-    /// A free-text reason, as a clerk types for an appointment, does not count.
     private static func statesDiagnosis(_ resource: JSONView) -> Bool {
         resource.members.contains { key, value in
-            if key.isString("reasonCode") || key.isString("reason") {
-                return value.elements.contains { $0["coding"] != nil }
-            }
-            if key.isString("contained") {
-                return value.elements.contains {
+            switch key.string ?? "" {
+            case "contained":
+                value.elements.contains {
                     !administrative.contains($0["resourceType"]?.string ?? "")
                 }
+            case "item": value.elements.contains { $0["diagnosis"] != nil }
+            case "supportingInfo":
+                value.elements.contains { info in
+                    ["code", "reason", "valueAttachment", "valueQuantity", "valueString"]
+                        .contains { info[$0] != nil }
+                }
+            case "text": value["status"]?.string == "additional"
+            case let name: reasons.contains(name)
             }
-            if key.isString("item") { return value.elements.contains { $0["diagnosis"] != nil } }
-            return key.isString("diagnosis") || key.isString("reasonReference")
         }
     }
 
@@ -54,14 +73,11 @@ package enum RoleMark {
 
     /// Whether the version that has these entries may state a diagnosis.
     ///
-    /// Cairn 0.5.0 indexed no marks. Search parameters then tell it, except of claims.
+    /// Cairn 0.5.0 indexed no marks, and a deletion has none. Only the type can rule it out then.
     package static func mayStateDiagnosis(_ entries: [SearchEntry], type: String) -> Bool {
-        if entries.contains(where: { $0.parameter == writer }) {
-            return entries.contains(diagnosis)
+        guard entries.contains(where: { $0.parameter == writer }) else {
+            return !withoutReasons.contains(type)
         }
-        return ["Claim", "ExplanationOfBenefit"].contains(type)
-            || entries.contains {
-                ["diagnosis", "reason-code", "reason-reference"].contains($0.parameter)
-            }
+        return entries.contains(diagnosis)
     }
 }

@@ -2,6 +2,7 @@ import Contracts
 import FHIR
 import FHIRAPI
 import LedgerCore
+import RecordStore
 import Testing
 
 @testable import NodeTestSupport
@@ -16,6 +17,9 @@ struct LeastPrivilegeTests {
         + #""type":{"text":"t"},"created":"2024-05-17","provider":{"display":"p"},"#
         + #""priority":{"text":"n"},"insurance":[{"sequence":1,"focal":true,"#
         + #""coverage":{"display":"c"}}]"#
+    private static let appointment =
+        #","status":"booked","start":"2090-03-01T10:00:00Z","end":"2090-03-01T11:00:00Z","#
+        + #""participant":[{"status":"accepted","actor":{"reference":"Patient/ann"}}]"#
     private static let final = about + #","status":"final","code":{"text":"t"}"#
 
     private static func label(_ code: String) -> String {
@@ -26,7 +30,17 @@ struct LeastPrivilegeTests {
     /// Who reads each: the clerk, the laboratory technician, the radiographer, the pharmacist.
     private static let records: [(type: String, id: String, more: String, readers: String)] = [
         ("Patient", "ann", "", "clrp"), ("Organization", "ward", #","name":"Ward""#, "clrp"),
-        ("Encounter", "plain", visit + #","reasonCode":[{"text":"Check-up"}]"#, "clrp"),
+        ("Encounter", "plain", visit, "clrp"),
+        ("Encounter", "text", visit + #","reasonCode":[{"text":"Zymosis"}]"#, "lrp"),
+        ("Appointment", "plain", appointment, "clrp"),
+        ("Appointment", "described", appointment + #","description":"Zymosis""#, "lrp"),
+        ("Appointment", "comment", appointment + #","comment":"Zymosis""#, "lrp"),
+        ("Appointment", "told", appointment + #","patientInstruction":"Zymosis""#, "lrp"),
+        (
+            "Claim", "explained",
+            claim + #","supportingInfo":[{"sequence":1,"category":{"text":"c"},"#
+                + #""valueString":"Zymosis"}]"#, "p"
+        ),
         ("Encounter", "coded", visit + #","reasonCode":[\#(diagnosis)]"#, "lrp"),
         ("Encounter", "labelled", visit + label("PSY"), "lrp"),
         ("Claim", "plain", claim, "cp"),
@@ -70,6 +84,7 @@ struct LeastPrivilegeTests {
             for (letter, person) in staff { try await everyWayOfReadingAgrees(letter, person) }
             let clerk = try required(staff["c"])
             try await genomes(staff)
+            try await theFrontDeskWorksWithoutReasons(clerk)
             try await clerksDoTheirWork(clerk)
             try await theOfficerDecides(clerk)
         }
@@ -105,6 +120,43 @@ struct LeastPrivilegeTests {
         for (letter, person) in staff {
             let variants = try await person.get("/api/v1/patients/ann/variants")
             #expect(variants.shows(#""position":31337"#) == (letter == "l"), "\(letter)")
+        }
+    }
+
+    private func theFrontDeskWorksWithoutReasons(_ clerk: TestPerson) async throws {
+        let doctor = clerk.member.administrator
+        let open = Self.visit.replacing("finished", with: "in-progress")
+        try await clerk.member.put(
+            "Encounter", "open", open + #","reasonCode":[{"text":"Zymosis"}]"#)
+        let schedule = "/care/schedule?day=2090-03-01"
+        #expect(try await doctor.page(schedule).contains("Zymosis"))
+        #expect(try await clerk.page(schedule).contains("/care/appointments/described"))
+        #expect(try await clerk.page("/patients/ann").contains("/care/visits/open"))
+        for path in [
+            schedule, "/home", "/patients/ann", "/care/appointments/described",
+            "/care/appointments/told", "/care/visits/open",
+            "/care/patients/ann/visit?appointment=described",
+        ] {
+            #expect(try await !clerk.page(path).contains("Zymosis"), "\(path)")
+        }
+        for query in [
+            "Encounter?reason-code:text=Zymosis", "Patient?_has:Encounter:patient:_id=text",
+        ] {
+            #expect(try await clerk.find(query).isEmpty, "\(query)")
+        }
+        // The clerk's version keeps the reason, and does not show it to its writer.
+        try await clerk.save("/care/appointments/described", ["reason": "Called"])
+        #expect(try await doctor.get("/fhir/Appointment/described").shows("cancelled", "Zymosis"))
+        #expect(try await clerk.get("/fhir/Appointment/described").status == 404)
+        let own =
+            #"{"resourceType":"Appointment","id":"own","description":"Cough"\#(Self.appointment)}"#
+        #expect(try await clerk.put("/fhir/Appointment/own", json: own).status == 201)
+        #expect(try await clerk.page(schedule).contains("Cough"))
+        // As 0.5.0 indexed them: without marks.
+        for type in [
+            "Appointment", "ChargeItem", "Claim", "CoverageEligibilityRequest", "Encounter",
+        ] {
+            #expect(RoleMark.mayStateDiagnosis([], type: type), "\(type)")
         }
     }
 

@@ -97,7 +97,11 @@ import Testing
         let path = "/fhir/ImagingStudy/\(study.at("id") ?? "")"
         let text = String(decoding: study.rawBytes, as: UTF8.self)
         let bens = text.replacing("Patient/ada", with: "Patient/ben")
-        #expect(try await doctor.byOwnKey.put(path, json: bens).status == 200)
+        let refused = try await doctor.byOwnKey.put(path, json: bens)
+        #expect(refused.status == 422 && refused.shows("identifier"), "\(refused.text)")
+        _ = try await network[0].node.records.update(
+            type: "ImagingStudy", id: study.at("id") ?? "", body: Array(bens.utf8),
+            WriteRequest(caller: doctor.caller))
         #expect(try await doctor.get("/dicomweb/studies/2.25.2/metadata").status == 404)
         try await network.restart(network[0])
         _ = try await officer.stamp("basis", ConsentAct.policy(WireAccessPolicy()).bytes)

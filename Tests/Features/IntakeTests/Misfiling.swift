@@ -81,17 +81,33 @@ struct Misfiling {
     /// - Returns: what went.
     @discardableResult
     func erase(_ reference: String, alone: Bool = false) async throws -> Set<String> {
+        try await erase(query: "record=\(reference)") { !alone || $0 == reference }.records
+    }
+
+    func erase(query: String, where isMeant: (String?) -> Bool = { _ in true }) async throws
+        -> (id: Digest, records: Set<String>)
+    {
         let officer = try await member.enrol(.privacyOfficer)
-        let scope = try await officer.get("/api/v1/erasures/scope?record=\(reference)").json
-            .items("records").filter { !alone || $0.at("reference") == reference }
+        let scope = try await officer.get("/api/v1/erasures/scope?\(query)").json
+            .items("records").filter { isMeant($0.at("reference")) }
         let act = ErasureAct.request(
             records: scope.compactMap { Identifier(hex: $0.at("record") ?? "") },
             ground: "unlawful", reason: "checked")
         let erasure = try await officer.stamp("erasure", act.bytes)
-        _ = try await TestNetwork.value("\(reference) is erased") {
+        _ = try await TestNetwork.value("\(query) is erased") {
             try member.node.engine.state.erasure(erasure)?.standing == .done ? true : nil
         }
-        return Set(scope.compactMap { $0.at("reference") })
+        return (erasure, Set(scope.compactMap { $0.at("reference") }))
+    }
+
+    func wait(until other: TestMember, has isThere: Bool, _ references: [String]) async throws {
+        for reference in references {
+            let record = try member.node.records.row(named: reference, type: nil).record
+            _ = try await TestNetwork.value("a copy of \(reference) is there: \(isThere)") {
+                try (other.node.records.index.current(record: record) != nil) == isThere
+                    ? true : nil
+            }
+        }
     }
 }
 

@@ -17,17 +17,20 @@ import Testing
             try await network[0].share(patient: "ada", with: network[1])
             try await noWriteLowersALabel(stage)
             try await oneOfTwoReportsMoves(stage, copiesAt: network[1])
+            try await updatesMoveAsCorrectionsDo(stage, copiesAt: network[1])
             try await oneOfTwoReportsIsErased(stage)
             try await aRowGoesWithItsResult(stage)
             try await documentsMove(stage)
             try await submittedDocumentsFollowTheirEntries(stage)
             try await aRecordingGetsAnotherHeader(stage)
-            try await aGenomeMovesAsItIs(stage)
+            try await aGenomeGetsAnotherFile(stage)
+            try await otherFilesAreWithheld(stage)
             let gained = try await stage.ben.get("/fhir/_history?_count=200").text
             #expect(gained.contains("Potassium") && gained.contains("Drawn from [removed]"))
             for secret in ["Okafor", "A-470011", "Patient/ada", "ACC-", "VISIT-9", "Encounter/"] {
                 #expect(!gained.contains(secret), "\(secret)")
             }
+            try await anErasureNamesWhatMayBeHers(stage)
         }
     }
 
@@ -81,21 +84,51 @@ import Testing
     {
         let message = try await stage.load(Misfiling.results("ACC-1", "ACC-2").utf8)
         let report = try message.records.first("DiagnosticReport")
-        let file = try stage.member.node.records.row(named: message.file, type: nil).record
-        func waitForCopy(isThere: Bool) async throws {
-            _ = try await TestNetwork.value("the clinic has the message: \(isThere)") {
-                try (clinic.node.records.index.current(record: file) != nil) == isThere ? true : nil
-            }
-        }
-        try await waitForCopy(isThere: true)
+        try await stage.wait(until: clinic, has: true, [message.file])
         try await stage.move(report)
         #expect(try await stage.status(of: message.file) == [404, 404, 404])
-        try await waitForCopy(isThere: false)
+        try await stage.wait(until: clinic, has: false, [message.file])
         let scope = try await stage.member.node.records.erasureScope(.subject("ben"))
         #expect(scope.map(\.reference).contains(message.file))
         try await stage.move(report, to: "ada")
         #expect(try await stage.status(of: message.file) == [200, 200, 404])
         try await stage.move(report)
+    }
+
+    private func updatesMoveAsCorrectionsDo(_ stage: Misfiling, copiesAt clinic: TestMember)
+        async throws
+    {
+        for isChecked in [true, false] {
+            let message = try await stage.load(Misfiling.results("ACC-6\(isChecked)").utf8)
+            let result = try message.records.first("Observation")
+            let path = "/fhir/\(result)"
+            try await stage.wait(until: clinic, has: true, [result, message.file])
+            let bens = try await stage.doctor.get(path).text
+                .replacing("Patient/ada", with: "Patient/ben")
+            if isChecked {
+                let refused = try await stage.doctor.put(path, json: bens)
+                #expect(refused.status == 422, "\(refused.text)")
+                #expect(refused.shows("identifier", "encounter", "note", "/api/v1/corrections"))
+                var clean = try JSONDocument(parsing: Array(bens.utf8)).root
+                    .dropping("identifier", "encounter", "note", "basedOn", "specimen")
+                // A number that Ada's version did not have is Ben's.
+                let type = JSONObject.concept(
+                    "http://terminology.hl7.org/CodeSystem/v2-0203", "ACSN")
+                clean.add("identifier", [JSONObject(["type": type, "value": "NEW-1"])])
+                let json = String(decoding: clean.bytes, as: UTF8.self)
+                let moved = try await stage.doctor.put(path, json: json)
+                #expect(moved.status == 200, "\(moved.text)")
+            } else {
+                // 0.5.0 checked nothing.
+                _ = try await stage.member.node.records.update(
+                    type: "Observation", id: String(result.dropFirst("Observation/".count)),
+                    body: Array(bens.utf8), WriteRequest(caller: stage.doctor.caller))
+                try await stage.ben.wait(path, for: "Drawn from [removed]")
+                #expect(try await stage.status(of: result + "/_history/2") == [200, 404, 404])
+            }
+            try await stage.wait(until: clinic, has: false, [result, message.file])
+            #expect(try await stage.ben.get(path).shows("NEW-1") == isChecked)
+        }
     }
 
     private func oneOfTwoReportsIsErased(_ stage: Misfiling) async throws {
@@ -223,14 +256,78 @@ import Testing
         #expect(served.hasPrefix("0       X X X X  ") && served.dropFirst(88) == text.dropFirst(88))
     }
 
-    private func aGenomeMovesAsItIs(_ stage: Misfiling) async throws {
+    private func aGenomeGetsAnotherFile(_ stage: Misfiling) async throws {
         let text =
-            "##fileformat=VCFv4.2\n#CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\tFORMAT\tS1\n"
+            "##fileformat=VCFv4.2\n##source=Okafor\n"
+            + "#CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\tFORMAT\tOkafor\n"
             + "1\t100\t.\tA\tG\t.\tPASS\t.\tGT\t0/1\n"
         let genome = try await stage.load(text.utf8, query: "?patient=ada")
         let document = try genome.records.first("DocumentReference")
         try await stage.move(document)
-        #expect(try await stage.status(of: genome.file) == [200, 404, 200])
-        #expect(try await stage.erase(document).isSuperset(of: [genome.file, genome.provenance]))
+        #expect(try await stage.status(of: genome.file) == [404, 404, 404])
+        let copy = try await file(of: document, stage)
+        #expect(try await stage.status(of: copy) == [200, 404, 200])
+        let served = try await stage.ben.get("/fhir/\(copy)").json.at("data") ?? ""
+        let lines = String(decoding: Base64.decode(served) ?? [], as: UTF8.self)
+        #expect(lines.contains("1\t100\t.\tA\tG") && !lines.contains("Okafor"), "\(lines)")
+        let variants = try await stage.ben.get("/api/v1/patients/ben/variants")
+        #expect(variants.shows(#""position":100"#, "heterozygous") && !variants.shows("Okafor"))
+        #expect(try await !stage.ben.get("/fhir/\(document)/_history").shows("Okafor"))
+        #expect(try await stage.erase(document).isSuperset(of: [genome.file, copy]))
+    }
+
+    private func otherFilesAreWithheld(_ stage: Misfiling) async throws {
+        let pdf = Base64.encode(Array("%PDF- Ada Okafor".utf8))
+        let note = Base64.encode(Array("Seen: Ada Okafor, well".utf8))
+        let about = #","subject":{"reference":"Patient/ada"}"#
+        let stored = #"{"contentType":"application/pdf","url":"Binary/ID"}"#
+        let holders = [
+            "DocumentReference": #","status":"current","content":[{"attachment":\#(stored)}]"#,
+            "DiagnosticReport": #","status":"final","code":{"text":"t"},"presentedForm":["#
+                + #"\#(stored),{"contentType":"application/pdf","data":"\#(pdf)"},"#
+                + #"{"contentType":"text/plain","data":"\#(note)"}]"#,
+        ]
+        for (type, members) in holders {
+            try await stage.member.put(
+                "Binary", type, #","contentType":"application/pdf","data":"\#(pdf)""#)
+            try await stage.member.put(type, "pdf", about + members.replacing("ID", with: type))
+            #expect(try await stage.status(of: "Binary/\(type)") == [200, 200, 404])
+            try await stage.move("\(type)/pdf")
+            #expect(try await stage.status(of: "Binary/\(type)") == [404, 404, 404])
+            for path in ["/fhir/Binary/\(type)", "/patients/ben/records/\(type)/pdf/files/0"] {
+                #expect(
+                    try await stage.ben.get(path).shows("is withheld", "add it again"), "\(path)")
+            }
+            #expect(try await !stage.ada.get("/fhir/Binary/\(type)").shows("withheld"))
+        }
+        let report = try await stage.ben.get("/fhir/DiagnosticReport/pdf")
+        #expect(report.shows("Withheld when", Base64.encode(Array("Seen: [removed], well".utf8))))
+        #expect(!report.shows(pdf))
+    }
+
+    private func anErasureNamesWhatMayBeHers(_ stage: Misfiling) async throws {
+        func queue(_ patient: String) async throws -> String {
+            let message = Misfiling.results("ACC-9")
+                .replacing("A-470011^^^&1.2.3&ISO^MR||Okafor^Ada||19800203", with: patient)
+                .replacing("Ada Okafor", with: "a vein")
+            let reply = try await stage.doctor.send(
+                "POST", "/api/v1/imports", body: Array(message.utf8))
+            return try #require(try reply.json.at("items.queue_id"), "\(reply.text)")
+        }
+        let hers = [
+            try await queue("A-470011^^^&1.2.3&ISO^MR||Weiss^Tom||19500101"),
+            try await queue("||Okafor^Ada||"),
+        ]
+        let other = try await queue("B-220033^^^&1.2.3&ISO^MR||Weiss^Tim||19510202")
+        let (erasure, _) = try await stage.erase(query: "subject=ada")
+        let path = "/api/v1/erasures/\(erasure)/outcome"
+        let outcome = try await stage.member.administrator.get(path)
+        for id in hers {
+            #expect(outcome.shows("cairn erase Task/intake-\(id)"), "\(outcome.text)")
+        }
+        #expect(!outcome.shows(other) && !outcome.shows("Okafor"))
+        try await stage.erase("Task/intake-\(hers[0])")
+        let later = try await stage.member.administrator.get(path)
+        #expect(!later.shows(hers[0]) && later.shows(hers[1]))
     }
 }

@@ -1,3 +1,4 @@
+package import AccessPolicy
 import FHIR
 package import FHIRAPI
 package import HTTPKit
@@ -43,13 +44,16 @@ extension Handlers {
     }
 
     /// Writes the entries of a transaction bundle as the caller, once per form instance.
+    ///
+    /// - Parameter reader: the caller's, if it is not the usual one.
     @discardableResult
     package func save(
-        _ entries: [JSONObject], _ call: Call, _ values: FormValues
+        _ entries: [JSONObject], _ call: Call, _ values: FormValues, as reader: RecordReader? = nil
     ) async throws -> [WriteOutcome] {
         let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries])
         do {
-            return try await records.bundle(bundle.bytes, try writeRequest(call, values)).entries
+            let request = try writeRequest(call, values, as: reader)
+            return try await records.bundle(bundle.bytes, request).entries
                 .compactMap { if case .written(let outcome) = $0 { outcome } else { nil } }
         } catch let error as NodeError
             where error.code == .unprocessable && error.message.contains("Idempotency-Key")
@@ -61,10 +65,12 @@ extension Handlers {
     }
 
     /// A write by the caller that a repeated submission does not repeat.
-    package func writeRequest(_ call: Call, _ values: FormValues) throws -> WriteRequest {
+    package func writeRequest(_ call: Call, _ values: FormValues, as reader: RecordReader? = nil)
+        throws -> WriteRequest
+    {
         WriteRequest(
             caller: try call.requireCaller(), idempotencyKey: values.idempotencyKey,
-            base: call.serverBase, reader: try reader(call))
+            base: call.serverBase, reader: try reader ?? self.reader(call))
     }
 
     /// A FHIR Reference to the caller: their Practitioner if they have one, and their ledger id.

@@ -35,4 +35,16 @@ extension JSONObject {
             "request": JSONObject(["method": "PUT", "url": reference, "ifMatch": etag]),
         ])
     }
+
+    /// A transaction entry that writes a resource under a given id.
+    package static func putting(_ type: String, id: String, _ members: Self, etag: String? = nil)
+        -> Self
+    {
+        var resource = JSONObject(["resourceType": type, "id": id])
+        resource.add(contentsOf: members)
+        return JSONObject([
+            "resource": resource,
+            "request": JSONObject(["method": "PUT", "url": "\(type)/\(id)", "ifMatch": etag]),
+        ])
+    }
 }

@@ -17,9 +17,28 @@ struct CareRecord {
     let stored: StoredVersion
     let json: JSONView
 
+    /// What the front desk needs of an appointment or a visit.
+    private static let scheduling: Set<String> = [
+        "class", "end", "extension", "participant", "period", "resourceType", "serviceType",
+        "start", "status", "subject", "type",
+    ]
+
     init(_ stored: StoredVersion) throws {
         self.stored = stored
         json = try JSONDocument(parsing: try stored.served()).root
+    }
+
+    /// Without its reasons, if the reader's roles do not reach them.
+    init(_ stored: StoredVersion, for reader: RecordReader) throws {
+        self.stored = stored
+        let whole = try JSONDocument(parsing: try stored.served()).root
+        guard try reader.hidesReasons(of: stored) else {
+            json = whole
+            return
+        }
+        var shown = JSONObject([:])
+        for name in Self.scheduling { shown.add(name, whole[name]) }
+        json = try JSONDocument(parsing: shown.bytes).root
     }
 
     var id: String { stored.row.fhirID }
@@ -40,7 +59,8 @@ struct CareRecord {
 
     /// The transaction entry that merges members into this version.
     func changing(_ members: JSONObject) throws -> JSONObject {
-        let merged = JSONMergePatch.apply(try JSONDocument(parsing: members.bytes).root, to: json)
+        let whole = try JSONDocument(parsing: try stored.served()).root
+        let merged = JSONMergePatch.apply(try JSONDocument(parsing: members.bytes).root, to: whole)
         return .updating(
             reference, with: try JSONDocument(parsing: merged).root, etag: stored.row.etag)
     }
@@ -66,7 +86,7 @@ struct CareContext {
     init(_ handlers: Handlers, _ call: Call) throws {
         (self.handlers, self.call) = (handlers, call)
         caller = try call.requireCaller()
-        reader = try handlers.reader(call)
+        reader = try handlers.reader(call).forReception()
         nowMs = Int64(clamping: handlers.clock())
     }
 
@@ -75,7 +95,7 @@ struct CareContext {
     func may(_ roles: Set<Role>) -> Bool { !roles.isDisjoint(with: caller.roles) }
 
     func read(_ type: String, _ id: String) async throws -> CareRecord {
-        try CareRecord(try await reader.read(type: type, id: id))
+        try CareRecord(try await reader.read(type: type, id: id), for: reader)
     }
 
     /// What a reference names; `nil` if it is not here, or hidden from the caller.
@@ -99,7 +119,7 @@ struct CareContext {
         let page = try await page(type, parameters, atMost: limit)
         // A list with a gap would pass for the whole.
         guard page.unread.isEmpty else { throw Self.unreadable }
-        return try page.versions.map(CareRecord.init)
+        return try page.versions.map { try CareRecord($0, for: reader) }
     }
 
     func page(

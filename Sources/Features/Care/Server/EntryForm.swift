@@ -52,7 +52,8 @@ struct EntryForm: Sendable {
             if let hint { html.element("p", [("class", "quiet")], hint) }
         }
         return try await handlers.answer(call, form: form) { values in
-            let saved = try await handlers.save(try await entries(chart, values), call, values)
+            let saved = try await handlers.save(
+                try await entries(chart, values), call, values, as: context.reader)
             let request = saved.compactMap(\.row).first { $0.type == "ServiceRequest" }
             return .saved(next: request.map { "/care/requests/\($0.fhirID)" } ?? back)
         }

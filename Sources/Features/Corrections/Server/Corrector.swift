@@ -2,7 +2,6 @@ import AccessAudit
 import AccessPolicy
 import ConsoleKit
 import Contracts
-import Erasure
 import FHIR
 import FHIRAPI
 import FeatureKit
@@ -120,7 +119,10 @@ struct Corrector {
         let (correction, versions, owner) = try await plan(change)
         var entries = [provenance(correction, versions.map(\.row), owner, reason, author)]
         entries += versions.map { Corrector.entry($0.row, $0.resource) }
-        if correction == .move { entries.append(removal(of: versions.map(\.row), author)) }
+        let moves = MovedRecords(access: node.access)
+        if correction == .move {
+            entries.append(moves.removal(of: versions.map(\.row), from: patient, by: author))
+        }
         let requests = node.access.correctionRequests
         let records = Set(versions.map(\.row.record))
         let settled = answersRequests ? try await requests.waiting(about: records) : []
@@ -135,7 +137,7 @@ struct Corrector {
         // Fixes the moment after which a read is one of the new version.
         try? await node.access.corrections.discover()
         if correction == .move {
-            try await endResultShares(of: records)
+            try await moves.endResultShares(of: records)
             for follower in node.services.all((any ImportFollower).self) {
                 try await follower.refile(stored.row.record, by: reader.request.caller)
             }
@@ -179,11 +181,12 @@ struct Corrector {
                     hint: "ask a doctor or a nurse to move it")
             }
             all += reasons
-            var words = Reassignment.words(of: try await node.records.open(patient).parsed())
-            words.subtract(Reassignment.words(of: try await node.records.open(target).parsed()))
+            let words = Reassignment.words(
+                of: try await node.records.open(patient).parsed(),
+                besides: try await node.records.open(target).parsed())
             let move = Reassignment(
                 index: node.records.index, wrong: wrong, patient: target,
-                moving: Set(all.map(\.row.reference)), words: words.sorted())
+                moving: Set(all.map(\.row.reference)), words: words)
             return (.move, try all.map { ($0.row, try move.moved(try $0.parsed())) }, target)
         }
     }
@@ -255,24 +258,8 @@ struct Corrector {
             ]))
     }
 
-    /// What stays with the wrong patient: that records left, and nothing of what they say or where
-    /// they went. By it, the patient's shares withdraw their copies.
-    private func removal(of rows: [VersionRow], _ author: JSONObject) -> JSONObject {
-        let entities = rows.map {
-            JSONObject(["role": "removal", "what": JSONObject.reference($0.reference)])
-        }
-        return .creating(
-            "Provenance",
-            JSONObject([
-                "target": [JSONObject.reference(patient.reference)],
-                "recorded": Instant.format(Int64(clamping: node.access.clock())),
-                "activity": JSONObject.concept(Correction.system, "removal", "Filed by mistake"),
-                "agent": [JSONObject(["who": author])], "entity": entities,
-            ]))
-    }
-
     /// A patch rather than a PUT: that leaves alone the references which were resolved before.
-    private static func entry(_ row: VersionRow, _ resource: JSONObject) -> JSONObject {
+    static func entry(_ row: VersionRow, _ resource: JSONObject) -> JSONObject {
         let patch = Array(#"[{"op":"replace","path":"","value":"#.utf8) + resource.bytes + "}]".utf8
         return JSONObject([
             "resource": JSONObject([
@@ -281,17 +268,6 @@ struct Corrector {
             ]),
             "request": JSONObject(["method": "PATCH", "url": row.reference, "ifMatch": row.etag]),
         ])
-    }
-
-    /// A result's share with whoever ordered it would follow the record to its new patient.
-    private func endResultShares(of records: Set<Identifier>) async throws {
-        let (now, keystore) = (node.access.clock(), node.records.vault.keystore)
-        for (id, share) in node.access.shares.given(where: { !$0.isOver(atMs: now) }) {
-            guard share.untilMs == 0, let terms = try keystore.shareTerms(share.terms),
-                terms.isOfOne, Identifier(terms.patient).map(records.contains) == true
-            else { continue }
-            try await node.eraser.end(id, because: "order-revoked")
-        }
     }
 }
 

@@ -13,11 +13,15 @@ struct Reassignment {
     let index: RecordIndex
     /// The wrong patient, as `Sidecar.patient` has them.
     let wrong: Identifier
-    let patient: VersionRow
+    /// `nil` if an update names a Patient that does not exist yet.
+    let patient: VersionRow?
     /// `Type/id` of the records that move together.
     let moving: Set<String>
-    /// The wrong patient's names and numbers, as `words(of:)` gives them.
+    /// The wrong patient's names and numbers, as `words(of:besides:)` gives them.
     let words: [String]
+    /// All strings of the wrong patient's last version. Numbers, references and files that are not
+    /// among them were added for the right patient, and stay. `nil` if nothing was added.
+    var earlier: Set<String>?
 
     /// HL7 table 0203: numbers of a patient, an account, a visit, an order or an accession.
     private static let numberTypes: Set = ["ACSN", "AN", "FILL", "MR", "PI", "PLAC", "VN"]
@@ -30,13 +34,22 @@ struct Reassignment {
         "specimen",
     ]
     private static let texts: Set = [
-        "comment", "conclusion", "description", "display", "text", "title", "valueString",
+        "comment", "conclusion", "description", "display", "div", "text", "title", "valueString",
     ]
     /// A shorter number in a text may be a dose or a result.
     private static let numberLengthMin = 6
+    private static let withheld =
+        "Withheld when this record was moved, because it may name another patient. Check the file "
+        + "at its source, and add it again."
+
+    /// How a text may name the wrong Patient, and not the right one.
+    static func words(of wrong: JSONView, besides right: JSONView?) -> [String] {
+        let own = right.map(words(of:)) ?? []
+        return words(of: wrong).filter { word in !own.contains { $0.contains(word) } }.sorted()
+    }
 
     /// How a text may name a Patient: by the full name, or by a number.
-    static func words(of patient: JSONView) -> Set<String> {
+    private static func words(of patient: JSONView) -> Set<String> {
         let names = patient.items("name").flatMap { name -> [String] in
             guard let family = name["family"]?.string, let given = name.items("given").first?.string
             else { return [] }
@@ -65,15 +78,70 @@ struct Reassignment {
                 .unprocessable, "this record does not name its patient by a reference",
                 hint: "mark it as entered in error, and enter it again for the right patient")
         }
+        return try cleaned(resource)
+    }
+
+    /// A resource without what it has of the wrong patient.
+    func cleaned(_ resource: JSONView) throws -> JSONObject {
+        let narrative = resource["text"]
+        let isAdded = narrative?["div"].map(isEarlier) == false
         let plain = try JSONDocument(parsing: resource.copy { _ in false }.bytes).root
-        return try members(of: plain).object
+        return try members(of: isAdded ? resource : plain).object
+    }
+
+    /// The names of the elements that have something of the wrong patient.
+    func remnants(in resource: JSONView) throws -> [String] {
+        let clean = try JSONDocument(parsing: try cleaned(resource).bytes).root
+        return resource.members.compactMap { key, value in
+            key.string.flatMap { value.strings == clean[$0]?.strings ?? [] ? nil : $0 }
+        }
+    }
+
+    private func isEarlier(_ value: JSONView?) -> Bool {
+        earlier.map { value?.string.map($0.contains) == true } ?? true
+    }
+
+    private func redacted(_ text: String) -> String {
+        words.reduce(text) { $0.replacing($1, with: "[removed]") }
+    }
+
+    /// An Attachment with its content inline. Only plain text can be searched for the patient.
+    private func attachment(_ view: JSONView, data: String) -> JSONObject {
+        var result = view.copy { ["data", "hash", "size", "title"].contains($0) }
+        let title = view["title"]?.string
+        if view["contentType"]?.string?.hasPrefix("text/plain") == true,
+            let text = Base64.decode(data).flatMap({ String(validating: $0, as: UTF8.self) })
+        {
+            if redacted(text) != text {
+                result.add("data", Base64.encode(Array(redacted(text).utf8)))
+                result.add("title", title.map(redacted))
+                return result
+            }
+        } else if isEarlier(view["data"]) {
+            result.add("title", Self.withheld)
+            return result
+        }
+        result = JSONObject([:])
+        for (key, value) in view.members {
+            guard let name = key.string else { continue }
+            if name == "title" {
+                result.add(name, title.map(redacted))
+            } else {
+                result.add(name, value)
+            }
+        }
+        return result
     }
 
     /// An object without what it loses, and whether that was one of its own references.
     private func members(of view: JSONView) throws -> (object: JSONObject, hasLost: Bool) {
+        if view["contentType"] != nil, let data = view["data"]?.string {
+            return (attachment(view, data: data), false)
+        }
         var (result, hasLost) = (JSONObject([:]), false)
         for (key, value) in view.members {
-            guard let name = key.string, !Self.numbers.contains(name) else { continue }
+            guard let name = key.string, !Self.numbers.contains(name) || !isEarlier(value["value"])
+            else { continue }
             if value.kind == .object {
                 if isNumber(value, in: name) { continue }
                 let kept = try object(value)
@@ -87,7 +155,7 @@ struct Reassignment {
             } else if Self.texts.contains(name), let text = value.string,
                 view["url"]?.string?.hasPrefix("urn:cairn:") != true
             {
-                result.add(name, words.reduce(text) { $0.replacing($1, with: "[removed]") })
+                result.add(name, redacted(text))
             } else {
                 result.add(name, value)
             }
@@ -99,10 +167,12 @@ struct Reassignment {
     private func isNumber(_ value: JSONView, in element: String) -> Bool {
         guard element == "identifier" else {
             return Self.links.contains(element) && value["identifier"] != nil
-                && value["reference"] == nil
+                && value["reference"] == nil && isEarlier(value["identifier"]?["value"])
         }
-        return value["type"]?.hasCode(Self.numberTypes) == true
+        let isTyped =
+            value["type"]?.hasCode(Self.numberTypes) == true
             || value["system"]?.string == Self.keySystem
+        return isTyped && isEarlier(value["value"])
             || value["value"]?.string.map(words.contains) == true
     }
 
@@ -112,9 +182,23 @@ struct Reassignment {
             case .relative(let type, let id, _) = ReferenceTarget(text),
             !moving.contains("\(type)/\(id)"),
             let found = try index.found(type: type, fhirID: id), let subject = found.data.subject,
-            try subject != index.subject(of: patient.record)
+            try subject != patient.flatMap({ try index.subject(of: $0.record) }),
+            isEarlier(view["reference"]),
+            earlier == nil || subject == wrong
         else { return try members(of: view) }
-        return type == "Patient" && subject == wrong ? (.reference(patient.reference), false) : nil
+        guard type == "Patient", subject == wrong, let patient else { return nil }
+        return (.reference(patient.reference), false)
+    }
+}
+
+extension JSONView {
+    /// All string values within, in order.
+    var strings: [String] {
+        switch kind {
+        case .object: members.flatMap { $0.value.strings }
+        case .array: elements.flatMap(\.strings)
+        default: string.map { [$0] } ?? []
+        }
     }
 }
 

@@ -34,6 +34,13 @@ struct Genome: Sendable {
         return try await BlockingPool.run { try Genome(bytes, vcf, rows: rows, assembly) }
     }
 
+    /// A genome whose file has nothing but its variants, under a neutral sample name.
+    init(anonymous variants: [Variant], assembly: Assembly?) {
+        (sample, self.assembly, self.variants) = ("SAMPLE", assembly, variants)
+        (file, warnings) = ([], [])
+        file = ownFile
+    }
+
     private init(_ bytes: [UInt8], _ vcf: VCFFile, rows: [UInt8], _ given: Assembly?) throws {
         (sample, assembly) = (vcf.sample, given ?? vcf.header.assembly)
         (file, warnings) = (bytes, vcf.warnings)

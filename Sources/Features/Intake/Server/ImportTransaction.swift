@@ -141,14 +141,4 @@ extension JSONObject {
     package static func unchanged(_ reference: String) -> Self {
         JSONObject(["unchanged": reference])
     }
-
-    /// A transaction entry that writes a resource under a given id.
-    static func putting(_ type: String, id: String, _ members: Self, etag: String? = nil) -> Self {
-        var resource = JSONObject(["resourceType": type, "id": id])
-        resource.add(contentsOf: members)
-        return JSONObject([
-            "resource": resource,
-            "request": JSONObject(["method": "PUT", "url": "\(type)/\(id)", "ifMatch": etag]),
-        ])
-    }
 }

@@ -12,12 +12,7 @@ import Synchronization
 extension ImportWorker {
     /// Files each waiting or discarded item under the patient whom it plainly describes.
     func matchQueue() async throws {
-        let open = [QueueItem.State.waiting, .discarded].map {
-            TokenMatch.anySystem(code: $0.rawValue)
-        }
-        let items = try await all(
-            "Task", [QueueItem.isItem, .token(parameter: "status", anyOf: open)]
-        ) { $0.data.subject == nil }
+        let items = try await unfiled()
         var problem: (any Error)?
         for found in items {
             do { try await match(found.row) } catch { problem = problem ?? error }
@@ -25,6 +20,16 @@ extension ImportWorker {
         let versions = Set(items.map(\.row.locator))
         described.withLock { $0 = $0.filter { versions.contains($0.key) } }
         if let problem { throw problem }
+    }
+
+    /// The waiting and discarded items that are no patient's.
+    func unfiled() async throws -> [FoundRecord] {
+        let open = [QueueItem.State.waiting, .discarded].map {
+            TokenMatch.anySystem(code: $0.rawValue)
+        }
+        return try await all("Task", [QueueItem.isItem, .token(parameter: "status", anyOf: open)]) {
+            $0.data.subject == nil
+        }
     }
 
     private func match(_ row: VersionRow) async throws {
@@ -50,15 +55,22 @@ extension ImportWorker {
     private func describe(_ row: VersionRow) async throws -> Description? {
         guard let item = try QueueItem(try await records.open(row)), !item.isContested,
             let importer = intake.importer(named: item.format),
-            try records.index.current(type: "Binary", fhirID: item.content.id)?.deleted == false
+            let input = try await input(item.content, of: item)
         else { return nil }
-        let file = try await records.file(id: item.content.id)
-        var input = try await ImportInput(file, key: item.id, records)
-        (input.source, input.options) = (item.source, item.options)
         // Its entries would keep the whole input in memory.
         return try await importer.readable(input).map {
             (importer, ImportItem(patient: $0.patient, title: $0.title) { _ in [] })
         }
+    }
+
+    /// One of an item's files, for the node's own use; `nil` if it is gone.
+    func input(_ original: Original, of item: QueueItem) async throws -> ImportInput? {
+        guard try records.index.current(type: "Binary", fhirID: original.id)?.deleted == false
+        else { return nil }
+        let file = try await records.file(id: original.id)
+        var input = try await ImportInput(file, key: item.id, records)
+        (input.source, input.options) = (item.source, item.options)
+        return input
     }
 
     /// Gives each file of an interrupted import a discarded item, by which it finds its patient.

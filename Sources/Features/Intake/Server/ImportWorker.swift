@@ -12,8 +12,8 @@ import RecordStore
 import SearchIndex
 import Synchronization
 
-/// Keeps imported data with its patient: refiles the files of moved records, and files queued
-/// inputs once their patient is known.
+/// Keeps imported data with its patient: completes moves, refiles the files of moved records,
+/// and files queued inputs once their patient is known.
 final class ImportWorker: ImportFollower, PrimaryWorker, BlockObserver {
     private enum Job: Hashable {
         /// Looks for what an earlier run, or an earlier version, left undone.
@@ -63,7 +63,11 @@ final class ImportWorker: ImportFollower, PrimaryWorker, BlockObserver {
             switch job {
             case .scan: try await scan()
             case .queue: try await matchQueue()
-            case .refile(let record): try await refile(record) { try author(of: record).caller }
+            case .refile(let record):
+                for rule in access.services.all((any MoveRule).self) {
+                    try await rule.complete(moveOf: record) { try author(of: record).caller }
+                }
+                try await refile(record) { try author(of: record).caller }
             }
         }
     }
@@ -83,17 +87,18 @@ final class ImportWorker: ImportFollower, PrimaryWorker, BlockObserver {
         let turn = await intake.turns.take(["refile \(record)"])
         defer { turn.end() }
         guard var refiling = try await Refiling(record, records, by: caller) else { return }
-        let type = refiling.stored.row.type
-        if let own = access.services.all((any Refiler).self).first(where: { $0.refiledType == type }
-        ) {
+        let stored = refiling.stored
+        if let own = try access.services.all((any Refiler).self).first(where: {
+            try $0.refiles(stored)
+        }) {
             try await own.refile(&refiling)
-        } else {
+        } else if stored.row.type == "DocumentReference" {
             try await intake.refile(document: &refiling)
         }
     }
 
     private func scan() async throws {
-        for type in ["DocumentReference", "ImagingStudy"] {
+        for type in FHIRDefinitions.shared.resourceTypes where Records.isMovable(type) {
             for found in try await all(type, where: records.wasMoved) {
                 jobs.add(.refile(found.row.record))
             }

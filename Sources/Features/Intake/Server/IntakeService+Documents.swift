@@ -54,9 +54,7 @@ extension IntakeService {
     )? {
         let records = refiling.records
         let input = try await ImportInput(file, key: file.row.fhirID, records)
-        guard let importer = importer(recognising: try await input.head()) else {
-            return (input, false)
-        }
+        guard let importer = importer(recognising: try await input.head()) else { return nil }
         if let rewritten = try await importer.rewriting(input, for: refiling.patient) {
             return (rewritten, true)
         }

@@ -112,6 +112,20 @@ extension RecordReader {
     }
 }
 
+extension JSONView {
+    /// Whether this description of a patient leaves it open that it means a Patient: it shares an
+    /// identifier's value, is at least a possible match, or says too little to tell.
+    package func mayDescribe(_ patient: JSONView) -> Bool {
+        let values = [self, patient].map { one in
+            Set(one["identifier"]?.elements.compactMap { $0["value"]?.string } ?? [])
+        }
+        let described = Demographics(self)
+        return values[0].isEmpty && described.names.isEmpty
+            || !values[0].isDisjoint(with: values[1])
+            || Comparison(described, Demographics(patient)).grade != nil
+    }
+}
+
 extension Comparison {
     /// In how many of name and birth date they plainly differ. Either part of a name may change,
     /// if the birth date, the address or the phone number confirms the person.

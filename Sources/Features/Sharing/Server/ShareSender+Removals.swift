@@ -18,13 +18,19 @@ extension ShareSender {
             guard entity["role"]?.string == "removal",
                 case .relative(let type, let id, _) = ReferenceTarget(
                     entity["what"]?["reference"]?.string ?? ""),
-                let record = try records.index.current(type: type, fhirID: id)?.record,
-                let moved = try records.index.places(of: record).first(where: {
-                    $0.place.transaction == found.place.transaction
-                }), try await isWithdrawn(moved, given, of: patient)
+                let row = try records.index.current(type: type, fhirID: id),
+                try records.index.subject(of: row.record) != patient
             else { continue }
-            removed.append(record.bytes.field)
-            files += try await records.files(of: [moved.row], all: true)
+            // Under 0.5.0, an original also went with a share that began after the move.
+            files += try records.originals(of: [row])
+            // The removal comes after a move by an update.
+            for version in try records.index.places(of: row.record)
+            where version.place.height <= found.place.height {
+                guard try await isWithdrawn(version, given, of: patient) else { continue }
+                removed.append(row.record.bytes.field)
+                files += try await records.files(of: [row], all: true)
+                break
+            }
         }
         return try removed
             + Set(files).filter { try !records.mayAccompany($0, found.row.record) }

@@ -58,6 +58,7 @@ struct BundlePlan {
             steps.append(step)
         }
         planner.created = Set(steps.filter(\.isNew).map(\.target.reference))
+        planner.together = changed
         // A condition is reserved once. It creates again only for the first entry that meets it.
         var conditions = Set<Digest>()
         for step in steps {

@@ -28,6 +28,8 @@ package struct Planner {
     let validator = ResourceValidator()
     /// `Type/id` of the new records of a transaction: the index cannot have them yet.
     var created: Set<String> = []
+    /// `Type/id` of all records that a transaction writes.
+    var together: Set<String> = []
 
     /// A resource to create.
     struct Creation {

@@ -103,7 +103,10 @@ extension Records {
         try committer.requireOpen()
         let request = WriteRequest(
             caller: caller, idempotencyKey: item.idempotencyKey, reader: reader)
-        let planner = try self.planner(request, isCommitted: true)
+        var planner = try self.planner(request, isCommitted: true)
+        if writes.count > 1 {
+            planner.together = Set(try writes.compactMap { try current($0)?.reference })
+        }
         var planned = [PlannedWrite]()
         for (write, content) in zip(writes, item.contents) {
             planned.append(try await plan(write, content, author: intent.author, planner))

@@ -32,6 +32,8 @@ package protocol WriteAuthorizer: Sendable {
     func requireOthersWord(toChange write: PlannedWrite) throws
     /// Refuses a resource that names a file which its author may not read.
     func requireFiles(namedIn resource: JSONView) throws
+    /// Refuses to move a record with details of its former patient.
+    func requireClean(_ move: PlannedMove) async throws
     /// Refuses an author whose access is suspended.
     func requireNotSuspended(_ author: Identifier) throws
 

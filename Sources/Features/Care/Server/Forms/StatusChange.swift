@@ -102,7 +102,8 @@ struct StatusChange: Sendable {
         }
         return try await handlers.answer(call, form: form) { values in
             try await handlers.save(
-                [try record.changing(try members(context, record, values))], call, values)
+                [try record.changing(try members(context, record, values))], call, values,
+                as: context.reader)
             return .saved(next: back)
         }
     }

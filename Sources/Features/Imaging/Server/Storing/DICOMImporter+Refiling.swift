@@ -7,7 +7,7 @@ import RecordStore
 
 /// Rewrites the files of a study that was moved, so that their headers name its new patient.
 extension DICOMImporter: Refiler {
-    var refiledType: String { Study.type }
+    func refiles(_ stored: StoredVersion) -> Bool { stored.row.type == Study.type }
 
     /// Stands in the place of a file that cannot be rewritten.
     private static let withheldURL = "urn:cairn:dicom-file-withheld"

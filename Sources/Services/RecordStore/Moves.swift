@@ -1,0 +1,101 @@
+package import FHIR
+package import LedgerCore
+
+/// A write that files a record under another patient.
+package struct PlannedMove: Sendable {
+    /// The last version under the former patient.
+    package let before: VersionRow
+    /// The two patients, as `Sidecar.patient` has them.
+    package let former, patient: Identifier
+    /// The new version, as it would be served.
+    package let resource: JSONView
+    /// `Type/id` of the records that the same transaction writes.
+    package let together: Set<String>
+}
+
+/// Records that were filed under one patient, and then under another.
+extension Records {
+    /// Types whose patient changes for other reasons than a mistake, or that follow other records.
+    private static let reassignable: Set<String> = [
+        "Basic", "Binary", "Device", "Group", "Linkage", "Patient", "Person", "Provenance", "Task",
+    ]
+    /// Of extensions that repeat the header of a genome's file.
+    private static let genomePrefix = "urn:cairn:genome:"
+
+    /// Whether a change of patient means that a record of this type was misfiled.
+    package static func isMovable(_ type: String) -> Bool {
+        !reassignable.contains(type) && FHIRDefinitions.shared.isResourceType(type)
+    }
+
+    /// Has the author's reader check a write that changes a record's patient, other than by a merge.
+    func checkMove(_ write: PlannedWrite, after before: Sidecar, _ planner: Planner) async throws {
+        guard let former = before.patient, let patient = write.sidecar.patient, former != patient,
+            write.sidecar.form == .fhirJSON, Self.isMovable(write.sidecar.type),
+            try survivor(former) != survivor(patient),
+            let row = try index.history(record: write.record).first(where: { !$0.deleted })
+        else { return }
+        let resource = try JSONDocument(parsing: try write.sidecar.served(write.content)).root
+        try await planner.request.reader?.requireClean(
+            PlannedMove(
+                before: row, former: former, patient: patient, resource: resource,
+                together: planner.together))
+    }
+
+    /// The other patients whose record one of this member's was, each with their last version.
+    package func formerPatients(of record: FoundRecord) throws -> [Identifier: VersionRow] {
+        guard record.row.version > 1, record.data.share == nil else { return [:] }
+        var last: [Identifier: VersionRow] = [:]
+        for row in try index.history(record: record.row.record).reversed() where !row.deleted {
+            if let former = try formerPatient(of: record, in: row.locator) { last[former] = row }
+        }
+        return last
+    }
+
+    /// Whether any version of one of this member's records was another patient's.
+    package func wasMoved(_ record: FoundRecord) throws -> Bool {
+        try !formerPatients(of: record).isEmpty
+    }
+
+    /// The id of the Provenance which says that versions after a move still show the former patient.
+    package static func cleanupID(of row: VersionRow, showing versions: Range<UInt32>) -> String {
+        "move-\(row.record)-\(versions.lowerBound)-\(versions.upperBound)"
+    }
+
+    /// The versions of a record that such Provenances name.
+    package func uncleanVersions(of row: VersionRow) throws -> [Range<UInt32>] {
+        try provenances("target", row).compactMap { found in
+            let parts = found.row.fhirID.split(separator: "-")
+            guard parts.count == 4, parts[0] == "move", parts[1] == "\(row.record)",
+                let first = UInt32(parts[2]), let end = UInt32(parts[3]), first <= end
+            else { return nil }
+            return first..<end
+        }
+    }
+
+    /// The former patient whose details a version of a moved record still has, because it was
+    /// written before the record was cleaned, or its files were rewritten.
+    package func formerPatient(shownIn stored: StoredVersion) throws -> Identifier? {
+        let row = stored.row
+        guard row.version > 1, stored.sidecar.form == .fhirJSON, Self.isMovable(row.type),
+            let record = try index.found(record: row.record)
+        else { return nil }
+        let formers = try formerPatients(of: record).filter { $0.value.version < row.version }
+        guard let latest = formers.max(by: { $0.value.version < $1.value.version })?.key
+        else { return nil }
+        if try uncleanVersions(of: row).contains(where: { $0.contains(row.version) }) {
+            return latest
+        }
+        let resource = try JSONDocument(parsing: try stored.served()).root
+        let isGenome = resource["extension"]?.elements.contains {
+            $0["url"]?.string?.hasPrefix(Self.genomePrefix) == true
+        }
+        // The newest version of another document says that it exists, although its file is withheld.
+        let isReplaced = row.type == "DocumentReference" && row.version < record.row.version
+        guard row.type == "ImagingStudy" || isGenome == true || isReplaced else { return nil }
+        for id in Attachments.ids(in: resource) {
+            guard let file = try index.current(type: "Binary", fhirID: id) else { continue }
+            if let former = try formerPatient(in: file, of: record) { return former }
+        }
+        return nil
+    }
+}
