@@ -1,14 +1,14 @@
 import Contracts
-import LedgerCore
-import LedgerRuntime
+package import LedgerCore
+package import LedgerRuntime
 import NodeSupport
-import RecordStore
+package import RecordStore
 import Synchronization
 
 /// Erases private records that a feature removed, or whose patient or source was erased.
 ///
 /// It only puts the erasure on the ledger, in the node's name. That is carried out like any other.
-final class PrivateRecordEraser: Sendable {
+package final class PrivateRecordEraser: Sendable {
     private struct State {
         /// Erasures that have no dependent private records left.
         var settled = Set<Digest>()
@@ -61,7 +61,7 @@ final class PrivateRecordEraser: Sendable {
     }
 
     /// The records that are under no legal hold and await no privacy officer's decision.
-    private func unguarded(_ found: [FoundRecord]) throws -> [Identifier] {
+    package func unguarded(_ found: [FoundRecord]) throws -> [Identifier] {
         guard !found.isEmpty else { return [] }
         let held = try records.state.holds().map(\.1)
             .filter { $0.patients && $0.liftedBy.isEmpty }
@@ -100,7 +100,7 @@ final class PrivateRecordEraser: Sendable {
 }
 
 extension PrivateRecordEraser: PrimaryWorker {
-    func run(_ environment: WorkerEnvironment) async {
+    package func run(_ environment: WorkerEnvironment) async {
         state.withLock { $0.isRunning = true }
         await queue.run(startingWith: [0]) { _ in
             if try await eraseDue() { try await Task.sleep(for: Self.pause) }
@@ -109,9 +109,9 @@ extension PrivateRecordEraser: PrimaryWorker {
 }
 
 extension PrivateRecordEraser: BlockObserver {
-    var stage: BlockStage { .workers }
+    package var stage: BlockStage { .workers }
 
-    func note(_ blocks: [ExecutedBlock]) {
+    package func note(_ blocks: [ExecutedBlock]) {
         // Other contracts erase too, and a hold is lifted by the erasure contract.
         let concernsErasure = blocks.flatMap(\.writes).contains {
             $0.key.starts(with: StateKey.erasurePrefix) || $0.key.starts(with: StateKey.holdPrefix)
@@ -122,7 +122,7 @@ extension PrivateRecordEraser: BlockObserver {
 
 extension PrivateRecordEraser: ErasureParticipant {
     /// An erasure is not attested while dependent records are still to be erased.
-    func confirmErased() throws {
+    package func confirmErased() throws {
         guard state.withLock({ $0.isRunning }), try NodeRecords.areActive(records.state.overlay),
             try !unguarded(orphans()).isEmpty
         else { return }

@@ -193,6 +193,16 @@ private struct PeerStage {
                 })
             #expect(logged.receipts.map { Identifier($0.person) } == [ann.person.id])
         }
+        // Her log names the recipient as she knows him, and to her alone.
+        let (patient, events) = ("/patients/\(ann.name)", "/fhir/AuditEvent?patient=\(ann.name)")
+        for path in [patient + "/access", patient + "/access-log", events + "&_count=500"] {
+            let text = try await ann.person.page(path)
+            #expect(text.contains("\(bob.pseudonym) (peer support)"), "\(path)")
+            #expect(text.contains("Patients with your condition"), "\(path)")
+        }
+        for path in [patient + "/access", events + "&_count=500"] {
+            #expect(try await !officer.page(path).contains("peer support"), "\(path)")
+        }
     }
 
     mutating func blocking() async throws {

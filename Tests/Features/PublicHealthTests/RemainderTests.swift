@@ -12,7 +12,7 @@ import Testing
 
 @Suite struct RemainderTests {
     /// On the contracts of release 0.5.0 a node cannot erase a record by itself.
-    @Test func aReportThatOutlastsItsSourceIsHiddenAndNamed() async throws {
+    @Test func aReportThatOutlastsItsSourceIsNamedUntilActivationErasesIt() async throws {
         let asReleased = { (configuration: inout NodeConfiguration) in
             for (place, row) in configuration.founding.contracts.enumerated()
             where row.contract == "records" { configuration.founding.contracts[place].version = 3 }
@@ -29,10 +29,33 @@ import Testing
                     report: report))
             let act = ErasureAct.request(records: [source], ground: "unlawful", reason: "checked")
             let erasure = try await privacy.stamp("erasure", act.bytes)
-            try await privacy.wait(
-                "/api/v1/erasures/\(erasure)/outcome", for: "1 dependent record", "network activate"
-            )
-            #expect(try await reports.all().isEmpty)
+            let (outcome, page) = ("/api/v1/erasures/\(erasure)/outcome", "/erasures/\(erasure)")
+            for path in [outcome, page] {
+                try await privacy.wait(
+                    path, for: "1 dependent record", "NOT erased", "network activate")
+            }
+            #expect(try await reports.all().isEmpty && reports.rows(withKey: nil).count == 1)
+            let patient = try await member.enrolPatient("bea")
+            #expect(try await patient.get("/api/v1/peer-support").shows("not erased"))
+
+            try await activate(member)
+            try await network.eventually("the report is destroyed") {
+                try reports.rows(withKey: nil).isEmpty
+            }
+            #expect(try await !privacy.page(outcome).contains("dependent record"))
+            #expect(try await !patient.page("/api/v1/peer-support").contains("not erased"))
+        }
+    }
+
+    private func activate(_ member: TestMember) async throws {
+        var (command, version) = (WireMembersCommand(), WireContractVersion())
+        (version.contract, version.version) = ("records", 4)
+        command.activate.versions = [version]
+        command.activate.height = member.node.engine.head.tip.height + 20
+        command.activate.release = "1"
+        try await member.administrator.stamp("members", Wire.encode(command), version: 2)
+        while member.node.engine.head.tip.height <= command.activate.height {
+            try await member.put("Patient", "p\(member.node.engine.head.tip.height)")
         }
     }
 }

@@ -1,6 +1,5 @@
 import AccessAudit
 import AccessPolicy
-import Consent
 import Contracts
 import FHIR
 import FHIRAPI
@@ -8,63 +7,12 @@ import FeatureKit
 import Identity
 import LedgerCore
 import LedgerRuntime
-import MemberCalls
 import NodeSupport
 import Notifications
 import RecordStore
 import SearchIndex
+import Sharing
 import Vault
-
-/// A patient's request for a correction, until it is answered.
-struct CorrectionRequest: Sendable {
-    /// What is stored and sent. Ids are hexadecimal.
-    struct Content: PatientRecordValue {
-        static let kind = "correction-request"
-        static let openKey = "open"
-
-        let id: String
-        let record: String
-        /// Who asks, at their own member.
-        let person: String
-        /// Empty in the note of a request that went to another member.
-        var text: String
-        var atMs: UInt64
-        /// The ledger id of the Patient; `nil` in such a note.
-        var patient: String?
-        /// Who wrote the record.
-        var authors: [String] = []
-        /// In such a note, the ledger id of the requester's Patient at their own member.
-        var home: String?
-        /// The ledger id of the Task that answers it, and with which it is erased.
-        var answer: String?
-
-        var filing: PatientFiling {
-            PatientFiling(
-                name: id, patient: (patient ?? home).flatMap { Identifier(hex: $0) },
-                sources: [record, answer].compactMap { $0.flatMap { Identifier(hex: $0) } },
-                keys: answer == nil ? [Self.openKey] : [])
-        }
-    }
-
-    let id: Identifier
-    let record: Identifier
-    let person: Identifier
-    var content: Content
-
-    /// A page of text.
-    static let charactersMax = 2_000
-
-    init(_ content: Content) throws {
-        guard let id = Identifier(hex: content.id), let record = Identifier(hex: content.record),
-            let person = Identifier(hex: content.person)
-        else { throw NodeError(.badRequest, "a correction request has a malformed id") }
-        (self.id, self.record, self.person, self.content) = (id, record, person, content)
-    }
-
-    /// Whether this member has to answer it.
-    var isLocal: Bool { content.patient != nil }
-    var patient: Identifier? { content.patient.flatMap { Identifier(hex: $0) } }
-}
 
 /// Open requests. The ledger lets only staff write records, so a request waits in a private record
 /// and becomes a Task in the patient's record with its answer.
@@ -78,25 +26,32 @@ final class CorrectionRequests: Sendable {
     private static let openMax = 20
     /// Answers that a patient's page lists.
     private static let answersMax = 100
-    private static let callName = "correction-request"
 
-    private let access: AccessControl
-    private let store: PatientRecordStore<CorrectionRequest.Content>
-    /// The ids of requests that have an answer, and are still stored as open.
-    private let answered: RetryQueue<Identifier>
+    enum Job: Hashable {
+        /// A request that has an answer, and is still stored as open.
+        case close(Identifier)
+        /// One that another member has yet to take.
+        case send(Identifier)
+        case findUnsent
+    }
+
+    let access: AccessControl
+    let store: PatientRecordStore<CorrectionRequest.Content>
+    let jobs: RetryQueue<Job>
     /// By person, while their open requests are counted.
     private let turns = KeyedMutex()
 
     init(_ context: NodeContext) throws {
         (access, store) = (context.access, PatientRecordStore(context))
-        answered = RetryQueue("correction-requests", context.services)
+        jobs = RetryQueue("correction-requests", context.services)
         try store.migrate(Self.formerFolder, context) {
             [self] (_, content: CorrectionRequest.Content) in
             try await store.adopt(try withHome(content))
         }
     }
 
-    private var index: RecordIndex { access.records.index }
+    var index: RecordIndex { access.records.index }
+    var sharing: ShareExchange { access.services[ShareExchange.self] }
 
     /// Files the note of a request to another member under the requester's Patient here.
     private func withHome(_ content: CorrectionRequest.Content) throws -> CorrectionRequest.Content
@@ -119,7 +74,7 @@ final class CorrectionRequests: Sendable {
             .map { try CorrectionRequest($0.value) }.filter(isMeant).filter { request in
                 // An answer comes from another member, or was written just before a crash.
                 let isOver = try !index.rows(Self.task(of: request.id), in: .whole).isEmpty
-                if isOver { answered.add(request.id) }
+                if isOver { jobs.add(.close(request.id)) }
                 return !isOver
             }.sorted { ($0.content.atMs, $0.id) < ($1.content.atMs, $1.id) }
     }
@@ -181,48 +136,44 @@ final class CorrectionRequests: Sendable {
         _ text: String, about stored: StoredVersion, by person: Identifier, key: String
     ) async throws {
         let id = Digest.sha256(person.bytes + stored.row.record.bytes + key.utf8).bytes
-        var request = try CorrectionRequest(
+        let request = try CorrectionRequest(
             .init(
                 id: Hex.encode(id.prefix(Identifier.size)), record: "\(stored.row.record)",
                 person: "\(person)", text: text, atMs: access.clock()))
+        try request.requireText()
         guard let custodian = stored.sidecar.origin?.custodian else {
             return try await accept(request)
         }
-        request.content = try withHome(request.content)
-        let home = request.content.home.flatMap { Identifier(hex: $0) }
-        var sent = request.content
-        sent.home = nil
-        try await access.logHandOver(
-            of: stored.row.record, about: try home.flatMap { try index.subject(of: $0) },
-            to: custodian, for: .patrqt)
-        let _: Bool = try await access.services[MemberCalls.self].ask(
-            custodian, Self.callName, sent)
-        request.content.text = ""
-        try await store.put(request.content)
+        try await submit(request, about: stored.sidecar.patient, to: custodian)
     }
 
-    private func accept(_ asked: CorrectionRequest) async throws {
-        guard
-            (1...CorrectionRequest.charactersMax).contains(asked.content.text.unicodeScalars.count)
-        else {
-            throw NodeError(
-                .unprocessable,
-                "a request must have 1 to \(CorrectionRequest.charactersMax) characters")
-        }
+    /// Stores a request about one of this member's records.
+    ///
+    /// - Parameter origin: the record that another member shared it as.
+    func accept(_ asked: CorrectionRequest, origin: Identifier? = nil) async throws {
+        try asked.requireText()
         guard let found = try index.found(record: asked.record), !found.row.deleted,
             !Correction.all(for: found.row.type).isEmpty,
             let patient = try index.patient(ofSubject: found.data.subject)
         else { throw NodeError(.notFound, "there is no such record to correct") }
         let sidecar = try await access.records.open(found.row).sidecar
-        var request = asked
-        request.content.atMs = access.clock()
-        request.content.patient = "\(patient.record)"
-        (request.content.home, request.content.answer) = (nil, nil)
-        request.content.authors = (sidecar.earlierAuthors + [sidecar.author]).map { "\($0)" }
-        guard try index.rows(Self.task(of: request.id), in: .whole).isEmpty else { return }
-        let turn = await turns.take(["\(request.person)"])
+        let content = CorrectionRequest.Content(
+            id: "\(asked.id)", record: "\(asked.record)", person: "\(asked.person)",
+            text: asked.content.text, atMs: access.clock(), patient: "\(patient.record)",
+            authors: (sidecar.earlierAuthors + [sidecar.author]).map { "\($0)" },
+            origin: origin?.description)
+        let turn = await turns.take(["\(asked.person)"])
         defer { turn.end() }
-        guard try await store.get("\(request.id)") == nil else { return }
+        if try await isNew(asked) { try await store.put(content) }
+    }
+
+    /// False for a repetition.
+    ///
+    /// - Throws: `NodeError.conflict` if its person may not add it to their open requests.
+    func isNew(_ request: CorrectionRequest) async throws -> Bool {
+        guard try index.rows(Self.task(of: request.id), in: .whole).isEmpty,
+            try await store.get("\(request.id)") == nil
+        else { return false }
         let own = try await unanswered { $0.person == request.person }
         guard own.count < Self.openMax, !own.contains(where: { $0.record == request.record }) else {
             throw NodeError(
@@ -231,7 +182,7 @@ final class CorrectionRequests: Sendable {
                     ? "you have already requested a correction of this record"
                     : "you have \(Self.openMax) open requests", hint: "wait for an answer")
         }
-        try await store.put(request.content)
+        return true
     }
 
     // MARK: Answering
@@ -240,12 +191,15 @@ final class CorrectionRequests: Sendable {
     func close(_ requests: [CorrectionRequest]) async {
         for request in requests {
             // The answer counts already, so a failure here must not fail the correction.
-            do { try await close(request.id) } catch { answered.add(request.id) }
+            do { try await close(request.id) } catch { jobs.add(.close(request.id)) }
         }
     }
 
     private func close(_ id: Identifier) async throws {
         guard let task = try index.rows(Self.task(of: id), in: .whole).first else { return }
+        if let entry = try await store.get("\(id)"), entry.value.patient == nil {
+            try await sharing.disclosures.end(topic: entry.row.record, because: "no-longer-needed")
+        }
         try await store.update("\(id)") { known in
             guard var content = known, content.answer == nil else { return nil }
             (content.answer, content.text) = ("\(task.row.record)", "")
@@ -285,34 +239,18 @@ final class CorrectionRequests: Sendable {
     }
 }
 
-extension CorrectionRequests: MemberCallHandler {
-    /// Takes a request from the account that the patient has connected with this member.
-    func answer(_ call: MemberCall) async throws -> (any Encodable)? {
-        guard call.name == Self.callName else { return nil }
-        let request = try CorrectionRequest(try call.question())
-        let found = try index.found(record: request.record)
-        let patient = try index.patient(ofSubject: found?.data.subject)?.record
-        let now = access.clock()
-        let isConnected = try access.shares.given {
-            Identifier($0.grantee) == call.member && !$0.isOver(atMs: now)
-        }.contains { _, share in
-            guard let terms = try access.records.vault.keystore.shareTerms(share.terms) else {
-                return false
-            }
-            return terms.portalToken != nil && Identifier(terms.patient) == patient
-                && Identifier(terms.provision.person) == request.person
-        }
-        guard isConnected, found?.data.share == nil else {
-            throw NodeError(.forbidden, "your account is not connected with this record's keeper")
-        }
-        try await accept(request)
-        return true
-    }
-}
-
 extension CorrectionRequests: PrimaryWorker {
     func run(_ environment: WorkerEnvironment) async {
-        await answered.run(startingWith: []) { try await close($0) }
+        await jobs.run(startingWith: [.findUnsent]) { job in
+            switch job {
+            case .close(let id): try await close(id)
+            case .send(let id): try await send(id)
+            case .findUnsent:
+                for request in try await unanswered(where: \.isUnsent) {
+                    jobs.add(.send(request.id))
+                }
+            }
+        }
     }
 }
 

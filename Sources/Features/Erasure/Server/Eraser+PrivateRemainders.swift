@@ -1,5 +1,6 @@
 import CLIKit
 import Contracts
+import FeatureKit
 import LedgerCore
 import LedgerRuntime
 import RecordStore
@@ -8,18 +9,17 @@ import RecordStore
 extension Eraser: RemainderSource {
     package func remainders(after erased: ErasedSet) throws -> [Remainder] {
         let state = reader.state
-        let left = try index.privateRecords(following: erased.records.sorted()).map(\.row.record)
-            .filter { try state.erasure(of: $0) == nil }
+        let left = try index.privateRecords(following: erased.records.sorted())
+            .filter { try state.erasure(of: $0.row.record) == nil }
         guard !left.isEmpty else { return [] }
         let what = Counted.text(left.count, "dependent record")
         guard try NodeRecords.areActive(state.overlay) else {
             let reason =
-                "nobody can read them, and they are erased once version 4 of the records "
-                + "contract runs: cairn network activate"
+                "NOT erased, only hidden, until the members run `cairn network activate` for "
+                + "version 4 of the records contract"
             return [Remainder(what, because: reason)]
         }
-        let isHeld = try left.map { try state.recordGuard($0) }
-            .contains { !$0.holds.isEmpty || !$0.asked.isEmpty }
+        let isHeld = try services[PrivateRecordEraser.self].unguarded(left).count < left.count
         return [Remainder(what, isHeld: isHeld)]
     }
 }

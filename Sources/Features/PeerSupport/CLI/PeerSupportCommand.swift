@@ -136,7 +136,9 @@ struct PeerSupportCommand: ParsableCommand {
         @OptionGroup var own: OwnPseudonym
 
         func run() async throws {
-            try await own.send(.delete, "") { (_: PeerOverview) in ["left"] }
+            try await own.send(.delete, "") { (overview: PeerOverview) in
+                ["left"] + [overview.warning].compactMap { $0 }
+            }
         }
     }
 

@@ -17,6 +17,8 @@ struct PeerOverview: Codable, Sendable {
 
     let profiles: [Own]
     let conditions: [Condition]
+    /// Set while leaving cannot erase anything.
+    var warning: String?
 }
 
 /// All that a patient learns of another.

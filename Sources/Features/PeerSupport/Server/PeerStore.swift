@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import AuditReports
 import FeatureKit
 import FoundationEssentials
 import Identity
@@ -145,6 +146,23 @@ final class PeerStore: Sendable {
         return try await messages.put(
             SentMessage(message, id: id, by: sender.value, sender.row.record, to: peer)
         ).record
+    }
+}
+
+extension PeerStore: RecipientSource {
+    func recipients(ofRecordsBy person: Identifier) async throws -> [Identifier: String] {
+        guard await profiles.isReady() else { return [:] }
+        var names: [Identifier: String] = [:]
+        for entry in try await profiles.all(withKey: Profile.key(person: "\(person)")) {
+            names[entry.row.record] = "Patients with your condition (peer support)"
+            for peer in entry.value.contacts.keys {
+                let key = SentMessage.key(from: entry.value.pseudonym, to: peer)
+                for found in try messages.rows(withKey: key) {
+                    names[found.row.record] = "\(peer) (peer support)"
+                }
+            }
+        }
+        return names
     }
 }
 

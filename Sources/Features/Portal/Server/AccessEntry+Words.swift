@@ -7,7 +7,7 @@ extension AccessEntry {
         "CarePlan": "care plans", "Condition": "diagnoses", "DiagnosticReport": "reports",
         "DocumentReference": "documents", "Encounter": "visits", "Immunization": "vaccinations",
         "MedicationRequest": "prescriptions", "Observation": "results",
-        "Patient": "personal details", "PrivateRecord": "requests or reports",
+        "Patient": "personal details", "PrivateRecord": "requests, messages or reports",
         "Procedure": "procedures", "ServiceRequest": "orders",
     ]
     private static let purposeWords = [

@@ -31,7 +31,8 @@ final class CustodianService: MemberCallHandler, ClosableService {
     func close() { handlers.withLock { $0 = nil } }
 
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {
-        guard let name = PortalCall(rawValue: call.name), name != .request else { return nil }
+        guard let name = PortalCall(rawValue: call.name), name != .request, name != .sharedRequest
+        else { return nil }
         guard let handlers = handlers.withLock({ $0 }) else {
             throw NodeError(.unavailable, "the other member's node is starting")
         }
@@ -42,7 +43,7 @@ final class CustodianService: MemberCallHandler, ClosableService {
         case .accessLog: try await custodian.accessLog(call.question())
         case .prepare: try await custodian.prepare(call.question())
         case .submit: try await custodian.submit(call.question())
-        case .request: nil
+        case .request, .sharedRequest: nil
         }
     }
 }

@@ -14,8 +14,10 @@ enum PortalCall: String {
     case prepare = "portal.prepare"
     /// A `WireSubmitItem`, answered with the transaction's id.
     case submit = "portal.submit"
-    /// A `RecordsRequest`, new or answered.
+    /// A `RecordsRequest`, new or answered, from or to a node of Cairn 0.5.0.
     case request = "portal.request"
+    /// A list with the `SharedValue` of one. An empty list asks whether the node takes them so.
+    case sharedRequest = "portal.shared-request"
 
     /// Asks for the consents that connect a patient's records with their home member.
     struct Connecting: Codable {

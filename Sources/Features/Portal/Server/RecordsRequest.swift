@@ -4,7 +4,7 @@ import LedgerCore
 /// A clinician's request to see a patient's records at another member.
 ///
 /// It grants nothing. Both members keep it as a private record until it expires, each under its own
-/// Patient, and both erase it with the custodian's Patient.
+/// Patient, and both erase it with either Patient. Each shares its record with the other.
 struct RecordsRequest: Codable, Sendable {
     enum Answer: String, Codable { case granted, declined }
 
@@ -34,11 +34,14 @@ struct RecordsRequest: Codable, Sendable {
         /// Set where it names a record that is no Patient. Nobody sees it. It is stored all the
         /// same, or the ledger would tell the asking member which records are Patients.
         var isVoid: Bool?
+        /// At the custodian, the ledger id of the other member's record, with which it is erased.
+        var origin: String?
 
         var filing: PatientFiling {
             PatientFiling(
                 name: "\(request.id)", patient: isVoid == true ? nil : patient,
-                sources: [request.patient])
+                sources: [request.patient]
+                    + [origin.flatMap { Identifier(hex: $0) }].compactMap(\.self))
         }
     }
 

@@ -7,7 +7,6 @@ import HTTPKit
 import Identity
 import LedgerCore
 import LedgerRuntime
-import MemberCalls
 import NodeSupport
 import Notifications
 import RecordStore
@@ -28,9 +27,8 @@ final class RecordsRequests: Sendable {
         case deliver(to: Identifier)
     }
 
-    private let access: AccessControl
-    private let calls: MemberCalls
-    private let store: PatientRecordStore<Kept>
+    let access: AccessControl
+    let store: PatientRecordStore<Kept>
     private let jobs: RetryQueue<Job>
     /// By grantee, while its requests are counted.
     private let turns = KeyedMutex()
@@ -46,7 +44,6 @@ final class RecordsRequests: Sendable {
 
     init(_ context: NodeContext) throws {
         (access, store) = (context.access, PatientRecordStore(context))
-        calls = context.services[MemberCalls.self]
         jobs = RetryQueue(
             "access-requests", context.services, pauses: .milliseconds(250) ... .seconds(5))
         try store.migrate(Self.formerFolder, context) { [self] (_, kept: Kept) in
@@ -74,19 +71,20 @@ final class RecordsRequests: Sendable {
         }
     }
 
-    private func isExpired(_ kept: Kept) -> Bool {
+    func isExpired(_ kept: Kept) -> Bool {
         kept.askedMs + RecordsRequests.lifetimeDays * 86_400_000 < access.clock()
     }
 
-    private func otherMember(of request: RecordsRequest) -> Identifier {
+    func otherMember(of request: RecordsRequest) -> Identifier {
         request.custodian == access.member ? request.grantee : request.custodian
     }
 
     /// Adds a request, unless the same one is open or was declined; gives the one that counts.
     @discardableResult
-    func add(_ request: RecordsRequest, patient: Identifier, isVoid: Bool = false) async throws
-        -> RecordsRequest
-    {
+    func add(
+        _ request: RecordsRequest, patient: Identifier, isVoid: Bool = false,
+        origin: Identifier? = nil
+    ) async throws -> RecordsRequest {
         let turn = await turns.take(["\(request.grantee)"])
         defer { turn.end() }
         let ofMember = try await all().map(\.request).filter { $0.grantee == request.grantee }
@@ -102,7 +100,7 @@ final class RecordsRequests: Sendable {
         try await store.put(
             Kept(
                 request: request, patient: patient, askedMs: access.clock(), isDelivered: isOwn,
-                isVoid: isVoid))
+                isVoid: isVoid, origin: origin?.description))
         if !isOwn { jobs.add(.deliver(to: request.custodian)) }
         return request
     }
@@ -145,36 +143,6 @@ final class RecordsRequests: Sendable {
             (try? access.requireMayShare(found.row, by: caller)) != nil
         else { return nil }
         return .staff
-    }
-}
-
-extension RecordsRequests: MemberCallHandler {
-    func answer(_ call: MemberCall) async throws -> (any Encodable)? {
-        guard call.name == PortalCall.request.rawValue else { return nil }
-        var request: RecordsRequest = try call.question()
-        let told = request.answer
-        if request.custodian == access.member, request.grantee == call.member {
-            guard let person = try PeopleDirectory(state: access.state).person(request.requester),
-                person.member == call.member,
-                !person.knownRoles.isDisjoint(with: Permissions.treating)
-            else { throw NodeError(.forbidden, "only a member's clinicians can request access") }
-            // The answer does not tell which records are Patients.
-            guard let found = try access.records.index.found(record: request.patient),
-                found.data.share == nil, try access.state.erasure(of: request.patient) == nil
-            else { return true }
-            request.answer = nil
-            let known = try await add(
-                request, patient: request.patient, isVoid: found.row.type != "Patient")
-            // The patient may decline at their home member. Only the ledger grants.
-            if told == .declined, known.grantee == call.member {
-                try await answer(known.id, .declined, isDelivered: true)
-            }
-        } else if let told,
-            try await store.get("\(request.id)")?.value.request.custodian == call.member
-        {
-            try await answer(request.id, told, isDelivered: true)
-        }
-        return true
     }
 }
 
@@ -250,32 +218,6 @@ extension RecordsRequests: PrimaryWorker {
             try await answer(kept.request.id, .granted)
         }
         shares.withLock { for id in fresh.keys { $0[id] = nil } }
-    }
-
-    /// A request that is refused keeps back no other.
-    private func deliver(to member: Identifier) async throws {
-        var refusal: NodeError?
-        for entry in try await store.all() where !entry.value.isDelivered {
-            let request = entry.value.request
-            guard otherMember(of: request) == member, !isExpired(entry.value) else { continue }
-            do {
-                let _: Bool = try await calls.ask(member, PortalCall.request.rawValue, request)
-            } catch let error as NodeError where error.code != .unavailable {
-                refusal = error
-                continue
-            }
-            // A grant is in the log with the share that gives it.
-            if request.answer != .granted {
-                try await access.logHandOver(
-                    of: entry.row.record, about: entry.found.data.subject, to: member, for: .treat)
-            }
-            try await store.update("\(request.id)") { known in
-                guard var kept = known, kept.request.answer == request.answer else { return nil }
-                kept.isDelivered = true
-                return kept
-            }
-        }
-        if let refusal { throw refusal }
     }
 }
 

@@ -17,7 +17,7 @@ package struct AccessEntry: Codable, Sendable {
     package var name: String?
     /// Their roles or their department; empty where a member received copies.
     package let roles: [String]
-    /// The name of their member.
+    /// The name of their member, or of somebody to whom the patient gave a record.
     package let member: String
     /// An HL7 PurposeOfUse code, in lower case.
     package let purpose: String
@@ -55,23 +55,29 @@ extension Handlers {
         of patient: String, for request: AccessRequest, alias: Identifier? = nil,
         connection: Digest? = nil
     ) async throws -> [AccessEntry] {
-        let trace = try await trace(request, of: patient, .listing)
+        var seen = try await trace(request, of: patient, .listing)
+        // The home member must not learn them.
+        if connection != nil { seen.recipients = [:] }
+        let trace = seen
         let selves = [request.caller.person, alias].compactMap { $0?.bytes.field }
         let found = try await node.searchReceipts(
             of: trace.subject, newest: Handlers.eventsSummarised, before: nil
         ) { receipt in
             let isHandOver = !receipt.hasTold && receipt.basis == connection?.bytes.field
-            return try !selves.contains(receipt.person) && !isHandOver
-                && !isWithheld(receipt, trace)
+            let isOthers = !selves.contains(receipt.person) || trace.recipient(of: receipt) != nil
+            return try isOthers && !isHandOver && !isWithheld(receipt, trace)
         }
         let home = try node.engine.state.member(node.identity.member)?.description_p.name ?? ""
         var entries: [AccessGroup: AccessEntry] = [:]
         for receipt in found.receipts {
             let atMs = Int64(clamping: receipt.readMs)
+            let recipient = trace.recipient(of: receipt)
+            let roles = try unit(of: receipt, trace).map { [$0] } ?? receipt.roles
+            let isNamed = trace.readers == .name && recipient == nil
             let group = AccessGroup(
-                person: trace.readers == .name ? Identifier(receipt.person) : nil,
-                roles: try unit(of: receipt, trace).map { [$0] } ?? receipt.roles,
-                member: try place(of: receipt) ?? home, purpose: receipt.purpose,
+                person: isNamed ? Identifier(receipt.person) : nil,
+                roles: recipient == nil ? roles : [],
+                member: try recipient ?? place(of: receipt) ?? home, purpose: receipt.purpose,
                 isRefusal: receipt.kind == AccessNote.Kind.refusal.rawValue,
                 isEmergency: receipt.rule == AccessStep.emergency.rawValue, day: atMs / 86_400_000)
             var entry =

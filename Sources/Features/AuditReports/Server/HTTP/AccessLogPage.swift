@@ -30,9 +30,12 @@ extension Handlers {
             let unit = try unit(of: receipt, trace)
             let roles = (unit.map { [$0] } ?? receipt.roles)
                 .map { $0.replacing("-", with: " ") }.joined(separator: ", ")
+            let recipient = trace.recipient(of: receipt)
+            let isNamed = trace.readers == .name && recipient == nil
             let looker = Looker(
-                person: trace.readers == .name ? Identifier(receipt.person) : nil, roles: roles,
-                member: try self.place(of: receipt),
+                person: isNamed ? Identifier(receipt.person) : nil,
+                roles: recipient == nil ? roles : "",
+                member: try recipient ?? self.place(of: receipt),
                 lastMs: Int64(clamping: receipt.readMs))
             let place = lookers.firstIndex(where: looker.isSame) ?? lookers.count
             if place == lookers.count { lookers.append(looker) }

@@ -82,7 +82,8 @@ extension Handlers {
             if try isWithheld(receipt, trace) { continue }
             let event = AuditEvent(
                 receipt: receipt, patient: patient, node: node.identity.node,
-                address: call.origin, member: try place(of: receipt),
+                address: call.origin,
+                member: try trace.recipient(of: receipt) ?? place(of: receipt),
                 showsPerson: trace.readers == .name,
                 personName: Identifier(receipt.person).flatMap { names[$0] },
                 unit: try unit(of: receipt, trace),
@@ -123,6 +124,14 @@ extension Handlers {
         /// Classes of data that a guardian does not see.
         let unseen: Choice<Sensitivity>
         let readers: Readers
+        /// Of the caller's `RecipientSource`s, by record.
+        var recipients: [Identifier: String] = [:]
+
+        /// To whom the patient gave a record themselves, where only they may know that.
+        func recipient(of receipt: WireAccessReceipt) -> String? {
+            guard receipt.kind == AccessNote.Kind.export.rawValue else { return nil }
+            return receipt.records.first.flatMap { Identifier($0) }.flatMap { recipients[$0] }
+        }
 
         /// What is told of those who read, as the member's policy has it.
         enum Readers: String { case name, role, department }
@@ -185,9 +194,15 @@ extension Handlers {
         let readers = isOwn ? Trace.Readers(rawValue: policy.readers) : nil
         // Names and departments can tell what somebody is treated for.
         let unseen = isOwn ? request.unseen[subject, default: .none] : .none
-        return Trace(
+        var trace = Trace(
             subject: subject, isOwn: isOwn, unseen: unseen,
             readers: unseen.isEmpty ? readers ?? .name : .role)
+        guard isOwn, request.caller.scope == nil else { return trace }
+        for source in node.services.all((any RecipientSource).self) {
+            let named = try await source.recipients(ofRecordsBy: request.caller.person)
+            trace.recipients.merge(named) { first, _ in first }
+        }
+        return trace
     }
 
     /// Whether it is somebody who sees who read. An application does as far as its scopes reach.

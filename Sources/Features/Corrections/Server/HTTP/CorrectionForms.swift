@@ -22,6 +22,7 @@ extension Handlers {
         let row = corrector.stored.row
         let heading = try await RecordHeading(corrector.stored, reader)
         let requests = try await node.access.correctionRequests.waiting(about: [row.record])
+        try reader.noteRead(of: requests)
         let amendment = Amendment(corrector.resource, type: row.type)
         let words = parameters.value("q") ?? ""
         let patients = try await otherPatients(words, than: corrector.patient, reader)

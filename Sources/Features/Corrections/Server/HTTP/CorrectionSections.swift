@@ -96,6 +96,7 @@ extension Handlers {
         let requests = try await node.access.correctionRequests.unanswered {
             $0.record == row.record && (mayCorrect || $0.person == caller.person)
         }
+        if mayCorrect { try reader.noteRead(of: requests) }
         let mayRequest = try await mayRequestCorrection(of: stored, caller) && requests.isEmpty
         let isRetracted = try stored.parsed().isEnteredInError
         let keeper = try stored.sidecar.origin.flatMap {

@@ -72,12 +72,15 @@ extension Handlers {
             }
             let parts = [
                 request.content.text.isEmpty ? nil : "“\(request.content.text)”", request.asked,
-                try keeper.map { "With \(try node.access.name(ofMember: $0))" },
+                try keeper.map {
+                    (request.isUnsent ? "For " : "With ") + (try node.access.name(ofMember: $0))
+                },
             ]
             items.append(
                 WorkItem(
                     heading?.title ?? "A record", path: heading?.path,
-                    detail: RecordHeading.line(parts), badge: "Waiting"))
+                    detail: RecordHeading.line(parts),
+                    badge: request.isUnsent ? "Not delivered yet" : "Waiting"))
         }
         for found in answers {
             let task = try await reader.read(type: "Task", id: found.row.fhirID).parsed()

@@ -77,6 +77,7 @@ extension Handlers {
         }
         let heading = try await RecordHeading(try reader.readable(row.record), reader)
         let name = try await reader.name(ofPatient: try reader.readable(request.patient))
+        try reader.noteRead(of: [request])
         let outcomes = [
             ("declined", "Decline the request"), ("corrected", "It has already been corrected"),
         ]

@@ -83,6 +83,8 @@ extension PeerRequest {
         let others = list.peers.filter { profile.contacts[$0.pseudonym] == nil }.map {
             WorkItem($0.pseudonym, path: path + $0.pseudonym, detail: $0.about)
         }
+        let leaving =
+            try leavingWarning() ?? "This deletes your pseudonym and your messages, for good."
         return await page(profile.conditionName) { html in
             html.element("p", [("class", "lead")], "Others know you as \(profile.pseudonym).")
             if !conversations.isEmpty {
@@ -96,7 +98,7 @@ extension PeerRequest {
             }
             html.element("details", [("class", "part")]) { html in
                 html.element("summary", "Leave")
-                html.element("p", "This deletes your pseudonym and your messages, for good.")
+                html.element("p", leaving)
                 html.element("div", [("class", "buttons")]) {
                     $0.postButton("Leave and delete", action: profile.path, values: ["leave": "1"])
                 }

@@ -8,6 +8,7 @@ import FeatureKit
 import HTTPKit
 import Identity
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
 import RecordStore
 
@@ -54,7 +55,14 @@ struct PeerRequest: Sendable {
         return PeerOverview(
             profiles: profiles.map(\.report),
             conditions: conditions.map { .init(id: $0.row.fhirID, name: $0.name) }
-                .sorted { $0.name < $1.name })
+                .sorted { $0.name < $1.name }, warning: try leavingWarning())
+    }
+
+    /// `nil` once the ledger lets the node erase what a patient removes.
+    func leavingWarning() throws -> String? {
+        guard try !NodeRecords.areActive(handlers.node.access.state.overlay) else { return nil }
+        return "Leaving hides your pseudonym and messages at once. They are not erased until your "
+            + "provider's network has activated its upgrade."
     }
 
     /// - Parameter condition: a Condition's id, code or name.
@@ -84,8 +92,8 @@ struct PeerRequest: Sendable {
         try noteDisclosure(of: try await exchange.send(text, as: profile, to: peer), by: profile)
     }
 
-    /// Enters into the patient's access log that they gave a record to other patients. It names no
-    /// recipient: a member's name would unmask a pseudonym.
+    /// Enters into the patient's access log that they gave a record to other patients. The event
+    /// names no member, which would unmask a pseudonym. `PeerStore` names the recipient to them.
     private func noteDisclosure(of record: Identifier, by profile: Profile) throws {
         let reader = try handlers.reader(call)
         let subject = try Identifier(hex: profile.patient).flatMap {

@@ -85,6 +85,11 @@ extension Handlers {
             token: "\(PortalConsent.token(subject: account.subject, person: account.person))",
             proof: try await call.body.collect(limitBytes: Handlers.signedBytesMax) { Data($0) },
             ward: ward)
+        // The other member compares the ward's names and birth details, and does not store them.
+        if ward != nil {
+            try await node.access.logHandOver(
+                of: account.row.record, about: account.subject, to: member, for: .patrqt)
+        }
         return try await prepared(.connect, question, at: member)
     }
 

@@ -10,6 +10,7 @@ import Identity
 import LedgerCore
 import NodeSupport
 import RecordStore
+import Sharing
 
 /// A request with the names that its reader sees.
 private struct NamedRequest {
@@ -154,6 +155,9 @@ extension Handlers {
     {
         guard let row = try records.index.current(record: kept.patient) else {
             throw NodeError(.gone, "the patient of this request was erased")
+        }
+        if party == .staff, let origin = kept.origin.flatMap({ Identifier(hex: $0) }) {
+            try reader(call).noteRead(ofSharedValue: origin)
         }
         let person = kept.request.requester
         let requester =

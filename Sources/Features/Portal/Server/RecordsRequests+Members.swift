@@ -1,0 +1,129 @@
+import AccessPolicy
+import Contracts
+import FeatureKit
+import HTTPKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import MemberCalls
+import NodeSupport
+import RecordStore
+import Sharing
+
+/// Requests and answers between members. Each shares its own record, and then calls the other.
+extension RecordsRequests {
+    private var sharing: ShareExchange { access.services[ShareExchange.self] }
+
+    private func ask(_ member: Identifier, _ name: PortalCall, _ question: some Encodable)
+        async throws
+    {
+        let _: Bool = try await access.services[MemberCalls.self].ask(
+            member, name.rawValue, question)
+    }
+
+    /// A request that is refused keeps back no other.
+    func deliver(to member: Identifier) async throws {
+        var refusal: NodeError?
+        for entry in try await store.all() where !entry.value.isDelivered {
+            let request = entry.value.request
+            guard otherMember(of: request) == member, !isExpired(entry.value) else { continue }
+            do {
+                if try await !send(entry, to: member), request.answer == nil {
+                    try await answer(request.id, .declined, isDelivered: true)
+                }
+            } catch let error as NodeError where error.code != .unavailable {
+                refusal = error
+                continue
+            }
+            try await store.update("\(request.id)") { known in
+                guard var kept = known, kept.request.answer == request.answer else { return nil }
+                kept.isDelivered = true
+                return kept
+            }
+        }
+        if let refusal { throw refusal }
+    }
+
+    /// - Returns: false if it must not go. A request tells the other member that the patient is
+    ///   treated here, so their objection stops it. An answer always goes.
+    private func send(_ entry: PatientRecordStore<Kept>.Entry, to member: Identifier) async throws
+        -> Bool
+    {
+        let (request, record) = (entry.value.request, entry.row.record)
+        let ground: Disclosure.Ground = request.answer == nil ? .agreement : .required
+        let disclosure = Disclosure(
+            [record], to: .person(member), at: member, for: .treat, on: ground, topic: record)
+        guard try sharing.disclosures.obstacle(to: entry.found, in: disclosure) == nil else {
+            return false
+        }
+        // A share's hand-over is logged once, and a grant with the share that gives it.
+        var isLogged = request.answer != .declined || request.custodian == access.member
+        if try await takesShares(member) {
+            guard
+                let shared = try await sharing.share(
+                    value: entry.row, with: member, for: .treat, on: ground)
+            else { return false }
+            try await ask(member, .sharedRequest, [shared])
+        } else {
+            try await ask(member, .request, request)
+            isLogged = request.answer == .granted
+        }
+        if !isLogged {
+            try await access.logHandOver(
+                of: record, about: entry.found.data.subject, to: member, for: .treat)
+        }
+        return true
+    }
+
+    /// A node of Cairn 0.5.0 would refuse the copy for ever.
+    private func takesShares(_ member: Identifier) async throws -> Bool {
+        do {
+            try await ask(member, .sharedRequest, [SharedValue]())
+            return true
+        } catch let error as NodeError where error.code == .notFound { return false }
+    }
+
+    /// - Parameter origin: the record that it was shared as.
+    private func take(_ sent: RecordsRequest, from member: Identifier, origin: Identifier?)
+        async throws
+    {
+        var request = sent
+        if request.custodian == access.member, request.grantee == member {
+            guard let person = try PeopleDirectory(state: access.state).person(request.requester),
+                person.member == member, !person.knownRoles.isDisjoint(with: Permissions.treating)
+            else { throw NodeError(.forbidden, "only a member's clinicians can request access") }
+            // The answer does not tell which records are Patients.
+            guard let found = try access.records.index.found(record: request.patient),
+                found.data.share == nil, try access.state.erasure(of: request.patient) == nil
+            else { return }
+            request.answer = nil
+            let known = try await add(
+                request, patient: request.patient, isVoid: found.row.type != "Patient",
+                origin: origin)
+            // The patient may decline at their home member. Only the ledger grants.
+            if sent.answer == .declined, known.grantee == member {
+                try await answer(known.id, .declined, isDelivered: true)
+            }
+        } else if let told = sent.answer,
+            try await store.get("\(request.id)")?.value.request.custodian == member
+        {
+            try await answer(request.id, told, isDelivered: true)
+        }
+    }
+}
+
+extension RecordsRequests: MemberCallHandler {
+    func answer(_ call: MemberCall) async throws -> (any Encodable)? {
+        switch PortalCall(rawValue: call.name) {
+        case .request: try await take(try call.question(), from: call.member, origin: nil)
+        case .sharedRequest:
+            if let shared = try call.question(as: [SharedValue].self).first,
+                let copy = try await sharing.receive(shared, from: call.member, in: store)
+            {
+                try await take(copy.value.request, from: call.member, origin: copy.row.record)
+            }
+        default: return nil
+        }
+        return true
+    }
+}
