@@ -2,7 +2,7 @@ import Foundation
 
 /// What documents promise about files.
 enum Documents {
-    static let entrances = ["README.md", "docs/design/architecture.md"]
+    static let entrances = ["README.md", "docs/README.md", "docs/design/architecture.md"]
     private static let roots = [
         "Sources/", "Tests/", "docs/", "Scripts/", "proto/", "Benchmarks/", ".ci/",
     ]
@@ -90,7 +90,7 @@ enum Documents {
             .filter { $0 != "dependency" && $0 != "---" }
     }
 
-    /// Files under docs that neither entrance links.
+    /// Files under docs that no entrance links.
     static func unlinked(_ paths: [String], linked: Set<String>) -> [Finding] {
         paths.filter { $0.hasPrefix("docs/") && !linked.contains($0) }.map {
             Finding(path: $0, line: 1, what: "is linked from no entrance: \(entrances)")
