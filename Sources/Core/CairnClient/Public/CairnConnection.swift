@@ -16,6 +16,11 @@ public struct CairnConnection: Sendable {
     private static let fhirJSON = "application/fhir+json"
 
     /// How requests are authenticated.
+    ///
+    /// ```swift
+    /// let person = CairnConnection.Credentials.wallet(path: "ada.wallet", passphrase: passphrase)
+    /// let script = CairnConnection.Credentials.bearerToken(token)
+    /// ```
     public struct Credentials: Sendable {
         fileprivate let load: @Sendable () throws -> CairnHTTPClient.Credentials
 
@@ -52,6 +57,11 @@ public struct CairnConnection: Sendable {
     }
 
     /// Stores a new resource and returns it with the id that the server assigned.
+    ///
+    /// ```swift
+    /// let patient = try FHIRResource(json: #"{"resourceType": "Patient", "gender": "female"}"#)
+    /// let id = try await cairn.create(patient).id
+    /// ```
     public func create(_ resource: FHIRResource) async throws -> FHIRResource {
         let request = ClientRequest(
             .post, "/fhir" + Self.path(resource.resourceType),
@@ -70,6 +80,11 @@ public struct CairnConnection: Sendable {
     }
 
     /// Returns the resources that match a search, following the result's pages.
+    ///
+    /// ```swift
+    /// let results = try await cairn.search(
+    ///     "Observation", parameters: [("patient", "123"), ("date", "ge2024")], limit: 20)
+    /// ```
     ///
     /// - Parameters:
     ///   - parameters: FHIR search parameters, not percent-encoded. A name can repeat.
