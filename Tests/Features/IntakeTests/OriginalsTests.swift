@@ -267,8 +267,7 @@ import Testing
         #expect(try await stage.status(of: genome.file) == [404, 404, 404])
         let copy = try await file(of: document, stage)
         #expect(try await stage.status(of: copy) == [200, 404, 200])
-        let served = try await stage.ben.get("/fhir/\(copy)").json.at("data") ?? ""
-        let lines = String(decoding: Base64.decode(served) ?? [], as: UTF8.self)
+        let lines = try await stage.ben.get("/fhir/\(copy)").text
         #expect(lines.contains("1\t100\t.\tA\tG") && !lines.contains("Okafor"), "\(lines)")
         let variants = try await stage.ben.get("/api/v1/patients/ben/variants")
         #expect(variants.shows(#""position":100"#, "heterozygous") && !variants.shows("Okafor"))
