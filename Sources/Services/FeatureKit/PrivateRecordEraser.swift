@@ -1,4 +1,4 @@
-import Contracts
+package import Contracts
 package import LedgerCore
 package import LedgerRuntime
 import NodeSupport
