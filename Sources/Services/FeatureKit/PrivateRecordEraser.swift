@@ -1,6 +1,6 @@
 package import Contracts
 package import LedgerCore
-package import LedgerRuntime
+import LedgerRuntime
 import NodeSupport
 package import RecordStore
 import Synchronization
