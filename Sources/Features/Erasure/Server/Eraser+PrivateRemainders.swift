@@ -3,6 +3,7 @@ import Contracts
 import FeatureKit
 import LedgerCore
 import LedgerRuntime
+import NodeSupport
 import RecordStore
 
 /// Names the private records that follow erased ones, and that this node cannot erase yet.
