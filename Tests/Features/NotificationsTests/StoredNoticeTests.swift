@@ -107,7 +107,9 @@ extension SubscriptionTests {
         #expect(left.contains("\(id)") && left.allSatisfy { Identifier(hex: $0) != nil })
     }
 
-    @Test func anErasedPatientsSubscriptionsDoNotComeBackWithABackup() async throws {
+    /// A backup that is away during the erasure gets no receipt; the new keys alone tell of it.
+    @Test(arguments: [false, true])
+    func anErasedPatientsSubscriptionsDoNotComeBackWithABackup(isAway: Bool) async throws {
         let folder = try TestFolder()
         var test = try await TestNode(folder.path + "/node")
         let hospital = try SharingParty(test.node, test.caller)
@@ -131,13 +133,14 @@ extension SubscriptionTests {
             ).run(passphrase: "long", cost: .minimum)
         }
         try backUp(to: "/old")
+        let old = folder.path + (isAway ? "/away" : "/old")
+        if isAway { try FileManager.default.moveItem(atPath: folder.path + "/old", toPath: old) }
         try await hospital.erase(patient)
         try backUp(to: "/new")
         try await test.stop()
 
         let directory = DataDirectory(folder.path + "/restored")
-        _ = try Restore(from: folder.path + "/old", keys: keys, to: directory)
-            .run(passphrase: "long")
+        _ = try Restore(from: old, keys: keys, to: directory).run(passphrase: "long")
         test = try await TestNode(directory.path)
         #expect(test.node.subscriptions.ids == others.sorted())
         #expect(try FileSystem.names(in: directory.notices) == others.map { "\($0)" }.sorted())

@@ -17,11 +17,17 @@ extension Subscriptions {
         try FileSystem.write([], to: restored(folder), mode: 0o600)
     }
 
+    /// Whether records of the backup are gone: by a receipt that the restore has replayed, or
+    /// because newer keys lack them. The backup's ledger knows nothing of an erasure since.
+    func hasLostRecords() throws -> Bool {
+        try access.records.index.lost.count > 0
+            || !ReceiptFolder(path: access.directory.erasures).readRestored().isEmpty
+    }
+
     /// Whether a restored one is about a Patient, or of a patient, whom this node no longer has.
-    /// The backup's ledger knows nothing of an erasure since; only the keys are gone.
     func hasLostItsPatient(_ kept: WireSubscription) throws -> Bool {
         let index = access.records.index
-        guard index.lost.count > 0, !kept.once else { return false }
+        guard !kept.once else { return false }
         if let subject = Identifier(kept.subject) {
             return try !index.found(ofSubject: subject).contains { $0.row.type == "Patient" }
         }

@@ -73,8 +73,9 @@ package final class Subscriptions: Sendable {
         await retries.attempt("load", load)
         let marker = Subscriptions.restored(access.directory.notices)
         guard FileSystem.exists(marker) else { return }
+        let isPartial = try hasLostRecords()
         for (id, entry) in entries.withLock({ $0 }) {
-            if try hasLostItsPatient(entry.kept) { try end(id) }
+            if isPartial, try hasLostItsPatient(entry.kept) { try end(id) }
             try change(id, saves: true) { $0.kept.beginAgain() }
         }
         try FileSystem.remove(marker)
