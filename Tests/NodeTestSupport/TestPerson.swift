@@ -70,6 +70,10 @@ struct TestPerson: Sendable {
         request.method = HTTPMethod(rawValue: method)
         request.headers = HTTPHeaders(fields.map { ($0.name, $0.value) })
         request.headers.add(name: "connection", value: "close")
+        // The shared client refuses what gzip has shrunk over 25 times, such as a long access log.
+        if !request.headers.contains(name: "accept-encoding") {
+            request.headers.add(name: "accept-encoding", value: "identity")
+        }
         request.body = body.map { .bytes(ByteBuffer(bytes: $0)) }
         let response = try await HTTPClient.shared.execute(request, timeout: .seconds(120))
         let reply = TestReply(

@@ -269,8 +269,7 @@ import Testing
         #expect(try await searching.qido("studies?PatientName=*rg").count == 1)
         #expect(try await reading.get(ct.path(1) + "/frames/1").status == 200)
         let log = try await TestNetwork.value("the read is in the access log") {
-            let reply = try await ada.get(
-                "/fhir/AuditEvent?patient=ada&_count=500", headers: ["accept-encoding": "identity"])
+            let reply = try await ada.get("/fhir/AuditEvent?patient=ada&_count=500")
             return reply.shows("\(reading.id)") ? reply : nil
         }
         #expect(!log.shows("\(searching.id)"))

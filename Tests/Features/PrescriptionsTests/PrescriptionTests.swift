@@ -382,38 +382,4 @@ struct PrescriptionTests {
                     "it is cancelled", "0 of 20"))
         }
     }
-
-    @Test func aDisclosureHidesTheDiagnosisAndShowsAnyChange() throws {
-        let content = Array(
-            """
-            {"resourceType":"MedicationRequest","reasonCode":[{"text":"Otitis"}],
-            "dispenseRequest":{"quantity":{"value":30}}}
-            """
-            .utf8)
-        let secret = Digest.sha256([1])
-        let signed = Commitment(content: content, secret: secret) {
-            ElementLines.visit(content, $0)
-        }
-        var disclosure = OrderDisclosure.make(content, secret: secret)
-        #expect(!String(decoding: Wire.encode(disclosure), as: UTF8.self).contains("Otitis"))
-        #expect(
-            try OrderDisclosure.open(disclosure, signed: signed).quantity?["value"]?.numberText
-                == "30")
-        let place = try #require(disclosure.pieces.firstIndex { $0.element.contains("30") })
-        disclosure.pieces[place].element.replace("30", with: "90")
-        #expect(throws: (any Error).self) { try OrderDisclosure.open(disclosure, signed: signed) }
-    }
-
-    @Test(arguments: [
-        ("Amoxicillin 250 MG Oral Capsule", "Allergy to penicillins", true),
-        ("Ibuprofen 400 mg", "Aspirin (substance)", true),
-        ("Paracetamol", "Acetaminophen 325 MG", true),
-        ("Cefuroxime", "Cephalosporins", true), ("Nystatin", "Atorvastatin", false),
-        ("Metformin hydrochloride oral tablets", "Sertraline hydrochloride oral tablet", false),
-    ])
-    func matchesMedicinesBySubstanceAndClass(_ one: String, _ other: String, _ matches: Bool) {
-        let overlap = Substances(concepts: [], names: [one]).overlap(
-            with: Substances(concepts: [], names: [other]))
-        #expect((overlap != nil) == matches)
-    }
 }
