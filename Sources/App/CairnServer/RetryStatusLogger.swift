@@ -1,3 +1,4 @@
+package import CairnClient
 import FeatureKit
 import Logging
 import NodeSupport
@@ -37,3 +38,6 @@ struct RetryStatusLogger {
         }
     }
 }
+
+extension ClientError: LoggableError {}
+extension PeerError: LoggableError {}

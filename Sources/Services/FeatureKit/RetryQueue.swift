@@ -101,7 +101,7 @@ package final class RetryQueue<Job: Hashable & Sendable>: RetryStatusSource {
             return nil
         } catch {
             guard !Task.isCancelled else { return nil }
-            let reason = Self.reason(error)
+            let reason = error.loggedReason
             return state.withLock { state in
                 let earlier = state.failing[job]
                 let pause = min(
@@ -112,13 +112,6 @@ package final class RetryQueue<Job: Hashable & Sendable>: RetryStatusSource {
                 return pause
             }
         }
-    }
-
-    /// An error in words for the log, without the values that it quotes and the ids of resources.
-    private static func reason(_ error: any Error) -> String {
-        ((error as? NodeError)?.message ?? "\(error)")
-            .replacing(/"(?:[^"\\]|\\.)*"/, with: "\"…\"")
-            .replacing(/([A-Z][a-z][A-Za-z]+)[\/?][A-Za-z0-9_][^\s,;)]*/) { "\($0.1)/…" }
     }
 
     package var status: RetryStatus {

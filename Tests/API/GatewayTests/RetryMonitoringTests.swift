@@ -1,9 +1,12 @@
+import CairnClient
 @testable import CairnServer
 import FeatureKit
 import Foundation
 import HTTPKit
 import Logging
+import NIOCore
 import NodeSupport
+import SearchIndex
 import Testing
 
 @Suite struct RetryMonitoringTests {
@@ -49,6 +52,23 @@ import Testing
             for _ in 0..<2 { logger.tell() }
             try await expectGauges(jobs: 0, failures: 4)
             #expect(try lines().dropFirst(2).map { $0.contains("no job fails any more") } == [true])
+        }
+    }
+
+    @Test func aReasonNamesTheCauseAndNoContent() async {
+        struct Unknown: Error { let content = ["secret"] }
+        let queue = RetryQueue<Int>("letters", FeatureServices())
+        let causes: [(any Error, String)] = [
+            (IOError(errnoCode: ECONNREFUSED, reason: "connect"), "Connection refused"),
+            (PeerError.unreachable(server: "b:1", cause: "no route"), "from b:1: no route"),
+            (IndexError.full, IndexError.full.description),
+            (Unknown(), "Unknown"),
+            (CocoaError(.fileReadCorruptFile, userInfo: ["value": "secret"]), "CocoaError"),
+        ]
+        for (error, cause) in causes {
+            await queue.attempt(0) { throw error }
+            let reason = queue.status.lastError ?? ""
+            #expect(reason.contains(cause) && !reason.contains("secret"), "\(reason)")
         }
     }
 }

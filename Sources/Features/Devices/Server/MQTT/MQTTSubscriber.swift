@@ -14,7 +14,7 @@ import Synchronization
 final class MQTTSubscriber: PrimaryWorker, HealthSource {
     private typealias Connection = NIOAsyncChannel<ByteBuffer, ByteBuffer>
 
-    private struct Refusal: Error, CustomStringConvertible {
+    private struct Refusal: LoggableError, CustomStringConvertible {
         let description: String
     }
 

@@ -1,3 +1,4 @@
+import FeatureKit
 import HL7v2Parser
 import NIOCore
 import NIOPosix
@@ -8,7 +9,7 @@ typealias MLLPChannel = NIOAsyncChannel<ByteBuffer, ByteBuffer>
 /// One connection to an MLLP receiver.
 package struct MLLPClient {
     /// The receiver closed the connection, or was silent for too long.
-    package struct Unanswered: Error, CustomStringConvertible {
+    package struct Unanswered: LoggableError, CustomStringConvertible {
         package let description = "the receiver sent no acknowledgement"
     }
 

@@ -31,7 +31,7 @@ package struct ResultSender: Service {
     /// Blocks without a report that a restart may have to read again.
     private static let unsavedBlocksMax: UInt64 = 1_000
 
-    private struct Rejected: Error, CustomStringConvertible {
+    private struct Rejected: LoggableError, CustomStringConvertible {
         let description = "the receiver rejected the message"
     }
 

@@ -1,0 +1,47 @@
+package import ChainStore
+package import KeyValue
+package import LedgerCore
+package import NodeSupport
+package import Ordering
+package import SearchIndex
+package import Vault
+
+/// An error whose text holds no content of a record, so that a `RetryQueue` may log it.
+package protocol LoggableError: Error {
+    /// The cause, in one line.
+    var message: String { get }
+}
+
+extension LoggableError where Self: CustomStringConvertible {
+    /// The error's description.
+    package var message: String { description }
+}
+
+extension ChainLogError: LoggableError {}
+extension DiskError: LoggableError {}
+extension ErasurePending: LoggableError {}
+extension IndexError: LoggableError {}
+extension KeyValueError: LoggableError {}
+extension LedgerStoreError: LoggableError {}
+extension MalformedBytes: LoggableError {}
+extension NodeError: LoggableError {}
+extension OrderingError: LoggableError {}
+extension PeerRefusal: LoggableError {}
+extension VaultError: LoggableError {}
+
+extension Error {
+    /// The cause in words for the log, without quoted values and the ids of resources.
+    ///
+    /// Most errors give only their type and case, since a decoder's may repeat its input. Those of
+    /// SwiftNIO describe sockets and TLS.
+    var loggedReason: String {
+        let isOfNIO = String(reflecting: type(of: self)).hasPrefix("NIO")
+        guard let text = (self as? any LoggableError)?.message ?? (isOfNIO ? "\(self)" : nil) else {
+            let mirror = Mirror(reflecting: self)
+            guard mirror.displayStyle == .enum else { return "\(type(of: self))" }
+            return "\(type(of: self)).\(mirror.children.first?.label ?? "\(self)")"
+        }
+        return text.replacing(/"(?:[^"\\]|\\.)*"/, with: "\"…\"")
+            .replacing(/([A-Z][a-z][A-Za-z]+)[\/?][A-Za-z0-9_][^\s,;)]*/) { "\($0.1)/…" }
+    }
+}
