@@ -39,11 +39,14 @@ struct ClaimDisclosureTests {
         }
     }
 
-    private func checkEligibility(_ service: String, _ stage: Stage) async throws -> Int {
+    private func checkEligibility(_ service: String, of patient: String = "41", _ stage: Stage)
+        async throws -> Int
+    {
         try await stage.clerk.status(
             "/fhir/CoverageEligibilityRequest/$submit",
             """
-            {"resourceType":"CoverageEligibilityRequest","patient":{"reference":"Patient/41"},\
+            {"resourceType":"CoverageEligibilityRequest",\
+            "patient":{"reference":"Patient/\(patient)"},\
             "insurer":{"display":"Meridian"},"item":[{"productOrService":{"text":"\(service)"}}]}
             """)
     }
@@ -210,7 +213,7 @@ struct ClaimDisclosureTests {
         let billed = try await stage.submit(Stage.claim(Stage.line("SPIROMETRY", "1")))
         var objection = ConsentDraft()
         objection.forbids = true
-        try await stage.patientSigns(objection)
+        let signed = try await stage.patientSigns(objection)
         try await stage.network.eventually("the insurer signs for all its copies") {
             try stage.shares().allSatisfy { !$0.receipt.isEmpty }
         }
@@ -224,6 +227,14 @@ struct ClaimDisclosureTests {
         #expect(try await checkEligibility("MRI", stage) == 403)
         let policy = #"{"patient":"Patient/41","insurer":"Meridian","plan":"silver"}"#
         #expect(try await stage.clerk.status("/api/v1/policies", policy) == 403)
+
+        // An objection that a restore has lost may be any patient's.
+        try await stage.hospital.put("Patient", "other", #","name":[{"family":"Ibe"}]"#)
+        #expect(try await checkEligibility("MRI", of: "other", stage) == 200)
+        stage.hospital.node.access.shares.lose(signed, true)
+        #expect(try await checkEligibility("MRI", of: "other", stage) == 503)
+        #expect(try await stage.officer.get(billed.path).shows("bill-unconfirmed"))
+        stage.hospital.node.access.shares.lose(signed, false)
 
         try await stage.network.stop(stage.hospital)
         let unconfirmed = try await stage.officer.get(billed.path)

@@ -296,6 +296,7 @@ extension InsuranceService {
         async throws
     {
         guard !isOwn(insurer) else { return }
+        try disclosures.requireAllObjections()
         var receipt = WireAccessReceipt()
         (receipt.atMs, receipt.member) = (clock(), insurer)
         (receipt.purpose, receipt.rule) = (PurposeOfUse.hpaymt.rawValue, AccessStep.order.rawValue)

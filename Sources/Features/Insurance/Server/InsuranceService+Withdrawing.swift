@@ -63,6 +63,7 @@ extension InsuranceService {
         guard isOwn(entry.member), Identifier(entry.insurer) == asker,
             let record = try Identifier(entry.record).flatMap(records.index.found(record:))
         else { throw Self.missing(isPolicy: false) }
+        try disclosures.requireAllObjections()
         let stored = try await submitted(entry)
         let claim = try JSONDocument(parsing: stored.content).root
         let mayBillDrug = claim["prescription"] != nil || claim["supportingInfo"] != nil

@@ -46,6 +46,13 @@ extension Disclosures {
         return try step(found.data, by: person, for: purpose, under: rules) == .objection
     }
 
+    /// For what leaves without a share, and would be stopped by an objection.
+    ///
+    /// - Throws: `NodeError.unavailable` while one that was lost in a restore is in force.
+    package func requireAllObjections() throws {
+        try access.requireAllObjections(for: "automatic", atMs: access.clock())
+    }
+
     private func step(
         _ data: AccessedData, by caller: AccessCaller, for purpose: PurposeOfUse,
         under rules: [AccessRule]

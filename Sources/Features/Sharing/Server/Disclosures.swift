@@ -127,9 +127,7 @@ package final class Disclosures: Sendable {
         async throws -> [Digest]
     {
         guard !found.isEmpty else { return [] }
-        if wanted.ground != .required {
-            try access.requireAllObjections(for: "automatic", atMs: access.clock())
-        }
+        if wanted.ground != .required { try requireAllObjections() }
         let patient = try patients(subject).first
         var shares: [Digest] = []
         // Without a Patient, as at a pharmacy, terms can name only one record.
