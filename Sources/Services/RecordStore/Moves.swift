@@ -1,5 +1,6 @@
 package import FHIR
 package import LedgerCore
+import SearchIndex
 
 /// A write that files a record under another patient.
 package struct PlannedMove: Sendable {
@@ -22,12 +23,15 @@ extension Records {
     /// Of extensions that repeat the header of a genome's file.
     private static let genomePrefix = "urn:cairn:genome:"
 
+    /// The tag of the Provenance that a move leaves with the former patient.
+    package static let removalTag = (system: "urn:cairn:move", code: "removal")
+
     /// Whether a change of patient means that a record of this type was misfiled.
     package static func isMovable(_ type: String) -> Bool {
         !reassignable.contains(type) && FHIRDefinitions.shared.isResourceType(type)
     }
 
-    /// Has the author's reader check a write that changes a record's patient, other than by a merge.
+    /// Has the author's reader check a write that changes a record's patient, except by a merge.
     func checkMove(_ write: PlannedWrite, after before: Sidecar, _ planner: Planner) async throws {
         guard let former = before.patient, let patient = write.sidecar.patient, former != patient,
             write.sidecar.form == .fhirJSON, Self.isMovable(write.sidecar.type),
@@ -51,12 +55,38 @@ extension Records {
         return last
     }
 
+    /// The records that were moved from or to a patient, each with a version from before a move.
+    package func moves(ofSubjects subjects: [Identifier]) throws
+        -> [(now: FoundRecord, before: VersionRow)]
+    {
+        let tags: [TokenMatch] = [
+            .exact(system: Self.removalTag.system, code: Self.removalTag.code),
+            .exact(system: "urn:cairn:correction", code: "move"),
+        ]
+        let query = IndexQuery(
+            type: "Provenance",
+            clauses: [.token(parameter: "_tag", anyOf: tags), .subject(anyOf: subjects)],
+            limit: IndexLimits.pageRowsMax)
+        var moved: [Identifier: FoundRecord] = [:]
+        for note in try index.rows(query, in: .whole).map(\.row.record) {
+            for (type, id) in try references("entity", of: note) + references("target", of: note) {
+                guard Self.isMovable(type), let found = try index.found(type: type, fhirID: id),
+                    !found.row.deleted
+                else { continue }
+                moved[found.row.record] = found
+            }
+        }
+        return try moved.values.sorted { $0.row.record < $1.row.record }.flatMap { found in
+            try formerPatients(of: found).values.map { (found, $0) }
+        }
+    }
+
     /// Whether any version of one of this member's records was another patient's.
     package func wasMoved(_ record: FoundRecord) throws -> Bool {
         try !formerPatients(of: record).isEmpty
     }
 
-    /// The id of the Provenance which says that versions after a move still show the former patient.
+    /// The id of the Provenance that names the versions which still show the former patient.
     package static func cleanupID(of row: VersionRow, showing versions: Range<UInt32>) -> String {
         "move-\(row.record)-\(versions.lowerBound)-\(versions.upperBound)"
     }
@@ -89,7 +119,7 @@ extension Records {
         let isGenome = resource["extension"]?.elements.contains {
             $0["url"]?.string?.hasPrefix(Self.genomePrefix) == true
         }
-        // The newest version of another document says that it exists, although its file is withheld.
+        // Another document's newest version says that it exists, although its file is withheld.
         let isReplaced = row.type == "DocumentReference" && row.version < record.row.version
         guard row.type == "ImagingStudy" || isGenome == true || isReplaced else { return nil }
         for id in Attachments.ids(in: resource) {

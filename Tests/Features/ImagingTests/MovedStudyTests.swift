@@ -22,6 +22,8 @@ import Testing
         var ct = SampleCT(study: study, slices: slices, patient: "A-470011", name: "Lovelace^Ada")
         ct.attributes.set(.birthDate, .da, "18151210")
         ct.attributes.set(.accessionNumber, .sh, "ACC-7")
+        ct.attributes.set(.studyDescription, .lo, "Chest Lovelace")
+        ct.attributes.set(.seriesDescription, .lo, "LOVELACE, axial")
         ct.attributes.set(0x0020_4000, .lt, "Second scan of LOVELACE")
         ct.attributes.set(0x0029_1010, .ob, bytes: Array("Lovelace".utf8))
         return ct
@@ -67,7 +69,7 @@ import Testing
                 }
             }
             let history = try await ben.get("/fhir/_history?_count=200").text
-            #expect(Self.secrets.filter(history.contains) == [])
+            #expect((Self.secrets + ["LOVELACE"]).filter(history.contains) == [])
 
             // The modality sends the wrong header again: neither patient gets the file.
             #expect(try await doctor.stow([moved.file(2)]).status == 202)

@@ -32,7 +32,7 @@ struct Misfiling {
                 "OBR|1||\($0)|24326-1^Electrolytes^LN|||20260301100000+0100"
                     + String(repeating: "|", count: 18) + status,
                 "OBX|1|NM|2823-3^Potassium^LN||4.1|mmol/L|||||\(status)",
-                "NTE|1||Drawn from Ada Okafor",
+                "NTE|1||Drawn from Ada Okafor. Mrs Okafor was fasting",
             ]
         }
         return

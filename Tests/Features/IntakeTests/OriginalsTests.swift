@@ -30,6 +30,7 @@ import Testing
             for secret in ["Okafor", "A-470011", "Patient/ada", "ACC-", "VISIT-9", "Encounter/"] {
                 #expect(!gained.contains(secret), "\(secret)")
             }
+            try await aCorrectionFollowsItsMovedReport(stage)
             try await anErasureNamesWhatMayBeHers(stage)
         }
     }
@@ -129,6 +130,22 @@ import Testing
             try await stage.wait(until: clinic, has: false, [result, message.file])
             #expect(try await stage.ben.get(path).shows("NEW-1") == isChecked)
         }
+    }
+
+    private func aCorrectionFollowsItsMovedReport(_ stage: Misfiling) async throws {
+        let message = try await stage.load(Misfiling.results("ACC-8").utf8)
+        try await stage.move(try message.records.first("DiagnosticReport"))
+        let correction = Misfiling.results("ACC-8", status: "C").replacing("|4.1|", with: "|6.9|")
+        let reply = try await stage.doctor.send(
+            "POST", "/api/v1/imports", body: Array(correction.utf8))
+        let item = try #require(try reply.json.at("items.queue_id"), "\(reply.text)")
+        #expect(reply.shows("was moved"))
+        #expect(try await !stage.ada.get("/fhir/_history?_count=200").shows("6.9,"))
+        let replay = try await stage.doctor.post(
+            "/api/v1/intake/\(item)/replay", json: #"{"patient":"ben"}"#)
+        #expect(replay.shows("stored"), "\(replay.text)")
+        let result = try await stage.ben.get("/fhir/\(try message.records.first("Observation"))")
+        #expect(result.shows("6.9", "corrected"), "\(result.text)")
     }
 
     private func oneOfTwoReportsIsErased(_ stage: Misfiling) async throws {
@@ -308,7 +325,7 @@ import Testing
         func queue(_ patient: String) async throws -> String {
             let message = Misfiling.results("ACC-9")
                 .replacing("A-470011^^^&1.2.3&ISO^MR||Okafor^Ada||19800203", with: patient)
-                .replacing("Ada Okafor", with: "a vein")
+                .replacing("Ada Okafor. Mrs Okafor", with: "a vein. She")
             let reply = try await stage.doctor.send(
                 "POST", "/api/v1/imports", body: Array(message.utf8))
             return try #require(try reply.json.at("items.queue_id"), "\(reply.text)")

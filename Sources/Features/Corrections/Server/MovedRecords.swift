@@ -69,9 +69,11 @@ struct MovedRecords: MoveRule {
         let entities = rows.map {
             JSONObject(["role": "removal", "what": JSONObject.reference($0.reference)])
         }
+        let tag = JSONObject.coding(Records.removalTag.system, Records.removalTag.code)
         return .putting(
             "Provenance", id: "\(Self.removalPrefix)\(rows[0].record)-\(rows[0].version)",
             JSONObject([
+                "meta": JSONObject(["tag": [tag]]),
                 "target": [JSONObject.reference(patient.reference)], "recorded": now,
                 "activity": JSONObject.concept(Correction.system, "removal", "Filed by mistake"),
                 "agent": [JSONObject(["who": author])], "entity": entities,
@@ -141,7 +143,8 @@ struct MovedRecords: MoveRule {
         ]
     }
 
-    /// Whether another member may still have the record or its files as the former patient's.
+    /// Whether another member, or the system that sent it, may still take the record for the
+    /// former patient's.
     private func needsRemoval(_ row: VersionRow, from former: Identifier, since height: UInt64)
         throws -> Bool
     {
@@ -151,6 +154,9 @@ struct MovedRecords: MoveRule {
         }
         guard !removals.contains(where: { $0.row.fhirID.hasPrefix(Self.removalPrefix) }) else {
             return false
+        }
+        if try records.provenances("target", row).contains(where: \.row.isImportNote) {
+            return true
         }
         let now = access.clock()
         return try access.shares.given { !$0.isOver(atMs: now) }.contains {

@@ -38,6 +38,7 @@ struct Reassignment {
     ]
     /// A shorter number in a text may be a dose or a result.
     private static let numberLengthMin = 6
+    private static let familyLengthMin = 3
     private static let withheld =
         "Withheld when this record was moved, because it may name another patient. Check the file "
         + "at its source, and add it again."
@@ -45,15 +46,17 @@ struct Reassignment {
     /// How a text may name the wrong Patient, and not the right one.
     static func words(of wrong: JSONView, besides right: JSONView?) -> [String] {
         let own = right.map(words(of:)) ?? []
-        return words(of: wrong).filter { word in !own.contains { $0.contains(word) } }.sorted()
+        return words(of: wrong).filter { word in !own.contains { $0.contains(word) } }
+            .sorted { ($0.count, $0) > ($1.count, $1) }
     }
 
-    /// How a text may name a Patient: by the full name, or by a number.
+    /// How a text may name a Patient: by the full name, the family name or a number.
     private static func words(of patient: JSONView) -> Set<String> {
         let names = patient.items("name").flatMap { name -> [String] in
             guard let family = name["family"]?.string, let given = name.items("given").first?.string
             else { return [] }
             return ["\(given) \(family)"] + [" ", ", ", "^"].map { family + $0 + given }
+                + (family.count >= familyLengthMin ? [family] : [])
         }
         let numbers = patient.items("identifier").compactMap { $0["value"]?.string }
         return Set(
@@ -101,8 +104,14 @@ struct Reassignment {
         earlier.map { value?.string.map($0.contains) == true } ?? true
     }
 
-    private func redacted(_ text: String) -> String {
-        words.reduce(text) { $0.replacing($1, with: "[removed]") }
+    private func redacted(_ text: String) -> String { redacted(text, isTerm: false) }
+
+    /// A family name alone goes only as a whole word, and stays in a term: Parkinson's disease.
+    private func redacted(_ text: String, isTerm: Bool) -> String {
+        let rest = words.filter { !$0.allSatisfy(\.isLetter) }
+            .reduce(text) { $0.replacing($1, with: "[removed]") }
+        guard !isTerm, words.contains(where: rest.contains) else { return rest }
+        return rest.replacing(/\p{L}+/) { words.contains(String($0.0)) ? "[removed]" : $0.0 }
     }
 
     /// An Attachment with its content inline. Only plain text can be searched for the patient.
@@ -134,7 +143,9 @@ struct Reassignment {
     }
 
     /// An object without what it loses, and whether that was one of its own references.
-    private func members(of view: JSONView) throws -> (object: JSONObject, hasLost: Bool) {
+    private func members(of view: JSONView, in element: String = "") throws
+        -> (object: JSONObject, hasLost: Bool)
+    {
         if view["contentType"] != nil, let data = view["data"]?.string {
             return (attachment(view, data: data), false)
         }
@@ -144,18 +155,21 @@ struct Reassignment {
             else { continue }
             if value.kind == .object {
                 if isNumber(value, in: name) { continue }
-                let kept = try object(value)
+                let kept = try object(value, in: name)
                 hasLost = hasLost || kept == nil
                 result.add(name, kept?.object)
             } else if value.kind == .array, value.elements.allSatisfy({ $0.kind == .object }) {
                 // An extension or a diagnosis says nothing without its reference; a note does.
-                let kept = try value.elements.filter { !isNumber($0, in: name) }.compactMap(object)
+                let kept = try value.elements.filter { !isNumber($0, in: name) }
+                    .compactMap { try object($0, in: name) }
                     .filter { !$0.object.isEmptyJSON && (!$0.hasLost || name == "note") }
                 result.add(name, kept.map(\.object))
             } else if Self.texts.contains(name), let text = value.string,
                 view["url"]?.string?.hasPrefix("urn:cairn:") != true
             {
-                result.add(name, redacted(text))
+                // A CodeableConcept's text and a Coding's display are terms.
+                let isTerm = name == "text" && element != "note" || view["code"]?.string != nil
+                result.add(name, redacted(text, isTerm: isTerm))
             } else {
                 result.add(name, value)
             }
@@ -177,7 +191,9 @@ struct Reassignment {
     }
 
     /// `nil` for a reference to a record that stays with the wrong patient.
-    private func object(_ view: JSONView) throws -> (object: JSONObject, hasLost: Bool)? {
+    private func object(_ view: JSONView, in element: String) throws
+        -> (object: JSONObject, hasLost: Bool)?
+    {
         guard let text = view["reference"]?.string,
             case .relative(let type, let id, _) = ReferenceTarget(text),
             !moving.contains("\(type)/\(id)"),
@@ -185,7 +201,7 @@ struct Reassignment {
             try subject != patient.flatMap({ try index.subject(of: $0.record) }),
             isEarlier(view["reference"]),
             earlier == nil || subject == wrong
-        else { return try members(of: view) }
+        else { return try members(of: view, in: element) }
         guard type == "Patient", subject == wrong, let patient else { return nil }
         return (.reference(patient.reference), false)
     }

@@ -103,6 +103,7 @@ struct MessageTransaction {
         guard let patient = context.existing else { return [:] }
         let subjects = try reader.subjects(mergedInto: patient)
         var (stored, taken) = ([Int: Stored](), Set<Identifier>())
+        let moved = try await MovedCandidates(message, subjects, reader)
         func unclaimed(_ draft: Draft, _ values: [String], onlyOpen: Bool = false) async throws
             -> [Stored]
         {
@@ -124,7 +125,10 @@ struct MessageTransaction {
                 let version = try await reader.read(type: draft.type, id: found.row.fhirID)
                 candidates.append((version.row, try FHIRValue(version)))
             }
+            let known = taken.union(candidates.map(\.row.record))
             return candidates
+                + moved.all(of: draft.type, withAnyOf: values, onlyOpen: onlyOpen)
+                .filter { !known.contains($0.row.record) }
         }
         for (index, draft) in message.drafts.enumerated() {
             let candidates = try await unclaimed(draft, draft.identifierValues)
@@ -148,6 +152,7 @@ struct MessageTransaction {
                 taken.insert(candidates[match].row.record)
             }
         }
+        try moved.requireHere(stored.values.map(\.row))
         return stored
     }
 }

@@ -33,7 +33,8 @@ extension DICOMFile {
             let first = dataSet.elements.first?.extent.lowerBound
         else { return nil }
         var source = bytes
-        blank(dataSet, in: &source, words: identifyingWords, isWhole: false)
+        let words = Self.identifyingWords { dataSet[$0].map { bytes[$0.range] } }
+        blank(dataSet, in: &source, words: words, isWhole: false)
         var writer = DICOMWriter(
             syntax: syntax == .deflated ? .explicitLittleEndian : syntax,
             isExplicit: ValueRepresentation(bytes[first + 4], bytes[first + 5]) != nil)
@@ -58,12 +59,22 @@ extension DICOMFile {
         return writer.file(sopClass: text(.sopClass) ?? "", instance: text(.sopInstance) ?? "")
     }
 
+    /// A text with the words overwritten that ``refiled(for:)`` overwrites in a file.
+    ///
+    /// - Parameter value: gives the attributes of the former patient.
+    package static func blanking(_ text: String, of value: (DICOMTag) -> String?) -> String {
+        var bytes = Array(text.utf8)
+        for word in identifyingWords({ value($0).map { ArraySlice($0.utf8) } }) {
+            overwrite(word, in: &bytes, bytes.indices)
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
     /// The parts of the patient's name, the id, the birth date and the accession number.
-    private var identifyingWords: [[UInt8]] {
-        [DICOMTag.patientName, .patientID, .birthDate, .accessionNumber]
-            .compactMap { dataSet[$0] }
-            .flatMap { bytes[$0.range].split { $0 == 0x5e || $0 == 0x3d }.map(\.trimmed) }
-            .filter { $0.count >= Self.wordLengthMin }.map { $0.map(Self.lowercase) }
+    private static func identifyingWords(_ value: (DICOMTag) -> ArraySlice<UInt8>?) -> [[UInt8]] {
+        [DICOMTag.patientName, .patientID, .birthDate, .accessionNumber].compactMap(value)
+            .flatMap { $0.split { $0 == 0x5e || $0 == 0x3d }.map(\.trimmed) }
+            .filter { $0.count >= wordLengthMin }.map { $0.map(lowercase) }
     }
 
     /// Overwrites in place, so that the lengths of sequences stay right.

@@ -59,8 +59,14 @@ extension DICOMImporter: Refiler {
             sizeBytes += instance.sizeBytes
         }
         let isWhole = added.count == parts.count
+        // After the first batch, the study's attributes are the new patient's.
+        let former = study.attributes[.patientID] == patient[.patientID] ? nil : study.attributes
         parts += study.json.extensions(Attributes.url).map {
-            ($0, study.attributes.refiled(for: patient).asExtension)
+            ($0, study.attributes.blanking(former).refiled(for: patient).asExtension)
+        }
+        for series in study.json.items("series") {
+            let attributes = Attributes(keptIn: series).blanking(former)
+            parts += series.extensions(Attributes.url).map { ($0, attributes.asExtension) }
         }
         let replaced = try study.json.replacing(parts)
         var next = replaced.dropping("identifier", "note", "text")
@@ -124,6 +130,16 @@ extension DICOMImporter: Refiler {
 }
 
 extension Attributes {
+    /// With a former patient's name and numbers overwritten in the descriptions, as in the files.
+    fileprivate func blanking(_ former: Attributes?) -> Attributes {
+        var next = self
+        for tag in [DICOMTag.studyDescription, .seriesDescription, 0x0018_1030] {
+            guard let former, let text = self[tag] else { continue }
+            next.set(tag, .lo, [DICOMFile.blanking(text) { former[$0] }])
+        }
+        return next
+    }
+
     /// Those of a study, for another patient.
     fileprivate func refiled(for patient: [DICOMTag: String]) -> Attributes {
         var next = keeping(Set(byTag.keys.filter { !DICOMFile.isIdentifying($0) }))
