@@ -172,7 +172,7 @@ let features = [
         "Portal",
         uses: ["AuditReports", "FHIROperations", "MemberCalls", "Notifications", "Sharing"],
         [.assets]),
-    Feature("KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests]),
+    Feature("KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests], settings: unoptimised),
     Feature(
         "Care", uses: ["Directory", "PatientIdentity"], [.assets, .tests], settings: unoptimised),
     Feature("SupplyChain", uses: ["EPCIS", "MemberCalls"], [.contract, .assets, .tests]),
@@ -286,7 +286,7 @@ let api: [Target] = [
     target(.api, "RecordsCLI", ["CLIKit", "FHIRPath", "FHIRXML"]),
     target(.api, "AdminCLI", ["CQREncode", "RecordsCLI"], settings: unoptimised),
     target(.api, "SignIn", ["ConsoleKit"], settings: unoptimised),
-    target(.api, "Console", ["LedgerAPI", "SignIn"]),
+    target(.api, "Console", ["LedgerAPI", "SignIn"], settings: unoptimised),
     target(.api, "Gateway", ["Console", lifecycle]),
 ]
 

@@ -43,8 +43,9 @@ import Testing
         ],
     ]
 
-    private static let usual = [["ledger"], ["load"], ["read"], ["vault-small"]]
+    private static let usual = [["ledger"], ["vault-small"]]
     private static let soaked = [
+        ["load"], ["read"],
         ["ledger", "--prefill", "5000"], ["catchup"], ["submit"], ["submit", "--single"],
         ["read", "--ledger"], ["vault-put"], ["vault-get"], ["vault-repair"], ["file"],
         ["vault-share"], ["vault-erase"], ["receipts"], ["decision"], ["timing"],

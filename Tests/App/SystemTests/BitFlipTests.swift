@@ -48,7 +48,7 @@ struct BitFlipTests {
             let files = try node.files(target.folder, suffix: target.suffix)
                 .filter { try !node.read($0).isEmpty }
             let times = target.times
-            for await item in Soak.cases(usual: times / 10, long: times * 100, seconds: 20) {
+            for await item in Soak.cases(usual: max(times / 20, 1), long: times * 100, seconds: 20) {
                 var random = item.random
                 let file = try #require(files.randomElement(using: &random))
                 let data = target.data(try node.read(file).count)
@@ -72,7 +72,7 @@ struct BitFlipTests {
         for file in try node.files("chain") {
             let size = try node.read(file).count
             let offsets = (Array(0..<64) + Array(size - 64..<size)).shuffled(using: &random)
-            for offset in offsets.prefix(Soak.times(8, long: offsets.count)) {
+            for offset in offsets.prefix(Soak.times(4, long: offsets.count)) {
                 let flip = Flip(
                     file: file, offset: offset, bit: UInt8.random(in: 0..<8, using: &random))
                 try await expect(flip, target, node, "CAIRN_SEED=\(random.seed)", node.inspect)

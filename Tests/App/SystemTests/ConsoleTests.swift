@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// The console in headless Chromium, against a real node process.
@@ -142,7 +143,8 @@ struct ConsoleTests {
     @Test func everyScreenAndTheme() async throws {
         let console = try await ConsoleBench.start("screens")
         let browser = try await console.browser(width: 1_600)
-        for (width, isDark) in [(360, false), (360, true), (1_600, false), (1_600, true)] {
+        let others = Soak.isOn ? [(360, false), (1_600, true)] : []
+        for (width, isDark) in [(360, true), (1_600, false)] + others {
             try await browser.become(width: width, isDark: isDark)
             try await Self.look(console, browser, width: width, isDark: isDark)
         }

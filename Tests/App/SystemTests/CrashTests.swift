@@ -12,7 +12,7 @@ struct CrashTests {
         for await item in Soak.cases(usual: 1, long: 100, seconds: 200) {
             var random = item.random
             var load = try KilledLoad(&random)
-            try await load.run(rounds: Soak.times(3, long: 6))
+            try await load.run(rounds: Soak.times(2, long: 6))
         }
     }
 

@@ -52,7 +52,7 @@ struct DemoTests {
         withExtendedLifetime(folder) {}
     }
 
-    @Test(.enabled(if: runsEtcd, "etcd is not installed"))
+    @Test(.soak, .enabled(if: runsEtcd, "etcd is not installed"))
     func onEtcdItSurvivesTheFounderAndAnEtcdAndRestarts() async throws {
         let folder = try TempFolder("demo")
         let first = try await RunningDemo(in: folder, usingEtcd: true)
@@ -75,7 +75,6 @@ struct DemoTests {
         #expect(stopped.exit == 0, "\(stopped)")
         #expect((members.map(\.pid) + etcd.map(\.pid)).allSatisfy { kill($0, 0) != 0 })
 
-        guard Soak.isOn else { return }
         // On other ports, and the founder must catch up before it can write.
         let second = try await RunningDemo(in: folder, usingEtcd: true)
         #expect(try await patientCounts(second.report) == patients)

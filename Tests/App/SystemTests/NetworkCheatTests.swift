@@ -2,6 +2,7 @@ import ChainStore
 import Foundation
 import KeyValue
 import LedgerCore
+import TestSupport
 import Testing
 
 /// A node that orders and shows two histories, and a node whose state was altered: both as
@@ -50,7 +51,7 @@ struct NetworkCheatTests {
 
     /// The hospital goes on from a copy of its own data: `after` blocks in one history, `instead`
     /// in the other.
-    @Test(arguments: [(3, 1), (1, 4), (2, 2)])
+    @Test(arguments: [(3, 1)] + (Soak.isOn ? [(1, 4), (2, 2)] : []))
     func twoHistoriesAreCaughtWithEvidenceThatOthersCanCheck(
         _ after: Int, _ instead: Int
     ) async throws {

@@ -24,22 +24,21 @@ struct ConsortiumFailoverTests {
         try await workload.run {
             try await workload.progress(at: network.members)
             for round in 0..<Soak.times(1, long: 5) {
-                for victim in network.members {
+                // The short version kills the founder and etcd's leader.
+                for victim in network.members.prefix(Soak.times(1, long: 3)) {
                     let height = try await victim.head().height
                     try await victim.kill()
                     try await resumes(after: victim.name, at: network.members.filter(\.isRunning))
-                    if Soak.isOn || victim === network.members[0] {
-                        try await Network.eventually("only peers have its next block") {
-                            let oldest = try await network.etcd.oldestBatch()
-                            // It may have had a few more blocks by the time it died.
-                            return (oldest ?? .max > height + 20, "round \(round): \(oldest ?? 0)")
-                        }
+                    try await Network.eventually("only peers have its next block") {
+                        let oldest = try await network.etcd.oldestBatch()
+                        // It may have had a few more blocks by the time it died.
+                        return (oldest ?? .max > height + 20, "round \(round): \(oldest ?? 0)")
                     }
                     try await victim.start()
                     try await workload.progress(at: network.members)
                 }
                 // Nodes move on to the next endpoint, so each is killed while it is in use.
-                for step in 0...network.etcd.endpoints.count {
+                for step in 0...Soak.times(0, long: network.etcd.endpoints.count) {
                     let leader = try await network.etcd.leader()
                     let server = step == 0 ? leader : step - 1
                     network.etcd.kill(server)

@@ -35,7 +35,7 @@ struct ConsortiumForkTests {
         try await workload.run {
             try await workload.progress(at: network.members)
             #expect(detections() == 0, "a restart is no contradiction: \(network.logs)")
-            for damage in damages {
+            for damage in Soak.isOn ? damages : [damages[0], damages[2]] {
                 let before = detections()
                 try await damage.apply()
                 try await Network.eventually("\(damage.name): it is logged") {
@@ -75,7 +75,7 @@ struct ConsortiumForkTests {
 
     /// Of four members, two see each history. Of five, the last also cosigns both, which would give
     /// each history a majority.
-    @Test(arguments: Soak.isOn ? [4, 5] : [4])
+    @Test(.soak, arguments: [4, 5])
     func withATwoThirdsQuorumTwoHistoriesAreNeverFinal(members count: Int) async throws {
         let network = try await EtcdNetwork(
             members: count, etcdCount: 1, founding: ["--quorum", "two-thirds"])
