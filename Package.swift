@@ -172,7 +172,8 @@ let features = [
         "Portal",
         uses: ["AuditReports", "FHIROperations", "MemberCalls", "Notifications", "Sharing"],
         [.assets]),
-    Feature("KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests], settings: unoptimised),
+    Feature(
+        "KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests], settings: unoptimised),
     Feature(
         "Care", uses: ["Directory", "PatientIdentity"], [.assets, .tests], settings: unoptimised),
     Feature("SupplyChain", uses: ["EPCIS", "MemberCalls"], [.contract, .assets, .tests]),

@@ -48,7 +48,8 @@ struct BitFlipTests {
             let files = try node.files(target.folder, suffix: target.suffix)
                 .filter { try !node.read($0).isEmpty }
             let times = target.times
-            for await item in Soak.cases(usual: max(times / 20, 1), long: times * 100, seconds: 20) {
+            for await item in Soak.cases(usual: max(times / 20, 1), long: times * 100, seconds: 20)
+            {
                 var random = item.random
                 let file = try #require(files.randomElement(using: &random))
                 let data = target.data(try node.read(file).count)

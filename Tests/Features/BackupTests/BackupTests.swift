@@ -7,6 +7,7 @@ import LedgerCore
 import LedgerRuntime
 @testable import NodeSupport
 @testable import NodeTestSupport
+import Proofs
 import RecordStore
 @testable import Replication
 import Testing
@@ -67,7 +68,12 @@ struct BackupTests {
         }
         try backup(node, folder)
         try await node.stop()
-        let restored = try await TestNode(try restore(folder, to: "restored").path)
+        let directory = try restore(folder, to: "restored")
+        let early = await #expect(throws: NodeError.self) {
+            try await DataVerifier(directory).run()
+        }
+        #expect(early?.message.contains("has not been started") == true)
+        let restored = try await TestNode(directory.path)
         #expect(try await restored.node.records.read(type: "Patient", id: id).row.version == 1)
         try await restored.stop()
     }

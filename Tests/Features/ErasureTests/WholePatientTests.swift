@@ -121,7 +121,7 @@ struct WholePatientTests {
             ("Linden: 1 dispense", "legal hold"), ("Linden: an encrypted memo", "400 days"),
             ("Meridian: its files on 1 other claim", "until the provider"),
             ("Clinic: its own registration", "only that member"),
-            ("Hospital: copies of", "until Clinic erases them"),
+            ("Hospital: any copies of", "until Clinic erases them"),
             ("Hospital: the linked registration Patient/old", "legal hold"),
             ("Hospital: the terms of consent rule \(objection)", "still in force"),
             ("Hospital: the patient's email address", "after a week"),

@@ -76,8 +76,8 @@ struct DemoResearch: DemoSetup {
             [
                 "study", "propose", Self.study, "--purpose",
                 "Who has type 2 diabetes, how well it is controlled, and which treatments help.",
-                // With the trial's, the network's yearly cap. Models on so few patients need it.
-                "--budget", "9", "--sensitive", "all",
+                // Models on so few patients need it. The yearly cap leaves room for one more study.
+                "--budget", "8", "--sensitive", "all",
             ] + Self.sites.flatMap { ["--member", $0.name] }, as: .researcher)
     }
 

@@ -48,8 +48,8 @@ final class CorrectionLog: Sendable {
         var isStale = false
         /// People of this member, and when they last read the old version.
         var readers: [Identifier: UInt64] = [:]
-        /// Other members whose people read the record.
-        var members: Set<Identifier> = []
+        /// Other members whose people read the record, and what for.
+        var members: [Identifier: PurposeOfUse] = [:]
         /// Those of them that were told of the correction, as the patient's access log has it.
         var told: Set<Identifier> = []
         /// The newest audit event that was looked at; `nil` before the first look.
@@ -222,7 +222,7 @@ final class CorrectionLog: Sendable {
                 let member = Identifier($0.member)
             else { return false }
             if member != access.member {
-                event.members.insert(member)
+                event.members[member] = PurposeOfUse(rawValue: $0.purpose) ?? .treat
             } else if $0.atMs <= event.cutoffMs, let person = Identifier($0.person) {
                 event.readers[person] = max($0.atMs, event.readers[person] ?? 0)
             }
@@ -273,13 +273,14 @@ extension CorrectionLog: MemberCallHandler {
             event.custodian == own && event.entry.atMs >= sinceMs
         }
         try await discover()
-        await scan { isMeant($0) && !$0.members.contains(call.member) }
+        await scan { isMeant($0) && $0.members[call.member] == nil }
         let events = state.withLock { $0.events }.values
-            .filter { isMeant($0) && $0.members.contains(call.member) }
+            .filter { isMeant($0) && $0.members[call.member] != nil }
             .sorted { $0.entry.atMs > $1.entry.atMs }.prefix(Self.entriesMax)
         for event in events where !event.told.contains(call.member) {
             try await access.logHandOver(
-                of: event.record, about: event.subject, to: call.member, for: .treat)
+                of: event.record, about: event.subject, to: call.member,
+                for: event.members[call.member] ?? .treat)
             let key = Key(record: event.record, version: event.entry.version)
             state.withLock { _ = $0.events[key]?.told.insert(call.member) }
         }

@@ -17,7 +17,7 @@ extension ErasureOutcomes {
     {
         guard let patients else { return [] }
         var own: [Identifier?: [VersionRow]] = [:]
-        var copies: [Identifier: Int] = [:]
+        var copies = Set<Identifier>()
         var going = 0
         for found in try eraser.records(about: patients) {
             guard let entry = try state.record(found.row.record) else { continue }
@@ -26,22 +26,34 @@ extension ErasureOutcomes {
             } else if found.data.share == nil {
                 own[found.data.subject, default: []].append(found.row)
             } else {
-                copies[try Identifier(field: entry.custodian, of: "record"), default: 0] += 1
+                copies.insert(try Identifier(field: entry.custodian, of: "record"))
             }
         }
         var here: [Remainder] = []
         if going > 0 { here.append(Remainder(Counted.text(going, "record"), isHeld: false)) }
         for rows in own.values { here.append(try await remainder(rows, ground: erasure.ground)) }
-        for (custodian, count) in copies {
+        // The erasure destroys copies along with the patient's keys, and a share brings them back.
+        for custodian in try sharingCustodians(of: patients.linked).union(copies) {
             let name = try name(of: custodian)
             here.append(
                 Remainder(
-                    "copies of \(Counted.text(count, "record")) that \(name) keeps",
+                    "any copies of the records that \(name) shares",
                     because: "they stay until \(name) erases them or the share ends "
                         + "(cairn share end)"))
         }
         return here.sorted { $0.what < $1.what }.map { (access.member, $0) }
-            + (try custodians(Set(copies.keys), of: patients, erasure, id))
+            + (try custodians(copies, of: patients, erasure, id))
+    }
+
+    /// The members that still have one of these Patients, and a share in force to this one.
+    private func sharingCustodians(of linked: Set<Identifier>) throws -> Set<Identifier> {
+        let custodians = try linked.compactMap { try state.record($0) }.filter(\.erasure.isEmpty)
+            .map(\.custodian)
+        let now = access.clock()
+        let shares = access.shares.had {
+            custodians.contains($0.custodian) && !$0.isOver(atMs: now)
+        }
+        return Set(shares.compactMap { Identifier($0.share.custodian) })
     }
 
     /// This member's own records that are filed under one patient.

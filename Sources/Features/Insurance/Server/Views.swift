@@ -94,7 +94,7 @@ struct WithheldRecord: Codable, Sendable {
         case .billUnconfirmed: "the services billed (until the provider's node answers)"
         case .noPolicy: "\(what) (no policy of the patient covers that day)"
         case .noPatient: "\(what) (filed under no patient)"
-        case .unavailable: "\(what) (not among this member's records that you may pass on)"
+        case .unavailable: "\(what) (erased, moved, or not yours to pass on)"
         }
     }
 }

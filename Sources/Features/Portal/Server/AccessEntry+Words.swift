@@ -17,7 +17,7 @@ extension AccessEntry {
     ]
     /// Of several kinds in one entry, the first is told.
     private static let verbs = [
-        ("erasure", "had erased"), ("export", "exported"), ("opening", "opened"),
+        ("erasure", "erased"), ("export", "exported"), ("opening", "opened"),
         ("listing", "searched"), ("extract", "received de-identified"),
         ("statistics", "received statistics on"), ("count", "received a count of"),
         ("refusal", "was refused access to"),

@@ -29,8 +29,8 @@ package struct DataVerifier: Sendable {
 
     /// Runs all checks.
     ///
-    /// - Throws: `NodeError.conflict` while a node holds the directory, `notFound` where there is
-    ///   none.
+    /// - Throws: `NodeError.conflict` while a node holds the directory or before a restored one's
+    ///   first start, `notFound` where there is none.
     package func run() async throws -> VerificationReport {
         let lock = try directory.lock()
         defer { lock.release() }
@@ -40,6 +40,14 @@ package struct DataVerifier: Sendable {
                 .notFound,
                 "\(directory.path) is not a node's data directory: genesis.cairn is missing",
                 hint: "specify a node's data directory with --data DIR")
+        }
+        // A backup leaves out the state and the catalogue's index, which the first start builds.
+        if FileSystem.exists(directory.restored), FileSystem.exists(directory.state),
+            try FileSystem.names(in: directory.state).isEmpty
+        {
+            throw NodeError(
+                .conflict, "\(directory.path) was restored, and has not been started yet",
+                hint: "start the node once, stop it, and verify again")
         }
         guard let identity = try openIdentity(&report) else { return report }
         report.network = identity.genesis.digest.description

@@ -243,7 +243,8 @@ package enum LedgerProblem {
             "stamp-not-allowed", "not-custodian":
             NodeError(
                 .forbidden, "the ledger refused the transaction: \(reason)",
-                hint: "ask an administrator for the role that this write needs")
+                hint: "records and labels are written with a valid key and a role that writes, "
+                    + "such as practitioner or nurse; ask an administrator")
         case "hand-over-broken", "hand-over-not-holder", "hand-over-redirected", "hand-over-forked",
             "hand-over-not-accepted":
             NodeError(
