@@ -75,6 +75,10 @@ if [ -z "${TMPDIR:-}${CAIRN_SOAK:-}" ] && memory_suffices; then
 fi
 [ -t 1 ] || export NO_COLOR=1
 
+# The results of all parts, so that the output ends with every failure.
+results=.build/test-results.txt
+: >"$results"
+
 # Runs tests and says what came of it. Their own exit code decides; no report, or an empty one, is a
 # failure as well.
 run_tests() {
@@ -85,7 +89,7 @@ run_tests() {
         --xunit-output "$report" "$@" </dev/null
     code=$?
     step "result"
-    Scripts/summarise-tests.py "$report"
+    Scripts/summarise-tests.py "$report" | tee -a "$results"
     summary=$?
     [ "$code" -ne 0 ] || code=$summary
     return "$code"
@@ -160,7 +164,8 @@ else
     run_timed_tests --filter "$processes" --skip WholePathTests || failed=1
     if [ -n "${CAIRN_SOAK:-}" ]; then
         end_fuzzing "fuzz" || failed=1
-        step "end"
     fi
+    step "all parts"
+    grep -v '^slow: ' "$results"
     exit "$failed"
 fi
