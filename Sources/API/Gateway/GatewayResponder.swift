@@ -64,9 +64,8 @@ package struct GatewayResponder: HTTPResponder {
         } catch {
             response = ProblemResponse.response(
                 error, isFHIR: target.isFHIR, requestID: requestID, observer: observer)
-            if EPCISProblem.applies(to: target) {
-                response = EPCISProblem.response(
-                    error, response, isCapture: request.method == .post)
+            if let problem = handlers.routes.standardAPI(at: target.path)?.problem {
+                response = problem(error, response, request.method)
             } else if ConsoleProblem.isPage(request, target, handlers.routes) {
                 response = ConsoleProblem.page(
                     error, response, outcome,

@@ -73,6 +73,8 @@ package protocol EndpointProvider: Feature {
     static var endpoints: [Endpoint] { get }
     /// Named schemas to which their documentation refers.
     static var schemas: [(String, JSONTree)] { get }
+    /// Set if its routes follow a standard's own conventions.
+    static var standardAPI: StandardAPI? { get }
 
     /// Called once when the server is made, before any request.
     static func prepare(_ handlers: Handlers)
@@ -80,5 +82,6 @@ package protocol EndpointProvider: Feature {
 
 extension EndpointProvider {
     package static var schemas: [(String, JSONTree)] { [] }
+    package static var standardAPI: StandardAPI? { nil }
     package static func prepare(_ handlers: Handlers) {}
 }

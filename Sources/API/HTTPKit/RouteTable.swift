@@ -11,6 +11,7 @@ package final class RouteTable: Sendable {
     /// Paths open to any CORS origin; `applicationPaths` are open to registered applications.
     let openPaths: Set<String>
     let applicationPaths: Set<String>
+    private let standardAPIs: [StandardAPI]
 
     package init(_ providers: [any EndpointProvider.Type]) {
         let routes = providers.flatMap { $0.endpoints }
@@ -25,12 +26,18 @@ package final class RouteTable: Sendable {
             "two endpoints have the same name")
         self.routes = routes
         schemas = providers.flatMap { $0.schemas }
+        standardAPIs = providers.compactMap { $0.standardAPI }
         sorted = routes.sorted {
             $0.path.specificity.lexicographicallyPrecedes($1.path.specificity)
         }
         openPaths = Set(routes.filter { $0.traits.contains(.anyOrigin) }.map { $0.pattern })
         applicationPaths = Set(
             routes.filter { $0.traits.contains(.applicationOrigins) }.map { $0.pattern })
+    }
+
+    /// The API under whose root a path lies, if any.
+    package func standardAPI(at path: String) -> StandardAPI? {
+        standardAPIs.first { $0.contains(path) }
     }
 
     /// What a method and a path lead to.

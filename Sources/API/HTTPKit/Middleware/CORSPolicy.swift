@@ -24,7 +24,8 @@ package struct CORSPolicy {
             head.method == .options && origin != nil
             && head.headerFields[.accessControlRequestMethod] != nil
         let isForAll = routes.openPaths.contains(target.path)
-        let isAPI = target.isFHIR || target.path.hasPrefix("/dicomweb/")
+        let isAPI =
+            target.isFHIR || routes.standardAPI(at: target.path)?.allowsApplicationOrigins == true
         varies = !isForAll && (isAPI || routes.applicationPaths.contains(target.path))
         if isForAll {
             reader = "*"

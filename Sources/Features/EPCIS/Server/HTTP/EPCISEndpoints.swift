@@ -3,6 +3,10 @@ import HTTPTypes
 import Hummingbird
 
 extension EPCISFeature: EndpointProvider {
+    package static let standardAPI: StandardAPI? = StandardAPI(root: "/epcis") {
+        EPCISProblem.response($0, $1, isCapture: $2 == .post)
+    }
+
     package static let endpoints: [Endpoint] =
         [
             endpoint(

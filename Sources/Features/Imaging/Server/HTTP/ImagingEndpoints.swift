@@ -5,6 +5,9 @@ import Hummingbird
 import Identity
 
 extension ImagingFeature: EndpointProvider {
+    package static let standardAPI: StandardAPI? = StandardAPI(
+        root: "/dicomweb", allowsApplicationOrigins: true)
+
     package static let endpoints: [Endpoint] = [storing, searching, retrieving, [viewer]].flatMap {
         $0
     }

@@ -6,10 +6,6 @@ import NodeSupport
 
 /// Failures under `/epcis` as problem details (RFC 9457), with the exception types of EPCIS 2.0.
 enum EPCISProblem {
-    static func applies(to target: RequestTarget) -> Bool {
-        target.path == "/epcis" || target.path.hasPrefix("/epcis/")
-    }
-
     /// - Parameter plain: the response that the error gets elsewhere, for its status and headers.
     static func response(_ error: any Error, _ plain: Response, isCapture: Bool) -> Response {
         let (status, error) = (plain.status, error as? NodeError)
