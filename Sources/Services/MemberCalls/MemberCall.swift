@@ -30,8 +30,6 @@ package protocol MemberCallHandler: Sendable {
 enum CallMessage {
     /// Of a question or an answer: some thousand audit events or match candidates.
     static let bodyBytesMax = 4 << 20
-    /// A body in base64, and its envelope.
-    static let bytesMax = 6 << 20
 
     struct Request: Codable, Sendable {
         /// Random; pairs a polled request with its reply.

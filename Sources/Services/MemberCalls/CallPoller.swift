@@ -51,7 +51,10 @@ struct CallPoller: PrimaryWorker {
                         }
                     }
                 }
-                let awaitsAddress = environment.consortium.isOrdering && hasNode(besides: polled)
+                var awaitsAddress = environment.consortium.isOrdering
+                await retries.attempt("nodes") {
+                    if awaitsAddress { awaitsAddress = try hasNode(besides: polled) }
+                }
                 try? await Task.sleep(for: CallPoller.retry)
                 guard !awaitsAddress else { continue }
                 _ = await engine.heads.wait(above: height, atMostMs: CallPoller.idleMs)
@@ -61,10 +64,9 @@ struct CallPoller: PrimaryWorker {
 
     /// Whether another member has a further node. Its address would come through etcd, without a
     /// block.
-    private func hasNode(besides known: Set<Identifier>) -> Bool {
-        guard let nodes = try? PeerDirectory(state: engine.state).nodes() else { return true }
-        return nodes.contains {
-            !known.contains($0.id) && (try? calls.otherMember(of: $0.id)) != nil
+    private func hasNode(besides known: Set<Identifier>) throws -> Bool {
+        try PeerDirectory(state: engine.state).nodes().contains {
+            try !known.contains($0.id) && calls.otherMember(of: $0.id) != nil
         }
     }
 

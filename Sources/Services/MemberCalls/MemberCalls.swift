@@ -2,7 +2,7 @@ import Contracts
 import FeatureKit
 import FoundationEssentials
 package import LedgerCore
-import LedgerRuntime
+package import LedgerRuntime
 import NodeSupport
 import Ordering
 import RecordStore
@@ -43,6 +43,8 @@ package final class MemberCalls: Sendable {
     private static let waitingMax = 256
     /// Requests in one poll, which the other node answers side by side.
     static let batchMax = 16
+    /// The largest body in base64, and its envelope.
+    package static let messageBytesMax = 6 << 20
 
     init(_ context: NodeContext) {
         state = context.records.state
@@ -68,7 +70,7 @@ package final class MemberCalls: Sendable {
 
     /// Whether there is a way to a member: an address, or a recent poll.
     package func isReachable(_ member: Identifier) -> Bool {
-        isPolling(member) || !routes(to: member).isEmpty
+        isPolling(member) || (try? routes(to: member))?.isEmpty == false
     }
 
     /// Asks a member's primary.
@@ -81,7 +83,7 @@ package final class MemberCalls: Sendable {
         let request = CallMessage.Request(
             id: "\(Identifier(using: &random))", name: name, body: try CallMessage.body(question))
         let known = try state.member(member)
-        let reply = known?.isStruck == false ? await deliver(request, to: member) : nil
+        let reply = known?.isStruck == false ? try await deliver(request, to: member) : nil
         if let failure = reply?.failure { throw failure.error }
         guard let body = reply?.body else {
             throw NodeError(
@@ -91,10 +93,10 @@ package final class MemberCalls: Sendable {
         return try CallMessage.decode(body)
     }
 
-    private func deliver(_ request: CallMessage.Request, to member: Identifier) async
+    private func deliver(_ request: CallMessage.Request, to member: Identifier) async throws
         -> CallMessage.Reply?
     {
-        for post in routes(to: member) {
+        for post in try routes(to: member) {
             // A replica refuses, and so leads to the next node.
             let answer = try? await withTimeout(MemberCalls.timeout) {
                 try await MemberCalls.send(request, to: "/peer/v1/call", post)
@@ -114,17 +116,17 @@ package final class MemberCalls: Sendable {
         }
     }
 
-    private func routes(to member: Identifier) -> [Post] {
+    private func routes(to member: Identifier) throws -> [Post] {
         guard let environment = environment.withLock({ $0 }) else { return [] }
         let peers = environment.peers
-        let nodes = peers.nodes().filter { (try? otherMember(of: $0)) == member }
+        let nodes = try peers.nodes().filter { try otherMember(of: $0) == member }
         let named = partners.withLock { $0 }.filter { $0.value == member }.keys.sorted()
         return nodes.map { MemberCalls.route(to: $0, peers) }
             + named.compactMap { environment.partners[$0].post }
     }
 
     static func route(to node: Identifier, _ peers: PeerNetwork) -> Post {
-        { try await peers.post(node, $0, $1, answerBytesMax: CallMessage.bytesMax) }
+        { try await peers.post(node, $0, $1, answerBytesMax: MemberCalls.messageBytesMax) }
     }
 
     // MARK: Members that poll
@@ -160,7 +162,11 @@ package final class MemberCalls: Sendable {
     }
 
     /// Holds a poll open until there are requests for the node's member.
-    func requests(for peer: PeerDirectory.Node) async -> CallMessage.Batch {
+    package func answerPoll(of peer: PeerDirectory.Node) async throws -> [UInt8] {
+        try CallMessage.encode(await requests(for: peer))
+    }
+
+    private func requests(for peer: PeerDirectory.Node) async -> CallMessage.Batch {
         if environment.withLock({ $0 })?.peers.address(of: peer.id) != nil {
             return CallMessage.Batch(dials: true)
         }
@@ -188,13 +194,19 @@ package final class MemberCalls: Sendable {
     }
 
     /// Takes the reply to a polled request; one that nobody waits for is dropped.
-    func take(_ reply: CallMessage.Reply, from member: Identifier) {
+    package func takeReply(_ message: [UInt8], from member: Identifier) throws {
+        let reply: CallMessage.Reply = try CallMessage.decode(message)
         mailboxes.change { all in
             if all[member]?.replies[reply.id] != nil { all[member]?.replies[reply.id] = reply }
         }
     }
 
     // MARK: Answering
+
+    /// Answers a request that another member's node sent directly.
+    package func answerCall(_ message: [UInt8], from member: Identifier) async throws -> [UInt8] {
+        try CallMessage.encode(await reply(to: CallMessage.decode(message), from: member))
+    }
 
     func reply(to request: CallMessage.Request, from member: Identifier) async -> CallMessage.Reply
     {
