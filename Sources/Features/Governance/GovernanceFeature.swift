@@ -9,7 +9,9 @@ import RecordStore
 package enum GovernanceFeature: NodeFeature {
     package static func open(_ context: NodeContext) throws {
         context.services.add(
-            ActivationDriver(engine: context.records.committer.engine, clock: context.clock))
+            ActivationDriver(
+                engine: context.records.committer.engine, clock: context.clock,
+                retries: RetryQueue("activation", context.services)))
         context.services.add(try Roster(context))
     }
 }

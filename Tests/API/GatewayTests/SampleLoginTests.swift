@@ -18,7 +18,7 @@ import Testing
                 account: .local(person: "\(server.wallet.person)", keys: []))
             let directory = server.node.configuration.directory.path
             try LoginChoice.write([login], toDirectory: directory)
-            #expect(LoginChoice.read(fromDirectory: directory).count == 1)
+            #expect(try LoginChoice.read(fromDirectory: directory).count == 1)
             let nobody = TestServer.Credential.none
             let start = try await server.send(
                 "GET", "/", as: nobody, headers: [("accept", "text/html")])

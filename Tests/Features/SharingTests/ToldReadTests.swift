@@ -56,7 +56,7 @@ struct ToldReadTests {
         let newest = try required(told.last?.there).place
         // As after a restart here, when the journal alone says what was told.
         var batch = WireShareBatch()
-        AuditEventForwarder(hospital.node.access).mark(&batch, for: peer.id)
+        await AuditEventForwarder(hospital.node.access).mark(&batch, for: peer.id)
         #expect(batch.told == newest)
         for (place, reads) in [(WireToldPlace(), told.map(\.told)), (newest, [forged])] {
             var list = WireShareProgressList()

@@ -115,7 +115,8 @@ package struct BackupWriter: Sendable {
     /// Refuses to put the keys in the place of anything but an older backup of them: somebody may
     /// have named the node's own file.
     private func requireKeysFile() throws {
-        guard let file = try? FileStream(reading: keys) else { return }
+        guard FileSystem.exists(keys) else { return }
+        let file = try FileStream(reading: keys)
         guard try file.size == 0 || file.whole(KeysBackup.magic.count) == KeysBackup.magic else {
             throw NodeError(
                 .conflict, "\(keys) is not a key backup and would be overwritten",

@@ -15,9 +15,9 @@ extension BreakGlassService {
 
     /// The same of an event on the ledger, as its node said it there; `nil` where this node does
     /// not hold that block.
-    package func confirmation(of id: Digest) -> Confirmation? {
+    package func confirmation(of id: Digest) throws -> Confirmation? {
         if let known = confirmations.withLock({ $0[id] }) { return known }
-        guard let found = try? records.reader.accepted(id),
+        guard let found = try records.reader.accepted(id),
             let said = found.transaction.attachment.onBehalf
         else { return nil }
         let isByKey = said.tier == UInt32(Tier.ownKey.rawValue)

@@ -242,7 +242,7 @@ package final class Consents: Sendable {
             guard let id = try ShareTable.changed(outcome.transaction), let basis = try own(id)
             else { continue }
             // Who treats them elsewhere may read no more, or again.
-            let patient = patient(objectingBy: basis)
+            let patient = try patient(objectingBy: basis)
             hasObjection =
                 hasObjection || basis.opened.kind == AccessRule.Kind.objection.rawValue
             defer {
@@ -266,12 +266,12 @@ package final class Consents: Sendable {
     }
 
     /// Who objects by a basis, or did; `nil` where it is no objection.
-    private func patient(objectingBy basis: WireBasisState) -> Identifier? {
+    private func patient(objectingBy basis: WireBasisState) throws -> Identifier? {
         guard basis.opened.kind == AccessRule.Kind.objection.rawValue,
-            let terms = try? keystore.shareTerms(basis.opened.terms),
+            let terms = try keystore.shareTerms(basis.opened.terms),
             let patient = Identifier(terms.patient)
         else { return nil }
-        return try? records.subject(ofPatient: patient)
+        return try records.subject(ofPatient: patient)
     }
 
     /// Takes note that this node has no terms of what a patient said: it was stamped after the

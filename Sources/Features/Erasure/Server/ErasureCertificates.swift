@@ -128,10 +128,16 @@ package struct ErasureCertificates: Sendable {
     private func stamped(_ id: Digest) async throws -> (proof: [UInt8], WireStampedCheckpoint)? {
         guard let size = timestamps.sizes(below: .max, atMost: 1).first,
             let height = try eraser.reader.height(sealedBySize: size),
-            let kept = try timestamps.kept(size),
-            let proof = try? await proofs.proof(
-                ofState: StateKey.erasure(id).bytes, height: height),
-            isDone(proof), let file = try? ProofFile.read(proof), file.state.seal.leaf < size,
+            let kept = try timestamps.kept(size)
+        else { return nil }
+        let proof: [UInt8]
+        do {
+            proof = try await proofs.proof(ofState: StateKey.erasure(id).bytes, height: height)
+        } catch let error as NodeError where error.code != .damaged {
+            return nil
+        }
+        let file = try ProofFile.read(proof)
+        guard isDone(proof), file.state.seal.leaf < size,
             let note = String(validating: file.checkpoint, as: UTF8.self),
             let checkpoint = try? Checkpoint(note: note), checkpoint.size >= size,
             let path = try eraser.reader.tiles(size: checkpoint.size).consistency(from: size)

@@ -9,6 +9,7 @@ struct ActivationDriver: BackgroundWorker {
     let engine: LedgerEngine
     /// Milliseconds since 1970.
     let clock: @Sendable () -> UInt64
+    let retries: RetryQueue<String>
 
     /// So `--after N` leaves about N seconds to cancel on an idle ledger.
     private static let interval = Duration.seconds(1)
@@ -19,11 +20,12 @@ struct ActivationDriver: BackgroundWorker {
         while !Task.isCancelled {
             let height = engine.head.tip.height
             try? await Task.sleep(for: ActivationDriver.interval)
-            guard !Task.isCancelled, engine.head.tip.height == height,
-                (try? awaitsActivation()) == true
-            else { continue }
-            // Every release refuses the empty command alike, in a block that changes nothing else.
-            _ = try? await engine.act(.members, [], nowMs: clock())
+            guard !Task.isCancelled, engine.head.tip.height == height else { continue }
+            await retries.attempt("state") {
+                guard try awaitsActivation() else { return }
+                // Every release refuses the empty command, in a block that changes nothing else.
+                _ = try? await engine.act(.members, [], nowMs: clock())
+            }
         }
     }
 

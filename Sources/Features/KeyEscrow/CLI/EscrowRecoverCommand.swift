@@ -83,7 +83,7 @@ struct EscrowRecoverCommand: AsyncParsableCommand {
             throw (error as? NodeError).map { CommandFailure(backup: $0) } ?? error
         }
         for client in clients.values { await client.shutdown() }
-        try? FileManager.default.removeItem(atPath: keyPath)
+        try FileManager.default.removeItem(atPath: keyPath)
         output.tell(
             "\(data): \(Counted.text(summary.files, "file")), \(summary.bytes) bytes, and the keys "
                 + "of member \(recovery.owner); start it with cairn serve --data \(data)",

@@ -228,11 +228,13 @@ package struct EmergencySetKeeper: Sendable {
 
     /// Whose a record was in one version; `nil` where that does not open any more.
     private func subject(of record: Identifier, _ version: UInt32) async throws -> Identifier? {
-        guard version > 0,
-            let row = try sender.records.index.version(record: record, version),
-            let sidecar = try? await sender.vault.openSidecar(row.locator)
+        guard version > 0, let row = try sender.records.index.version(record: record, version)
         else { return nil }
-        return try Sidecar(bytes: sidecar).patient
+        do {
+            return try Sidecar(bytes: await sender.vault.openSidecar(row.locator)).patient
+        } catch is VaultError {
+            return nil
+        }
     }
 
     // MARK: With those who answer

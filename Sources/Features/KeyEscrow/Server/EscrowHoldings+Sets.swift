@@ -77,6 +77,7 @@ extension EscrowHoldings {
         let (part, set) = ("\(folder)/\(id).part", "\(folder)/\(id).set")
         if !FileSystem.isAbsent(part) { try EscrowHoldings.erase(part) }
         guard !FileSystem.isAbsent(set) else { return }
+        // A damaged set or list must not keep the set from being destroyed.
         for name in (try? read(set))?.names.compactMap({ Digest($0) }) ?? [] {
             let path = "\(folder)/\(name)"
             let all = (try? ids(at: path)) ?? []

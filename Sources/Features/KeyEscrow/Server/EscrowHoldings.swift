@@ -124,8 +124,9 @@ package struct EscrowHoldings: Sendable {
         }
         // Files of which the part never came.
         let name = Identifier(kept).map { "\($0)." }
-        for left in (try? FileSystem.names(in: folder(owner))) ?? []
-        where name.map({ !left.hasPrefix($0) }) ?? true {
+        let names =
+            FileSystem.isAbsent(folder(owner)) ? [] : try FileSystem.names(in: folder(owner))
+        for left in names where name.map({ !left.hasPrefix($0) }) ?? true {
             unlink("\(folder(owner))/\(left)")
         }
         if kept.isEmpty { for folder in [folder(owner), parts(owner)] { rmdir(folder) } }

@@ -139,9 +139,13 @@ final class RecordsRequests: Sendable {
         }
         guard kept.request.custodian == access.member,
             try caller.holds(.privacyOfficer)
-                || caller.holds(.practitioner) && reader.judge(found, .read).decision.isPermitted,
-            (try? access.requireMayShare(found.row, by: caller)) != nil
+                || caller.holds(.practitioner) && reader.judge(found, .read).decision.isPermitted
         else { return nil }
+        do {
+            try access.requireMayShare(found.row, by: caller)
+        } catch let error as NodeError where error.code == .forbidden {
+            return nil
+        }
         return .staff
     }
 }

@@ -52,7 +52,10 @@ extension ReleaseService {
         guard let file = wanted else {
             throw NodeError(.gone, "the requested record does not exist on this node")
         }
-        guard let card = try? card([UInt8](terms.card), of: person) else {
+        let card: SealingCard
+        do {
+            card = try self.card([UInt8](terms.card), of: person)
+        } catch let error as NodeError where error.code == .badRequest {
             throw NodeError(
                 .gone, "the key with which you requested this file is no longer yours",
                 hint: "request the file again")

@@ -113,12 +113,15 @@ package final class ReleaseService: Sendable {
         else { return nil }
         let file = try terms.flatMap(self.file)
         // A guardian's part takes a look at the version. Where it cannot be read, all else is told.
-        let isAsked = (try? await isAsked(person, entry, file)) ?? false
+        var isAsked = false
+        do { isAsked = try await self.isAsked(person, entry, file) } catch is NodeError,
+            is VaultError
+        {}
         guard isAsked || Identifier(entry.person) == person else { return nil }
         var standing = try standing(entry)
         // The ledger took another patient for this one, or somebody has left: others can answer.
         if terms != nil, entry.standing == .run, entry.givenMs == 0,
-            (try? await requireAgreement(entry, file)) == nil
+            try await lacksAgreement(entry, file)
         {
             standing = entry.asked.untilMs < access.clock() ? .expired : .pending
         }
@@ -130,6 +133,17 @@ package final class ReleaseService: Sendable {
             file: shown.map { "\($0.found.row.reference)/_history/\($0.version)" },
             told: try shown.map { (try patient(of: $0.found), $0.found.row.record) },
             awaitsYou: isAsked && standing == .pending && !hasAnswered)
+    }
+
+    /// Whether too few approvers are still entitled. An unreadable version cannot be released.
+    private func lacksAgreement(_ entry: WireReleaseState, _ file: AskedFile?) async throws -> Bool
+    {
+        do {
+            _ = try await requireAgreement(entry, file)
+            return false
+        } catch is NodeError, is VaultError {
+            return true
+        }
     }
 
     /// An answer ends with its key: whoever gave it is asked again, as long as that counts.
@@ -303,21 +317,21 @@ package final class ReleaseService: Sendable {
 
     /// Holds on to the terms of all that is open.
     package func restore() throws {
-        for (id, entry) in try state.releases().reversed() { hold(id, entry) }
+        for (id, entry) in try state.releases().reversed() { try hold(id, entry) }
     }
 
     /// Takes note of published blocks.
     package func note(_ blocks: [ExecutedBlock]) throws {
         for write in blocks.flatMap(\.writes) where write.key.starts(with: StateKey.releasePrefix) {
             if let id = Digest(write.key.dropFirst()), let entry = try state.release(id) {
-                hold(id, entry)
+                try hold(id, entry)
             }
         }
     }
 
     /// Terms that nobody needs any more are forgotten with the next ones that are kept.
-    private func hold(_ id: Digest, _ entry: WireReleaseState) {
-        guard !entry.hasNext, (try? terms(entry)) != nil,
+    private func hold(_ id: Digest, _ entry: WireReleaseState) throws {
+        guard !entry.hasNext, try terms(entry) != nil,
             access.shares.isFirst(id, under: entry.asked.terms)
         else { return }
         let isOpen = [.pending, .run].contains(entry.standing) && entry.givenMs == 0

@@ -174,10 +174,14 @@ extension ReplicaGroup: KeyFollower {
         // Nothing else follows the feed while the node starts.
         if !now.isRunning, let link = now.link {
             do {
-                try await follower.pull(from: link, published: nil)
-            } catch is VaultFollower.Outdated {
-                try? await synchronize(with: link)
-            } catch {}
+                do {
+                    try await follower.pull(from: link, published: nil)
+                } catch is VaultFollower.Outdated {
+                    try await synchronize(with: link)
+                }
+            } catch {
+                note(problem: error)
+            }
         }
         return (try? await Task.sleep(for: ReplicaGroup.pause)) != nil
     }

@@ -104,9 +104,11 @@ extension ReplicaGroup {
             let isOver = !now.others.contains { term.inSync.contains($0.description) }
             let wasOwn = term.primary == identity.node.description
             if wasOwn, isOver, !indexer.index.lost.mayGrow { return true }
-            try? follower.markIncomplete()
+            do { try follower.markIncomplete() } catch { note(problem: error) }
         }
-        try? FileSystem.write([], to: directory.replicaMarker, mode: 0o600)
+        do { try FileSystem.write([], to: directory.replicaMarker, mode: 0o600) } catch {
+            note(problem: error)
+        }
         restart(because: "node \(term.primary) has taken over")
         return false
     }

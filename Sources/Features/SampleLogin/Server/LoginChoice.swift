@@ -56,12 +56,11 @@ package struct LoginChoice: Codable, Sendable {
         try FileSystem.write(Array(try JSONEncoder().encode(logins)), to: file(path), mode: 0o600)
     }
 
-    /// The list in a node's data directory; empty if it is missing or unreadable.
-    static func read(fromDirectory path: String) -> [LoginChoice] {
-        guard let bytes = try? FileSystem.read(file(path), limitBytes: fileBytesMax) else {
-            return []
-        }
-        return (try? JSONDecoder().decode([LoginChoice].self, from: Data(bytes))) ?? []
+    /// The list in a node's data directory; empty if there is none.
+    static func read(fromDirectory path: String) throws -> [LoginChoice] {
+        if FileSystem.isAbsent(file(path)) { return [] }
+        let bytes = try FileSystem.read(file(path), limitBytes: fileBytesMax)
+        return try JSONDecoder().decode([LoginChoice].self, from: Data(bytes))
     }
 
     private static func file(_ directory: String) -> String { "\(directory)/sample-logins.json" }

@@ -2,6 +2,7 @@ import AccessAudit
 import AccessPolicy
 import BreakGlass
 import Contracts
+import FeatureKit
 import FoundationEssentials
 import LedgerCore
 import LedgerRuntime
@@ -19,6 +20,8 @@ import Synchronization
 /// - Nothing that goes wrong here keeps shares or emergencies waiting. It is told again.
 final class AuditEventForwarder: Sendable {
     let access: AccessControl
+    /// Logs a failed step. The next exchange repeats it.
+    private let failures: RetryQueue<String>
     /// Up to where others have this node's reads, as they say it.
     private let heard = Mutex<[Identifier: WireToldPlace]>([:])
     /// Up to where the reads of others' nodes are here, as far as that was looked up.
@@ -32,7 +35,10 @@ final class AuditEventForwarder: Sendable {
     /// Of one person.
     private static let rolesMax = 16
 
-    init(_ access: AccessControl) { self.access = access }
+    init(_ access: AccessControl) {
+        self.access = access
+        failures = RetryQueue("audit-forwarding", access.services)
+    }
 
     private var log: AccessLog { access.log }
 
@@ -45,10 +51,10 @@ final class AuditEventForwarder: Sendable {
     }
 
     /// Adds what it does not have to what it is told anyway.
-    func add(to list: inout WireShareProgressList, for custodian: Identifier) {
-        guard let place = heard.withLock({ $0[custodian] }),
-            let reads = try? next(for: custodian, after: place), !reads.isEmpty
-        else { return }
+    func add(to list: inout WireShareProgressList, for custodian: Identifier) throws {
+        guard let place = heard.withLock({ $0[custodian] }) else { return }
+        let reads = try next(for: custodian, after: place)
+        guard !reads.isEmpty else { return }
         list.told = place
         list.reads = reads
     }
@@ -125,8 +131,8 @@ final class AuditEventForwarder: Sendable {
     // MARK: Where the records are kept
 
     /// Says to a node up to where its reads are here.
-    func mark(_ batch: inout WireShareBatch, for node: Identifier) {
-        if let newest = try? place(of: node) { batch.told = newest }
+    func mark(_ batch: inout WireShareBatch, for node: Identifier) async {
+        await failures.attempt("mark") { batch.told = try place(of: node) }
     }
 
     private func place(of node: Identifier) throws -> WireToldPlace {
@@ -139,6 +145,11 @@ final class AuditEventForwarder: Sendable {
             known[node] = place
             return place
         }
+    }
+
+    /// As `take`, but logs a failure: the node sends those reads again.
+    func tryToTake(_ list: WireShareProgressList, from peer: PeerDirectory.Node) async {
+        await failures.attempt("take") { try await take(list, from: peer) }
     }
 
     /// Keeps reads that follow on those that are here.

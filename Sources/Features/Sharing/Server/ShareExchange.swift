@@ -30,6 +30,7 @@ package final class ShareExchange: Sendable {
     private let orders: Orders
     let relationships: Relationships
     private let receipts: OthersReceipts
+    private let retries: RetryQueue<String>
     /// What does not go on.
     private let problems = Mutex<[Job: String]>([:])
 
@@ -66,6 +67,7 @@ package final class ShareExchange: Sendable {
         disclosures = Disclosures(access, eraser, bases)
         receipts = try OthersReceipts(
             state: records.state, member: identity.member, folder: eraser.receipts)
+        retries = RetryQueue("sharing", context.services)
         let reads = AuditEventForwarder(access)
         sender = ShareSender(
             records: records, identity: identity, takesX25519: byX25519, receipts: receipts,
@@ -141,7 +143,8 @@ package final class ShareExchange: Sendable {
             var (listing, sharing) = (Set<Identifier>(), Set<Identifier>())
             while !Task.isCancelled {
                 let calls = table.news.withLock { $0.calls }
-                let members = (try? routes.refresh()) ?? []
+                var members: [Identifier] = []
+                await retries.attempt("members") { members = try routes.refresh() }
                 for member in members where listing.insert(member).inserted {
                     group.addTask { [self] in
                         await repeatListings(among: { routes.count }) {
@@ -171,7 +174,7 @@ package final class ShareExchange: Sendable {
         async
     {
         while !Task.isCancelled {
-            // Where it fails, nothing that is shared waits.
+            // An unreachable member is reported by the exchange of records, which does not wait.
             try? await work()
             try? await Task.sleep(for: .seconds(1 + members() / ShareExchange.listingsPerSecond))
         }
@@ -270,7 +273,7 @@ package final class ShareExchange: Sendable {
     /// What this member shares with the other.
     private func hand(to peer: PeerDirectory.Node, _ transport: SharingTransport) async throws {
         var batch = sender.nothing(for: peer.member)
-        sender.reads.mark(&batch, for: peer.id)
+        await sender.reads.mark(&batch, for: peer.id)
         let end = ContinuousClock.now + ShareExchange.turn
         while !Task.isCancelled, ContinuousClock.now < end {
             let progress = try await transport.hand(Wire.encode(batch))

@@ -88,7 +88,8 @@ package final class ShareReceiver: Sendable {
         var list = try progress(
             of: wanted ?? table.had(from: custodian, first: first, atMs: clock()))
         list.emergencies = try emergencies.asked(of: custodian)
-        reads.add(to: &list, for: custodian)
+        // An unreadable audit log must not hold back shares. The next exchange tries again.
+        try? reads.add(to: &list, for: custodian)
         return list
     }
 

@@ -74,7 +74,7 @@ extension Keystore {
             return share.handles.contains(found.grant.bytes.field) ? found : nil
         }
         // Those of an emergency name who broke the glass.
-        let speaker = (try? shareTerms(share.terms))?.speaker
+        let speaker = try shareTerms(share.terms)?.speaker
         return speaker == share.opener ? found : nil
     }
 }

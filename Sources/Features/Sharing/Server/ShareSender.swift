@@ -112,10 +112,9 @@ package final class ShareSender: Sendable {
         } catch let error as NodeError where error.code == .forbidden {
             // It gets nothing by that, and its shares go on.
         }
-        // What is not kept now is told again.
-        try? await reads.take(progress, from: peer)
+        await reads.tryToTake(progress, from: peer)
         var batch = try await next(progress, to: peer)
-        reads.mark(&batch, for: peer.id)
+        await reads.mark(&batch, for: peer.id)
         return batch
     }
 

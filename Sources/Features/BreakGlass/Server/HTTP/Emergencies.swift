@@ -140,7 +140,7 @@ extension Handlers {
         let member = node.identity.member.bytes.field
         let own = try node.engine.state.emergencies().lazy
             .filter { [$0.entry.member, $0.entry.event.custodian].contains(member) }
-        for (id, entry) in own.prefix(Self.shownMax) { write(entry, id, to: &writer) }
+        for (id, entry) in own.prefix(Self.shownMax) { try write(entry, id, to: &writer) }
         writer.endArray()
         writer.key("lastYear")
         writer.beginArray()
@@ -157,13 +157,15 @@ extension Handlers {
         return Response.json(writer.bytes, isFHIR: false)
     }
 
-    private func write(_ entry: WireEmergencyState, _ id: Digest, to writer: inout JSONWriter) {
+    private func write(_ entry: WireEmergencyState, _ id: Digest, to writer: inout JSONWriter)
+        throws
+    {
         writer.beginObject()
         writer.member("id", "\(id)")
         writer.member("person", Hex.encode(entry.person))
         writer.member("member", Hex.encode(entry.member))
         writer.member("reason", entry.event.reason)
-        if let confirmation = node.access.emergencies.confirmation(of: id) {
+        if let confirmation = try node.access.emergencies.confirmation(of: id) {
             writer.member("confirmedBy", confirmation.rawValue)
         }
         write("atMs", entry.event.atMs, to: &writer)

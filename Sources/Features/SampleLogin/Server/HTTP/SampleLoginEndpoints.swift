@@ -54,16 +54,16 @@ extension Handlers {
     }
 
     /// The people whom this request may log in as without a credential.
-    func sampleLogins(for head: HTTPRequest) -> [LoginChoice] {
+    func sampleLogins(for head: HTTPRequest) throws -> [LoginChoice] {
         guard node.identity.genesis.body.parameters.sample, configuration.isLocal(head) else {
             return []
         }
-        return LoginChoice.read(fromDirectory: node.configuration.directory.path)
+        return try LoginChoice.read(fromDirectory: node.configuration.directory.path)
     }
 
     private func requireSampleLogins(_ call: Call) throws -> [LoginChoice] {
         try requireNoQuery(call)
-        let logins = sampleLogins(for: call.head)
+        let logins = try sampleLogins(for: call.head)
         guard !logins.isEmpty else {
             throw NodeError(
                 .notFound, "one-click login is available only in `cairn demo`, on its own machine",

@@ -11,8 +11,10 @@ extension SampleLoginFeature: PageContributor, LogInPageContributor {
     ]
 
     package static func logInSection(for head: HTTPRequest, _ handlers: Handlers) -> PageSection? {
-        let logins = handlers.sampleLogins(for: head)
-        guard !logins.isEmpty else { return nil }
+        // A damaged list must not hide the other ways to log in. `/console/sample` reports it.
+        guard let logins = try? handlers.sampleLogins(for: head), !logins.isEmpty else {
+            return nil
+        }
         return { html in
             html.void("link", [("rel", "stylesheet"), ("href", "/assets/sample.css")])
             html.element("script", [("type", "module"), ("src", "/assets/sample.js")], "")
