@@ -1,16 +1,27 @@
-/// An element of any XML document, with all that it contains. For files that wrap resources, such
-/// as test vectors; it takes several times the memory of `FHIRXML.json(fromXML:)`.
+/// An element of any XML document, with all that it contains.
+///
+/// Parsing stays within `XMLLimits` and refuses a DOCTYPE, so no entity is expanded or fetched.
+/// For a FHIR resource use `FHIRXML.json(fromXML:)`, which takes far less memory.
 package struct XMLTree: Sendable {
-    /// A part of an element's content. One run of text may come in several parts.
+    /// A part of an element's content. Comments and processing instructions are left out.
     package enum Content: Sendable {
         case element(XMLTree)
-        case text([UInt8])
+        case text(String)
     }
 
-    package let tag: XMLTag
-    package fileprivate(set) var content: [Content] = []
+    private let tag: XMLTag
+    /// By name without a prefix. Of two with one name, the one in no namespace counts.
+    package var attributes: [String: String] = [:]
+    /// In document order.
+    package var content: [Content] = []
 
-    fileprivate init(_ tag: XMLTag) { self.tag = tag }
+    fileprivate init(_ tag: XMLTag) {
+        self.tag = tag
+        for attribute in tag.attributes
+        where attribute.namespace == nil || attributes[attribute.name] == nil {
+            attributes[attribute.name] = attribute.value
+        }
+    }
 
     /// Parses a document into its root element.
     ///
@@ -26,12 +37,11 @@ package struct XMLTree: Sendable {
     /// The name without a prefix.
     package var name: String { tag.name }
 
-    /// The attributes that have no prefix, by name.
-    package var attributes: [String: String] {
-        Dictionary(tag.attributes.filter { $0.namespace == nil }.map { ($0.name, $0.value) }) {
-            first, _ in first
-        }
-    }
+    /// The URI of its namespace.
+    package var namespace: String? { tag.namespace }
+
+    /// The line of its start tag, counted from 1.
+    package var line: Int { tag.line }
 
     /// The child elements, in order.
     package var children: [XMLTree] {
@@ -43,13 +53,19 @@ package struct XMLTree: Sendable {
         content.map {
             switch $0 {
             case .element(let child): child.text
-            case .text(let bytes): String(decoding: bytes, as: UTF8.self)
+            case .text(let text): text
             }
         }.joined()
     }
 
-    /// The first child element of this name.
-    package subscript(name: String) -> XMLTree? { children.first { $0.name == name } }
+    /// The first child element of this name, in any namespace.
+    package subscript(name: String) -> XMLTree? {
+        for case .element(let child) in content where child.name == name { return child }
+        return nil
+    }
+
+    /// The child elements of this name, in any namespace.
+    package func all(_ name: String) -> [XMLTree] { children.filter { $0.name == name } }
 
     /// The JSON of the resource that this element is.
     ///
@@ -66,7 +82,7 @@ package struct XMLTree: Sendable {
             for part in content {
                 switch part {
                 case .element(let child): try child.replay(into: handler)
-                case .text(let bytes): try handler.text(bytes)
+                case .text(let text): try handler.text(text.utf8)
                 }
             }
             try handler.end()
@@ -79,15 +95,25 @@ package struct XMLTree: Sendable {
 private final class TreeBuilder: XMLHandler {
     /// The root stays here when it ends.
     private(set) var open: [XMLTree] = []
+    /// Character data since the last tag.
+    private var run: [UInt8] = []
 
-    func start(_ tag: XMLTag) { open.append(XMLTree(tag)) }
-
-    func text(_ bytes: some Collection<UInt8>) {
-        if !open.isEmpty { open[open.count - 1].content.append(.text(Array(bytes))) }
+    func start(_ tag: XMLTag) {
+        endRun()
+        open.append(XMLTree(tag))
     }
 
+    func text(_ bytes: some Collection<UInt8>) { run += bytes }
+
     func end() {
+        endRun()
         guard open.count > 1, let child = open.popLast() else { return }
         open[open.count - 1].content.append(.element(child))
+    }
+
+    private func endRun() {
+        defer { run.removeAll(keepingCapacity: true) }
+        guard !run.isEmpty, !open.isEmpty else { return }
+        open[open.count - 1].content.append(.text(String(decoding: run, as: UTF8.self)))
     }
 }

@@ -152,6 +152,14 @@ struct ConversionTests {
         }
     }
 
+    @Test func aTreeJoinsTextAndPrefersAttributesWithoutANamespace() throws {
+        let text = "<a xmlns='u' xmlns:p='v' p:b='1' b='2' p:c='3'>x&amp;<!-- -->y\n<d/><d/></a>"
+        let tree = try XMLTree(parsing: Array(text.utf8))
+        #expect(tree.attributes == ["b": "2", "c": "3"] && tree.namespace == "u")
+        #expect(tree.content.count == 3 && tree.text == "x&y\n")
+        #expect(tree.all("d").map(\.line) == [2, 2])
+    }
+
     @Test func aTreeGivesAttributesTextAndResources() throws {
         let text = "<case name='a&amp;b'><path>x <![CDATA[<]]> y</path>\(Self.patient(""))</case>"
         let tree = try XMLTree(parsing: Array(text.utf8))

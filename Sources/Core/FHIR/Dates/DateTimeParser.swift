@@ -1,3 +1,5 @@
+import CivilTime
+
 /// Reads `YYYY[-MM[-DD[Thh:mm[:ss[.f…]][Z|±hh:mm]]]]`; the caller narrows it to what it allows.
 ///
 /// Stricter than the regular expressions of R4 in one respect: the day must exist in its month.

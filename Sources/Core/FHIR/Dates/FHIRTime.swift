@@ -1,3 +1,5 @@
+import CivilTime
+
 /// Time ranges and display text for FHIR dates.
 package enum FHIRTime {
     /// First and last millisecond since 1970 that a date, dateTime or instant may mean.
@@ -30,15 +32,14 @@ package enum FHIRTime {
 
     /// The day of a moment, in UTC: "3 March 2021".
     package static func day(_ ms: Int64) -> String {
-        let day = CivilDate.civil(days: floorDivide(ms, CivilDate.millisecondsPerDay))
+        let day = CivilDate(ms: ms)
         return "\(day.day) \(months[day.month - 1]) \(day.year)"
     }
 
     /// A moment in UTC: "3 March 2021, 14:02 UTC".
     package static func minute(_ ms: Int64) -> String {
-        let minutes = floorDivide(ms, 60_000)
-        let inDay = minutes - floorDivide(minutes, 1_440) * 1_440
-        return "\(day(ms)), \(two(Int(inDay / 60))):\(two(Int(inDay % 60))) UTC"
+        let time = CivilDateTime(ms: ms)
+        return "\(day(ms)), \(two(time.hour)):\(two(time.minute)) UTC"
     }
 
     /// Completed years between two FHIR dates.
@@ -46,15 +47,11 @@ package enum FHIRTime {
         guard let birth = DateTimeParser.parse(Array(birth.utf8)[...]),
             let date = DateTimeParser.parse(Array(date.utf8)[...])
         else { return nil }
-        let isBefore = (date.month, date.day) < (birth.month, birth.day)
-        return date.year - birth.year - (isBefore ? 1 : 0)
+        return date.date.years(since: birth.date)
     }
 
     /// The day of a moment as FHIR writes it, in UTC.
-    package static func date(_ ms: Int64) -> String {
-        let day = CivilDate.civil(days: floorDivide(ms, CivilDate.millisecondsPerDay))
-        return "\(day.year)-\(two(day.month))-\(two(day.day))"
-    }
+    package static func date(_ ms: Int64) -> String { CivilDate(ms: ms).description }
 
     private static let months = [
         "January", "February", "March", "April", "May", "June", "July", "August", "September",
@@ -62,8 +59,4 @@ package enum FHIRTime {
     ]
 
     private static func two(_ number: Int) -> String { number < 10 ? "0\(number)" : "\(number)" }
-
-    private static func floorDivide(_ value: Int64, _ by: Int64) -> Int64 {
-        value >= 0 ? value / by : -((-value + by - 1) / by)
-    }
 }

@@ -1,12 +1,14 @@
+import CivilTime
+
 /// FHIR instants and milliseconds since 1970-01-01T00:00:00Z.
 package enum Instant {
     /// Years that a FHIR date can name; times outside are clamped.
-    private static let yearFirstMs = CivilDate.days(year: 1, month: 1, day: 1) * 86_400_000
-    private static let yearLastMs = CivilDate.days(year: 10_000, month: 1, day: 1) * 86_400_000 - 1
+    private static let yearFirstMs = CivilDate(year: 1, month: 1, day: 1).startMs
+    private static let yearLastMs = CivilDate(year: 10_000, month: 1, day: 1).startMs - 1
 
     /// `2026-01-01T00:00:00.000Z`.
     package static func format(_ ms: Int64) -> String {
-        let time = ClockTime(min(max(ms, yearFirstMs), yearLastMs))
+        let time = CivilDateTime(ms: min(max(ms, yearFirstMs), yearLastMs))
         var out: [UInt8] = []
         out.reserveCapacity(24)
         time.appendDate(to: &out)
@@ -27,39 +29,13 @@ package enum Instant {
     }
 }
 
-/// The calendar components of a time, in UTC.
-struct ClockTime {
-    let year: Int
-    let month: Int
-    let day: Int
-    /// 0 is Sunday.
-    let weekday: Int
-    let hour: Int
-    let minute: Int
-    let second: Int
-    let millisecond: Int
-
-    init(_ ms: Int64) {
-        var days = ms / CivilDate.millisecondsPerDay
-        var rest = Int(ms % CivilDate.millisecondsPerDay)
-        if rest < 0 {
-            days -= 1
-            rest += Int(CivilDate.millisecondsPerDay)
-        }
-        (year, month, day) = CivilDate.civil(days: days)
-        weekday = Int(((days + 4) % 7 + 7) % 7)
-        hour = rest / 3_600_000
-        minute = rest / 60_000 % 60
-        second = rest / 1000 % 60
-        millisecond = rest % 1000
-    }
-
+extension CivilDateTime {
     func appendDate(to out: inout [UInt8]) {
-        DecimalDigits.append(year, width: 4, to: &out)
+        DecimalDigits.append(date.year, width: 4, to: &out)
         out.append(UInt8(ascii: "-"))
-        DecimalDigits.append(month, width: 2, to: &out)
+        DecimalDigits.append(date.month, width: 2, to: &out)
         out.append(UInt8(ascii: "-"))
-        DecimalDigits.append(day, width: 2, to: &out)
+        DecimalDigits.append(date.day, width: 2, to: &out)
     }
 
     func appendClock(to out: inout [UInt8]) {

@@ -1,3 +1,5 @@
+import CivilTime
+
 /// A FHIR date, dateTime or instant as written: known to a year, a month, a day or a time of day.
 struct PartialDateTime: Sendable, Equatable {
     enum Precision: Int, Comparable, Sendable {
@@ -23,23 +25,26 @@ struct PartialDateTime: Sendable, Equatable {
     var range: (lowMs: Int64, highMs: Int64) {
         let low = startMs
         switch precision {
-        case .year:
-            return (low, milliseconds(day: CivilDate.days(year: year + 1, month: 1, day: 1)) - 1)
+        case .year: return (low, CivilDate(year: year + 1, month: 1, day: 1).startMs - 1)
         case .month:
-            let next = month == 12 ? (year + 1, 1) : (year, month + 1)
-            let days = CivilDate.days(year: next.0, month: next.1, day: 1)
-            return (low, milliseconds(day: days) - 1)
-        case .day: return (low, low + CivilDate.millisecondsPerDay - 1)
+            let last = CivilDate.daysInMonth(year: year, month: month)
+            return (low, CivilDate(year: year, month: month, day: last + 1).startMs - 1)
+        case .day: return (low, low + Self.dayMs - 1)
         case .minute: return (low, low + 59_999)
         case .second: return (low, low + 999)
         case .fraction: return (low, low + Int64(millisecondsOpen) - 1)
         }
     }
 
-    private var startMs: Int64 {
-        let clock = ((hour * 60 + minute - (offsetMinutes ?? 0)) * 60 + second) * 1000 + millisecond
-        return milliseconds(day: CivilDate.days(year: year, month: month, day: day)) + Int64(clock)
-    }
+    var date: CivilDate { CivilDate(year: year, month: month, day: day) }
 
-    private func milliseconds(day: Int64) -> Int64 { day * CivilDate.millisecondsPerDay }
+    private static let dayMs = Duration.days(1).signedMs
+
+    private var startMs: Int64 {
+        let minute = minute - (offsetMinutes ?? 0)
+        return CivilDateTime(
+            date, hour: hour, minute: minute, second: second, millisecond: millisecond
+        )
+        .ms
+    }
 }
