@@ -1,79 +1,8 @@
 package import FHIR
 
-/// Display text for FHIR data types, preferring text over codes.
 extension JSONView {
-    /// A CodeableConcept, or the first of several: its text, else a coding's display, else a code.
-    package var concept: String? {
-        guard let one = elementsOrSelf.first(where: { _ in true }) else { return nil }
-        if let text = one["text"]?.filled { return text }
-        var codings = one["coding"]?.elements
-        var code: String?
-        while let coding = codings?.next() {
-            if let display = coding["display"]?.filled { return display }
-            code = code ?? coding["code"]?.filled
-        }
-        return code ?? one["display"]?.filled ?? one["code"]?.filled
-    }
-
-    /// Whether a CodeableConcept, or one of several, has one of these codes, whatever the system.
-    package func hasCode(_ codes: Set<String>) -> Bool {
-        for one in elementsOrSelf {
-            guard let codings = one["coding"] else { continue }
-            for coding in codings.elements {
-                if let code = coding["code"]?.string, codes.contains(code) { return true }
-            }
-        }
-        return false
-    }
-
-    /// The first code of a CodeableConcept.
-    var code: String? {
-        for one in elementsOrSelf {
-            guard let codings = one["coding"] else { continue }
-            for coding in codings.elements {
-                if let code = coding["code"]?.filled { return code }
-            }
-        }
-        return nil
-    }
-
-    /// A string that is not empty.
-    package var filled: String? { string.flatMap { $0.isEmpty ? nil : $0 } }
-
-    /// The first element of an array, or the value itself.
-    package var first: JSONView? { elementsOrSelf.first(where: { _ in true }) }
-
     /// A Quantity's unit as people write it.
-    package var unit: String? { self["unit"]?.filled ?? self["code"]?.filled }
-
-    /// `HumanName.use` values in order of preference, current names first.
-    private static let nameUses = [
-        "official", "usual", "", "temp", "nickname", "anonymous", "maiden", "old",
-    ]
-
-    /// A HumanName as text, or the preferred one of several.
-    package var humanName: String? {
-        var best: (rank: Int, text: String)?
-        let uses = JSONView.nameUses
-        for name in elementsOrSelf {
-            guard let text = JSONView.oneName(name) else { continue }
-            var rank = uses.firstIndex(of: name["use"]?.string ?? "") ?? uses.count
-            // What has ended comes after all others.
-            if name["period"]?["end"] != nil { rank += uses.count }
-            if rank < best?.rank ?? .max { best = (rank, text) }
-        }
-        return best?.text
-    }
-
-    private static func oneName(_ name: JSONView) -> String? {
-        if let text = name["text"]?.filled { return text }
-        var parts = [String]()
-        for key in ["prefix", "given"] {
-            if let values = name[key] { parts += values.elements.compactMap(\.filled) }
-        }
-        if let family = name["family"]?.filled { parts.append(family) }
-        return parts.isEmpty ? nil : parts.joined(separator: " ")
-    }
+    package var unit: String? { QuantityView(self)?.unitText }
 
     /// A decimal for display: as sent, or rounded to `places` decimals while keeping at least three
     /// significant digits, so that 0.004 does not become 0.
@@ -101,43 +30,17 @@ package struct Reading {
 
     /// What it is about: "Body weight", "Asthma", "Amoxicillin 250 mg".
     package var title: String {
-        let type = resource["resourceType"]?.string ?? "Record"
-        if type == "DocumentReference",
-            let title = resource["description"]?.filled
-                ?? resource["content"]?.first?["attachment"]?["title"]?.filled
-        {
-            return title
-        }
-        // Its category says where it was prescribed, not what.
-        if let medicine = resource["medicationReference"] {
-            return medicine["display"]?.filled ?? contained(medicine) ?? Reading.words(type)
-        }
-        for key in Reading.titleKeys {
-            if let found = resource[key]?.concept { return found }
-        }
-        return resource["title"]?.filled ?? resource["name"]?.humanName ?? Reading.words(type)
-    }
-
-    /// The name of a contained resource.
-    private func contained(_ reference: JSONView) -> String? {
-        guard let address = reference["reference"]?.filled, let inside = resource["contained"]
-        else { return nil }
-        return inside.elements.first { $0["id"]?.filled.map { "#" + $0 } == address }?["code"]?
-            .concept
+        let type = resource.resourceType ?? "Record"
+        // In a patient's record, a relative is listed by relationship.
+        if type == "RelatedPerson", let kind = resource["relationship"]?.concept { return kind }
+        return resource.displayName ?? Reading.words(type)
     }
 
     /// When it happened, as written; its end, where it has one.
     package var time: (start: String?, end: String?) {
-        for key in Reading.timeKeys {
-            guard let value = resource[key] else { continue }
-            if let text = value.filled {
-                return (text, resource["abatementDateTime"]?.filled)
-            }
-            if value.kind == .object, let start = value["start"]?.filled {
-                return (start, value["end"]?.filled)
-            }
-        }
-        return (nil, nil)
+        guard let date = resource.clinicalDate else { return (nil, nil) }
+        guard date.isPeriod else { return (date.text, resource["abatementDateTime"]?.filled) }
+        return (date.text, date.start == nil ? nil : date.end)
     }
 
     /// What it found, in words; `nil` where there is nothing beyond the title.
@@ -192,18 +95,4 @@ package struct Reading {
         }
         return words
     }
-
-    private static let titleKeys = [
-        "code", "vaccineCode", "medicationCodeableConcept", "event", "modality", "type", "category",
-        "class",
-        "service", "serviceType", "scope", "relationship",
-    ]
-
-    private static let timeKeys = [
-        "effectiveDateTime", "effectivePeriod", "effectiveInstant", "onsetDateTime", "onsetPeriod",
-        "performedDateTime", "performedPeriod", "occurrenceDateTime", "occurrencePeriod", "period",
-        "started", "start", "startDate", "authoredOn", "authored", "createdDateTime", "created",
-        "date", "dateTime", "sent", "recordedDate", "issued", "recorded", "whenHandedOver",
-        "servicedPeriod", "billablePeriod",
-    ]
 }

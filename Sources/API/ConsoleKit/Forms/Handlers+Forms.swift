@@ -1,6 +1,6 @@
 package import AccessPolicy
-import FHIR
-package import FHIRAPI
+package import FHIR
+import FHIRAPI
 package import HTTPKit
 import HTTPTypes
 package import Hummingbird

@@ -79,7 +79,3 @@ private struct Amount {
         guard low <= high else { return nil }
     }
 }
-
-extension JSONView {
-    var double: Double? { numberText.flatMap(Double.init) }
-}
