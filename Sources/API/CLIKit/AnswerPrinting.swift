@@ -60,11 +60,7 @@ package enum AnswerPrinting {
 extension ServerOptions {
     /// Asks the node for something and prints the answer.
     package func show(_ target: String, _ output: OutputOptions) async throws {
-        let asJSON = output.json
-        try await withClient { client, _ in
-            try AnswerPrinting.print(
-                try await client.send(ClientRequest(.get, target)), asJSON: asJSON)
-        }
+        try await show(.untyped(ClientRequest(.get, target)), output)
     }
 
     /// Asks the node for a list and prints a line for each of its elements.
@@ -76,13 +72,8 @@ extension ServerOptions {
         _ name: String, at target: String, _ output: OutputOptions, nothing: String,
         _ line: @Sendable (JSONView) -> String
     ) async throws {
-        let asJSON = output.json
-        try await withClient { client, _ in
-            let answer = try await client.send(ClientRequest(.get, target))
-            guard !asJSON else { return Output.json(answer.body) }
-            let lines = try JSONDocument(parsing: answer.body).root[name]?.elements.map(line) ?? []
-            for line in lines { Output.line(line) }
-            if lines.isEmpty { Output.error(nothing + "\n") }
+        try await show(.untyped(ClientRequest(.get, target)), output, nothing: nothing) {
+            $0[name]?.elements.map(line) ?? []
         }
     }
 }
