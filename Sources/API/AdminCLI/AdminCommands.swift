@@ -7,8 +7,9 @@ package enum AdminCommands: CommandProvider {
         .auditors: [HeadCommand.self, TransactionCommand.self, AuditCommand.self],
         .administrators: [
             LinkCommand.self, TokenCommand.self, WalletCommand.self, PersonCommand.self,
-            ClientCommand.self, NetworkCommand.self,
+            ClientCommand.self,
         ],
-        .operators: [SnapshotCommand.self, VaultCommand.self, SecretsCommand.self],
+        .members: [NetworkCommand.self, SnapshotCommand.self],
+        .operators: [VaultCommand.self, SecretsCommand.self],
     ]
 }

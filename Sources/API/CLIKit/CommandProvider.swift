@@ -7,14 +7,16 @@ package protocol CommandProvider: Feature {
     static var commands: [CommandAudience: [any ParsableCommand.Type]] { get }
 }
 
-/// Whom a command is for: the headings of `cairn --help`, in order.
+/// Whom a command is for: the headings of `cairn --help` and of docs/reference/cli.md, in order.
 package enum CommandAudience: String, Sendable, CaseIterable {
-    case newcomers = "Getting started"
     case clinicians = "Records"
-    case privacy = "Consent and privacy"
+    case pharmaciesAndInsurers = "Drugs and insurance"
+    case researchers = "Research and public health"
+    case privacy = "Privacy"
     case auditors = "Verification"
-    case administrators = "People and network"
-    case operators = "Node operation"
+    case administrators = "Identity"
+    case members = "Network"
+    case operators = "Operations"
 }
 
 /// What this program consists of.

@@ -16,6 +16,13 @@ package enum CommandRun<Root: ParsableCommand> {
     }
 
     private static func carryOut(_ arguments: [String], asJSON: Bool) async -> CommandStatus {
+        if [[], ["--help"], ["-h"]].contains(arguments) {
+            Output.raw(Array((CommandOverview.text(Root.configuration) + "\n").utf8))
+            return .done
+        }
+        if let unknown = CommandLookup(arguments, root: Root.self).failure {
+            return tell(unknown, asJSON: asJSON)
+        }
         let command: any ParsableCommand
         do {
             command = try Root.parseAsRoot(arguments)
@@ -55,14 +62,12 @@ package enum CommandRun<Root: ParsableCommand> {
         let name = arguments.first.flatMap { names.contains($0) ? $0 : nil }
         let help = name.map { "`cairn \($0) --help`" } ?? "`cairn --help`"
         // Join the parser's multi-line lists into one line.
-        var message = Root.message(for: error).split(whereSeparator: \.isNewline)
+        let message = Root.message(for: error).split(whereSeparator: \.isNewline)
             .map { String($0.drop { $0 == " " }) }.joined(separator: " ")
-        if name == nil, let first = arguments.first, !first.hasPrefix("-") {
-            message = "unknown command \(first)"
-        }
+        let suggestion = CommandLookup(arguments, root: Root.self).suggestion
         return .usage(
             message.isEmpty ? "invalid command line" : message,
-            hint: "see \(help) for usage")
+            hint: suggestion ?? "see \(help) for usage")
     }
 
     /// Help that was asked for is thrown too, as a type of the parser's own.

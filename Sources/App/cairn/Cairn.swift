@@ -21,7 +21,8 @@ struct Cairn: AsyncParsableCommand {
         commandName: "cairn",
         abstract: "A verifiable health record shared between organisations, with no intermediary.",
         discussion: """
-            --server and --wallet, or CAIRN_SERVER and CAIRN_WALLET, select the node and the user.
+            `cairn demo` runs a sample network on this machine; `cairn serve` runs a node.
+            --server and --wallet (CAIRN_SERVER, CAIRN_WALLET) select the node and user.
 
             \(CommandStatus.help)
             """,
@@ -54,7 +55,6 @@ private func leave(_ status: CommandStatus) -> Never { exit(status.rawValue) }
 /// Commands that need the whole program.
 private enum ProgramCommands: CommandProvider {
     static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .newcomers: [DemoCommand.self, ServeCommand.self, SampleCommand.self],
-        .operators: [BenchCommand.self],
+        .operators: [ServeCommand.self, DemoCommand.self, SampleCommand.self, BenchCommand.self]
     ]
 }
