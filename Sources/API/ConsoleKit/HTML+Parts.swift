@@ -55,6 +55,21 @@ extension HTML {
         }
     }
 
+    /// A paragraph of a style, such as `quiet` or `lead`.
+    package mutating func paragraph(_ text: String, style: String) {
+        element("p", [("class", style)], text)
+    }
+
+    /// A list of names with their values. Those without a value are left out.
+    package mutating func facts(_ facts: [(String, String?)], style: String = "facts") {
+        element("dl", [("class", style)]) { html in
+            for case (let name, let value?) in facts where !value.isEmpty {
+                html.element("dt", name)
+                html.element("dd", value)
+            }
+        }
+    }
+
     /// A list of things to do.
     ///
     /// - Parameter empty: says what would appear here.

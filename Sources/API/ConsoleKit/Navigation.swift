@@ -26,8 +26,10 @@ extension Handlers {
         if caller.roles.contains(where: Permissions.authors.contains) {
             links.append(PageLink("Patients", "/patients"))
         }
-        links += node.features.all((any PageContributor.Type).self).flatMap {
-            $0.navigation(for: caller, self)
+        for feature in node.features.all((any PageContributor.Type).self) {
+            do { links += try feature.navigation(for: caller, self) } catch {
+                logFailure("the navigation entries of \(feature) could not be read", error)
+            }
         }
         if caller.holds(.administrator) || caller.holds(.auditor) {
             links.append(PageLink("Network", "/network"))

@@ -45,7 +45,8 @@ package protocol PageContributor: Feature {
         -> PageSection?
 
     /// Its entries in the navigation bar of one of this member's people. Asked for every page.
-    static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink]
+    /// If it throws, the error is logged and the page is shown without them.
+    static func navigation(for caller: Caller, _ handlers: Handlers) throws -> [PageLink]
 }
 
 extension PageContributor {

@@ -7,6 +7,8 @@ package import NodeSupport
 package struct Endpoint: Sendable {
     /// Answers a request that is authenticated and permitted.
     package typealias Handler = @Sendable (Handlers, Call) async throws -> Response
+    /// The same, for a `RouteHandler`.
+    package typealias ContextHandler = @Sendable (RouteContext) async throws -> Response
 
     /// How the server treats the requests, beyond checking the permission.
     package struct Traits: OptionSet, Sendable {
@@ -64,6 +66,17 @@ package struct Endpoint: Sendable {
         self.traits = traits
         self.documentation = documentation
         self.handler = handler
+    }
+
+    package init(
+        _ method: HTTPRequest.Method, _ pattern: String, name: String, permission: Permissions.Rule,
+        traits: Traits = [], documentation: @autoclosure @escaping @Sendable () -> APIOperation,
+        handler: @escaping ContextHandler
+    ) {
+        self.init(
+            method, pattern, name: name, permission: permission, traits: traits,
+            documentation: documentation()
+        ) { try await handler(RouteContext($0, $1)) }
     }
 }
 

@@ -3,6 +3,7 @@ package import Hummingbird
 package import Identity
 import LedgerRuntime
 package import Logging
+import NodeSupport
 package import RecordStore
 
 /// What handlers work with; each operation's handler is an extension in a file of its own.
@@ -52,6 +53,12 @@ package struct Handlers: Sendable {
 
     package var records: Records { node.records }
     package var tokens: TokenIssuer { node.secrets.issuer }
+
+    /// Logs an error that a page can do without: only its code, as its text may name a patient.
+    package func logFailure(_ message: String, _ error: any Error) {
+        let code = (error as? NodeError).map { "\($0.code)" } ?? "\(type(of: error))"
+        logger.warning("\(message)", metadata: ["error": "\(code)"])
+    }
 
     package func answer(_ call: Call) async throws -> Response {
         if call.endpoint.traits.contains(.onRecords), let sealed = node.sealedRecords {

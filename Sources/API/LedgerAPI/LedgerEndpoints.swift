@@ -5,7 +5,9 @@ import LedgerCore
 
 /// Endpoints for the ledger, its log and proofs, people, and node operations.
 package enum LedgerEndpoints: EndpointProvider {
-    package static let endpoints: [Endpoint] = [
+    package static let endpoints = ledger + AdmissionHandler.endpoints
+
+    private static let ledger: [Endpoint] = [
         Endpoint(
             .get, "/livez", name: "livez", permission: .open, traits: [.health],
             documentation: .livez
@@ -42,14 +44,6 @@ package enum LedgerEndpoints: EndpointProvider {
             .get, "/api/v1/people/{id}", name: "person",
             permission: .rolesOrOneself([.administrator]), documentation: .person
         ) { try $0.person($1) },
-        Endpoint(
-            .post, "/api/v1/network/invitations", name: "invite",
-            permission: .rolesByOwnKey([.administrator]), documentation: .invite
-        ) { try await $0.invite($1) },
-        Endpoint(
-            .get, "/api/v1/network/requests", name: "joinRequests",
-            permission: .roles([.administrator]), documentation: .joinRequests
-        ) { try $0.joinRequests($1) },
         Endpoint(
             .get, "/api/v1/storage", name: "storage", permission: Permissions.operations,
             documentation: .storage
@@ -181,5 +175,9 @@ package enum LedgerEndpoints: EndpointProvider {
         ) { try await $0.proofOfResource($1) },
     ]
 
-    package static let schemas = APISchema.sharing + APISchema.storing
+    package static let schemas =
+        APISchema.sharing + APISchema.storing + [
+            APISchema.component(AdmissionHandler.Invitation.self),
+            APISchema.component(AdmissionHandler.JoinRequests.self),
+        ]
 }

@@ -1,3 +1,6 @@
+/// A JSON Schema, as `APISchema` makes it.
+package typealias JSONSchema = JSONTree
+
 /// The shapes of what goes in and out: JSON Schema, as OpenAPI 3.1 takes it.
 package enum APISchema {
     package static let integer = JSONTree.object([
@@ -46,6 +49,50 @@ package enum APISchema {
             ("required", .list(required.map { .text($0) })),
             ("additionalProperties", .flag(false)),
         ])
+    }
+
+    /// An integer that may be negative.
+    package static let signedInteger = JSONTree.object([("type", .text("integer"))])
+    /// Any number.
+    package static let decimal = JSONTree.object([("type", .text("number"))])
+
+    /// One of these texts.
+    package static func words(_ words: [String]) -> JSONSchema {
+        .object([("type", .text("string")), ("enum", .list(words.map { .text($0) }))])
+    }
+
+    /// An object with any names, whose values all have one schema.
+    package static func map(_ values: JSONSchema) -> JSONSchema {
+        .object([("type", .text("object")), ("additionalProperties", values)])
+    }
+
+    /// A value that fits at least one of the schemas.
+    package static func anyOf(_ schemas: [JSONSchema]) -> JSONSchema {
+        .object([("anyOf", .list(schemas))])
+    }
+
+    /// The schema, or `null`.
+    package static func nullable(_ schema: JSONSchema) -> JSONSchema {
+        anyOf([schema, .object([("type", .text("null"))])])
+    }
+
+    /// The schema with a description.
+    package static func described(_ schema: JSONSchema, _ text: String) -> JSONSchema {
+        guard case .object(let members) = schema else { return schema }
+        return .object(members + [("description", .text(text))])
+    }
+
+    /// A JSON object that another standard defines.
+    package static func standard(_ name: String, _ url: String) -> JSONSchema {
+        .object([
+            ("type", .text("object")),
+            ("externalDocs", .object([("description", .text(name)), ("url", .text(url))])),
+        ])
+    }
+
+    /// Stands for a schema that cannot be derived. It allows any value, and a test reports it.
+    static func underivable(_ reason: String) -> JSONSchema {
+        .object([("x-underivable", .text(reason))])
     }
 
     package static func named(_ name: String) -> JSONTree {
@@ -166,23 +213,6 @@ package enum APISchema {
         (
             "Token",
             object([("access_token", string), ("token_type", string), ("expires_in", integer)])
-        ),
-        (
-            "Invitation",
-            object([("url", string), ("invitation", string), ("expiresMs", integer)])
-        ),
-        (
-            "JoinRequests",
-            object([
-                (
-                    "requests",
-                    list(
-                        object([
-                            ("member", id), ("name", string), ("authorityFingerprint", digest),
-                            ("invitation", string), ("admit", string),
-                        ]))
-                )
-            ])
         ),
         (
             "Link",

@@ -1,7 +1,6 @@
-import FHIR
 import FeatureKit
 import HTTPKit
-import Hummingbird
+import HTTPTypes
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -9,10 +8,39 @@ import Replication
 
 /// Admitting members: an administrator invites, lists the join requests, and admits with an
 /// ordinary transaction of the members contract.
-extension Handlers {
-    /// Makes an invitation.
-    func invite(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
+struct AdmissionHandler: RouteHandler {
+    let context: RouteContext
+
+    struct Invitation: Codable, APIDescribed {
+        static let schemaName: String? = "Invitation"
+        let url, invitation: String
+        let expiresMs: UInt64
+    }
+
+    struct JoinRequests: Codable, APIDescribed {
+        struct Request: Codable {
+            let member, name, authorityFingerprint, invitation, admit: String
+        }
+
+        static let schemaName: String? = "JoinRequests"
+        let requests: [Request]
+    }
+
+    static let endpoints: [Endpoint] = [
+        .json(
+            Route<NoBody, Invitation>(.post, "/api/v1/network/invitations"), name: "invite",
+            permission: .rolesByOwnKey([.administrator]),
+            summary: "Invites a member; requires a request signed with the caller's key.",
+            status: .created,
+            problems: [409, 429]
+        ) { try await Self($0).invite() },
+        .json(
+            Route<NoBody, JoinRequests>(.get, "/api/v1/network/requests"), name: "joinRequests",
+            permission: .roles([.administrator]), summary: "Pending join requests."
+        ) { try Self($0).joinRequests() },
+    ]
+
+    func invite() async throws -> Invitation {
         try call.body.requireNone()
         guard try node.engine.state.node(node.identity.node)?.retired != true
         else {
@@ -20,40 +48,23 @@ extension Handlers {
                 .conflict, "this node was retired, or its member removed, so it cannot invite",
                 hint: "ask a current member for an invitation")
         }
-        guard let url = await configuration.peerURL() else {
+        guard let url = await handlers.configuration.peerURL() else {
             throw NodeError(
                 .conflict, "this node does not listen for other members",
                 hint: "start the node with --peer-listen HOST:PORT")
         }
-        let invitation = try node.invitations.make()
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("url", url)
-        writer.member("invitation", invitation.text)
-        writer.key("expiresMs")
-        writer.integer(Int(clamping: clock() + Invitations.lifetimeMs))
-        writer.endObject()
-        return Response.json(writer.bytes, status: .created, isFHIR: false)
+        return Invitation(
+            url: url, invitation: try node.invitations.make().text,
+            expiresMs: clock() + Invitations.lifetimeMs)
     }
 
-    /// The pending join requests.
-    func joinRequests(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key("requests")
-        writer.beginArray()
-        for request in try node.invitations.requests() {
-            writer.beginObject()
-            writer.member("member", "\(request.member)")
-            writer.member("name", request.name)
-            writer.member("authorityFingerprint", "\(request.authorityFingerprint)")
-            writer.member("invitation", "\(request.invitation)")
-            writer.member("admit", Base64.encode(request.admit))
-            writer.endObject()
-        }
-        writer.endArray()
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+    func joinRequests() throws -> JoinRequests {
+        JoinRequests(
+            requests: try node.invitations.requests().map {
+                .init(
+                    member: "\($0.member)", name: $0.name,
+                    authorityFingerprint: "\($0.authorityFingerprint)",
+                    invitation: "\($0.invitation)", admit: Base64.encode($0.admit))
+            })
     }
 }

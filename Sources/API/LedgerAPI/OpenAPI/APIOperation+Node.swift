@@ -63,17 +63,6 @@ extension APIOperation {
         one("One person.", json, APISchema.named("Person"), problems: [404])
     }
 
-    static var invite: APIOperation {
-        one(
-            "Invites a member; requires a request signed with the caller's key.", json,
-            APISchema.named("Invitation"),
-            status: 201, problems: [409, 429])
-    }
-
-    static var joinRequests: APIOperation {
-        one("Pending join requests.", json, APISchema.named("JoinRequests"))
-    }
-
     static var genesis: APIOperation {
         one(
             "The network's genesis file.", "application/octet-stream",
