@@ -186,7 +186,7 @@ package final class Eraser: Sendable {
     func run() async {
         while !Task.isCancelled {
             var pauseMs = Eraser.pauseMs
-            for id in state.withLock({ $0.waiting.union($0.elsewhere).sorted() }) {
+            for id in due() {
                 state.withLock { state in
                     state.waiting.remove(id)
                     state.elsewhere.remove(id)
@@ -214,6 +214,14 @@ package final class Eraser: Sendable {
             }
             try? await Task.sleep(for: .milliseconds(pauseMs))
         }
+    }
+
+    /// Erasures come before the ends of shares, so that a certificate's receipt names the copies
+    /// of a share that ended because of the erasure.
+    private func due() -> [Digest] {
+        let all = state.withLock { $0.waiting.union($0.elsewhere).sorted() }
+        let shares = all.filter { table.share($0) != nil }
+        return all.filter { !shares.contains($0) } + shares
     }
 
     /// Goes through all steps that are not yet made.
