@@ -93,7 +93,8 @@ import Testing
     /// Where the node forgets what is hidden, each question shows it, and answers come too soon.
     private func leaks(_ stage: InferenceStage) async throws {
         var isSoon = false
-        for _ in 0..<200 where !isSoon {
+        // Beside other tests, most answers take longer than the quantum anyway.
+        for _ in 0..<5_000 where !isSoon {
             let took = try await time("GET", "/api/v1/proofs/Observation/never-was", stage)
             isSoon = took < ResponseTimeQuantizer.length
         }

@@ -74,7 +74,7 @@ struct CommandBackupTests {
         let made = try await restore(folder, to: data).result(timeoutSeconds: 120)
         #expect(made.exit == 0, "\(made)")
         let early = try await CairnBinary.run(["verify", "--data", data])
-        #expect((early.stdout + early.stderr).contains("the next start builds it"), "\(early)")
+        #expect(early.exit == 2 && early.stderr.contains("has not been started yet"), "\(early)")
         let over = try await restore(folder, to: data).result(timeoutSeconds: 60)
         #expect(over.exit == 2 && over.stderr.contains("nothing is overwritten"), "\(over)")
 

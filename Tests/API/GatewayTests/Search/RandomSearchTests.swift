@@ -97,7 +97,12 @@ private struct Stage {
         try await server.store(first.map(\.json))
         var current = first
         let changed = places.indices.filter { _ in dice.chance(25) }
-        for index in changed { current[index] = data.resource(places[index].0, places[index].1) }
+        for index in changed {
+            // Another patient would make the update a move, which writes records of its own.
+            repeat {
+                current[index] = data.resource(places[index].0, places[index].1)
+            } while current[index].patient != first[index].patient
+        }
         try await server.store(changed.map { current[$0].json })
         let deleted = current.map(\.reference).filter { _ in dice.chance(8) }
         let answer = try await server.bundle("batch", deleted.map { ("DELETE \($0)", nil) })
