@@ -340,6 +340,7 @@ let testing: [Target] = [
     tests("Core", "StorageTests", ["SearchIndex", "TestSupport"]),
     tests("Core", "VaultTests", ["S3Backend", "TestSupport", "VaultSharing", cryptoExtras]),
     tests("Services", "NodeTests", ["LocalEtcd", "NodeTestSupport"]),
+    tests("Features", "PromiseTests", ["LocalEtcd", "NodeTestSupport"]),
     tests("API", "GatewayTests", ["CairnServer", "TestSupport"]),
     tests("App", "SystemTests", ["CairnServer", "LocalEtcd", "TestSupport"]),
     // Run cairn-sim, which lies beside them.

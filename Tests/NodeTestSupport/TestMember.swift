@@ -19,7 +19,6 @@ import struct LedgerCore.Digest
 final class TestMember: Sendable {
     let name: String
     let clock: HandClock
-    private let configuration: NodeConfiguration
     private let process: Mutex<Process>
 
     /// One run of the node.
@@ -33,7 +32,7 @@ final class TestMember: Sendable {
     }
 
     init(_ name: String, _ configuration: NodeConfiguration, _ clock: HandClock) async throws {
-        (self.name, self.configuration, self.clock) = (name, configuration, clock)
+        (self.name, self.clock) = (name, clock)
         process = Mutex(try await TestMember.run(configuration, clock))
     }
 
@@ -41,7 +40,7 @@ final class TestMember: Sendable {
     var party: SharingParty { process.withLock { $0.party } }
     var node: CairnNode { party.node }
     var id: Identifier { party.member }
-    var directory: DataDirectory { configuration.directory }
+    var directory: DataDirectory { node.configuration.directory }
     /// Such as `127.0.0.1:49152`.
     var authority: String { "127.0.0.1:\(process.withLock { $0.port })" }
     var url: String { "http://" + authority }
@@ -117,8 +116,15 @@ final class TestMember: Sendable {
     // MARK: Running
 
     func start() async throws {
-        let started = try await TestMember.run(configuration, clock)
+        let started = try await TestMember.run(node.configuration, clock)
         process.withLock { $0 = started }
+    }
+
+    /// Stops its node. From then on its people work at `replica`, another node of this member.
+    func stop(andContinueAt replica: TestMember) async throws {
+        try await stop()
+        let next = replica.process.withLock { $0 }
+        process.withLock { $0 = next }
     }
 
     func stop() async throws {

@@ -1,3 +1,4 @@
+import EtcdOrdering
 import Contracts
 import FeatureKit
 import Foundation
@@ -22,7 +23,7 @@ struct TestNetwork: Sendable {
     ///
     /// - Parameter configure: changes what each node is told.
     static func with(
-        _ names: [String], configure: (inout NodeConfiguration) -> Void = { _ in },
+        _ names: [String], configure: (inout NodeConfiguration) throws -> Void = { _ in },
         _ body: (TestNetwork) async throws -> Void
     ) async throws {
         var network = TestNetwork(folder: try TestFolder())
@@ -44,14 +45,17 @@ struct TestNetwork: Sendable {
 
     private var running: [TestMember] { members.filter(\.isRunning) }
 
-    private mutating func add(_ name: String, _ configure: (inout NodeConfiguration) -> Void)
+    private mutating func add(_ name: String, _ configure: (inout NodeConfiguration) throws -> Void)
         async throws
     {
         let directory = DataDirectory(folder.path + "/\(members.count)")
         var configuration = NodeConfiguration(directory: directory)
         configuration.founding.member = name
-        configure(&configuration)
+        try configure(&configuration)
         if let first = members.first {
+            try await eventually("the founder can order") {
+                first.node.consortium.status?.isConnected != false
+            }
             let joining = try Joining.begin(
                 directory, url: first.peerURL, invitation: try first.node.invitations.make(),
                 member: name, passphrase: nil, nowMs: nowMs)
@@ -80,6 +84,7 @@ struct TestNetwork: Sendable {
             running.allSatisfy { member in
                 let status = member.node.follower?.status
                 return member.node.records.hearing.silence == nil
+                    && member.node.consortium.status?.isConnected != false
                     && status.map { $0.isConnected && $0.heardMs >= heardSinceMs } != false
             }
         }

@@ -15,11 +15,18 @@ extension Handlers {
     package func tracedPatients(
         _ patients: [VersionRow], _ call: Call
     ) async throws -> [(name: String, path: String)] {
-        var request = try reader(call).request
+        let reader = try reader(call)
+        var request = reader.request
         request.purpose = .hoperat
-        let subjects = Set(try patients.map { try node.subject(ofPatient: $0.fhirID) })
-        try await node.access.log.keep(
-            request, subjects.sorted().map { AccessNote(.listing, of: $0, nil) })
+        var notes: Set<AccessNote> = []
+        for row in patients {
+            var note = AccessNote(.listing, of: try node.subject(ofPatient: row.fhirID), nil)
+            // The read of a copy goes to its custodian, where the patient sees it.
+            note.custodian = try records.index.found(record: row.record).flatMap(reader.custodian)
+            if note.custodian != nil { note.records = [row.record] }
+            notes.insert(note)
+        }
+        try await node.access.log.keep(request, Array(notes))
         var named: [(name: String, path: String)] = []
         for row in patients {
             var name: String?

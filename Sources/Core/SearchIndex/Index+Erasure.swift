@@ -101,8 +101,9 @@ extension Index {
     package func records(
         ofSubject subject: Identifier, type: String? = nil
     ) throws -> [IndexRow] {
-        guard let writer else { return [] }
-        return try writer.read { db in
+        guard writer != nil else { return [] }
+        // The decision about a moved record's file asks this from within a query.
+        return try look { db in
             var condition = "WHERE r.subject = ? AND \(try isListed(db))"
             var arguments: StatementArguments = [Data(subject.bytes)]
             if let type {

@@ -176,6 +176,7 @@ package struct RecordReader: Sendable {
         _ stored: StoredVersion, of found: FoundRecord, to operation: AccessOperation = .read,
         by interaction: TokenScope.Interactions = .read
     ) throws -> Bool {
+        if try records.showsErasedPatient(stored, of: found) { return false }
         var data = found.data
         data.subject = stored.sidecar.patient ?? data.subject
         data.share = stored.sidecar.origin?.share ?? data.share

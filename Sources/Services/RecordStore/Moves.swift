@@ -1,6 +1,7 @@
 package import FHIR
 package import LedgerCore
 import SearchIndex
+package import Vault
 
 /// A write that files a record under another patient.
 package struct PlannedMove: Sendable {
@@ -123,9 +124,36 @@ extension Records {
         let isReplaced = row.type == "DocumentReference" && row.version < record.row.version
         guard row.type == "ImagingStudy" || isGenome == true || isReplaced else { return nil }
         for id in Attachments.ids(in: resource) {
-            guard let file = try index.current(type: "Binary", fhirID: id) else { continue }
+            // The files from before the move are erased with the former patient.
+            guard let file = try index.current(type: "Binary", fhirID: id) else { return latest }
             if let former = try formerPatient(in: file, of: record) { return former }
         }
         return nil
+    }
+}
+
+extension Records {
+    /// Whether a version of a moved record shows a former patient who has been erased. An erasure
+    /// destroys whole records, so such a version stays, and nobody may read it.
+    package func showsErasedPatient(_ stored: StoredVersion, of record: FoundRecord) throws -> Bool
+    {
+        guard record.row.version > 1 else { return false }
+        let filed = stored.sidecar.patient == record.data.subject ? nil : stored.sidecar.patient
+        guard let former = try filed ?? formerPatient(shownIn: stored),
+            try index.records(ofSubject: former, type: "Patient").isEmpty
+        else { return false }
+        // Otherwise it was never registered, as after a mistyped reference.
+        return try vault.keystore.patient(named: Keystore.erasedName(former)) { nil } == former
+    }
+}
+
+extension Keystore {
+    /// FHIR ids contain no slash, so this cannot collide with one.
+    fileprivate static func erasedName(_ subject: Identifier) -> String { "erased/\(subject)" }
+
+    /// Notes a patient's erasure, here so that it outlasts the restore of older data.
+    package func noteErased(_ subject: Identifier) throws {
+        try forgetPatient(named: Self.erasedName(subject))
+        _ = try patient(named: Self.erasedName(subject)) { subject }
     }
 }

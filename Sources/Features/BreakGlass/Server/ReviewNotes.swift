@@ -31,8 +31,9 @@ struct ReviewNotes: Sendable {
         }
     }
 
-    func note(on emergency: Digest) async throws -> String? {
-        try await store.get(name(of: emergency))?.value.text
+    /// A note, and the Patient records that it is about.
+    func note(on emergency: Digest) async throws -> (text: String, patients: [Identifier])? {
+        try await store.get(name(of: emergency)).map { ($0.value.text, $0.value.filing.sources) }
     }
 
     /// - Throws: `NodeError.conflict` if the access has another note.

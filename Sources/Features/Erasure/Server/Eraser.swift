@@ -316,6 +316,9 @@ package final class Eraser: Sendable {
                 guarded.append(subject)
             }
             guard row == nil || row?.type == "Patient" else { continue }
+            if let subject = try index.subject(of: record) {
+                try vault.keystore.noteErased(subject)
+            }
             try vault.keystore.forgetPatient(named: row?.fhirID ?? "\(record)")
         }
         // What a guardian said ends with what made them one: also where the disk is too full to

@@ -32,6 +32,16 @@ extension ErasureOutcomes {
         var here: [Remainder] = []
         if going > 0 { here.append(Remainder(Counted.text(going, "record"), isHeld: false)) }
         for rows in own.values { here.append(try await remainder(rows, ground: erasure.ground)) }
+        let moved = try patients.moved.compactMap { try eraser.index.found(record: $0) }.filter {
+            try !patients.subjects.isDisjoint(with: access.records.formerPatients(of: $0).keys)
+        }
+        if !moved.isEmpty {
+            here.append(
+                Remainder(
+                    "earlier versions of \(Counted.text(moved.count, "record")) filed by mistake",
+                    because: "each now belongs to another patient, and is erased only as a whole; "
+                        + "these versions are served to nobody"))
+        }
         // The erasure destroys copies along with the patient's keys, and a share brings them back.
         for custodian in try sharingCustodians(of: patients.linked).union(copies) {
             let name = try name(of: custodian)

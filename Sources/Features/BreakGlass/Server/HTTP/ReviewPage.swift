@@ -150,12 +150,17 @@ extension Handlers {
             let finding = entry.finding == "justified" ? "Justified" : "Not justified"
             facts.append(("Finding", "\(finding), signed by \(reviewer) on \(when)"))
         }
+        var shown = isTracer ? try patients(in: reads) : []
         if isTracer || Identifier(entry.reviewer) == caller.person,
             let note = try await reviewNotes.note(on: id)
         {
-            facts.append(("Note", note))
+            facts.append(("Note", note.text))
+            // Reading it is audited also at a replica, whose log lacks the clinician's reads.
+            shown += try note.patients.compactMap { try records.index.current(record: $0) }
+                .filter { row in !row.deleted && !shown.contains { $0.record == row.record } }
         }
-        let patients = isTracer ? try await tracedPatients(try patients(in: reads), call) : []
+        let traced = try await tracedPatients(shown, call)
+        let patients = isTracer ? traced : []
         return { [facts] html in
             html.element("dl", [("class", "facts"), ("id", "emergency")]) { html in
                 for (name, path) in patients {

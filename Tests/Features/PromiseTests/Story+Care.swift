@@ -1,0 +1,279 @@
+import ChainStore
+import AccessAudit
+import AccessPolicy
+import CairnClient
+import Contracts
+import FHIR
+import FHIRAPI
+import FeatureKit
+import Foundation
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+@testable import NodeTestSupport
+@testable import Notifications
+import RecordStore
+import SearchIndex
+import Testing
+
+/// What Ada is given in the course of her care.
+extension Story {
+    /// The number by which imports name her.
+    static let number = "A-470011"
+    private static let nationalNumber =
+        #"{"system":"http://hl7.org/fhir/sid/us-ssn","value":"471-10-8150"}"#
+
+    private func identifiers(_ reader: Reader, _ more: String...) -> String {
+        let own = #"{"system":"urn:cairn:person","value":"\#(self[reader].id)"}"#
+        return #""identifier":[\#(([own] + more).joined(separator: ","))]"#
+    }
+
+    func registerPatients() async throws {
+        let (name, street) = (marker("her name"), marker("her address"))
+        self.name = "\(name)"
+        let patient = try await create(
+            "Patient",
+            identifiers(
+                .ada, Self.nationalNumber, #"{"system":"urn:oid:1.2.3","value":"\#(Self.number)"}"#)
+                + #","name":[{"family":"Reed","given":["Ada","\#(name)"]}],"gender":"female","#
+                + #""birthDate":"1980-02-03","address":[{"line":["\#(street)"],"state":"North"}]"#)
+        ada = patient.id
+        ben = try await create(
+            "Patient", identifiers(.ben) + #","name":[{"family":"Moss","given":["Ben"]}]"#
+        ).id
+        _ = try await create(
+            "RelatedPerson",
+            identifiers(.guardian) + #","patient":{"reference":"\#(patient)"},"#
+                + #""period":{"end":"2999-01-01"},"relationship":[{"coding":[{"code":"GUARD","#
+                + #""system":"http://terminology.hl7.org/CodeSystem/v3-RoleCode"}]}]"#)
+        // Her Patient goes with an order, and name and address with a case report.
+        let exempt = Set.treating(at: .clinic) + .treating(at: .office)
+        let shown = [(Reader.ada, "/fhir/\(patient)"), (.specialist, "/fhir/\(patient)")]
+        add(
+            Promise(
+                marker: street, record: patient, readers: .readers(of: "Patient") + exempt,
+                exempt: exempt, shown: shown))
+        // She has signed a policy, and a privacy officer sees whom a suspicious read concerns.
+        let officers = Set(Place.allCases.map { Reader(place: $0, role: .privacyOfficer) })
+        add(
+            Promise(
+                marker: name, record: patient,
+                readers: .readers(of: "Patient") + exempt + officers + [.insurer],
+                exempt: exempt + officers + [.insurer], shown: shown))
+        for marker in markers("a result") {
+            let record = try await create(
+                "Observation",
+                subject + #","status":"final","code":{"text":"Culture"},"valueString":"\#(marker)""#
+                    + #","category":[{"coding":[{"code":"laboratory"}]}]"#)
+            add(marker, in: record)
+        }
+        paths += ["/fhir?_type=Observation,Condition,Patient", "/fhir/_history?_count=200"]
+    }
+
+    func share() async throws {
+        for patient in [ada, ben] {
+            try await hospital.share(patient: patient, with: self[.clinic])
+        }
+        try await self[.specialist].wait("/fhir/Patient/\(ada)", for: name)
+    }
+
+    /// The clinic's own record of her is linked to the hospital's, and is the clinic's to erase.
+    func registerAtClinic() async throws {
+        let marker = marker("the clinic's registration")
+        let patient = try await create(
+            "Patient",
+            identifiers(.adaAtClinic, Self.nationalNumber)
+                + #","name":[{"family":"Reed","given":["Ada"]}],"gender":"female","#
+                + #""birthDate":"1980-02-03","maritalStatus":{"text":"\#(marker)"}"#,
+            as: .specialist)
+        adaAtClinic = patient.id
+        let readers =
+            Set.treating(at: .clinic) + [
+                .adaAtClinic, .init(place: .clinic, role: .registrationClerk),
+            ]
+        add(
+            Promise(
+                marker: marker, record: patient, readers: readers, exempt: readers,
+                shown: [(.specialist, "/fhir/\(patient)")], custodian: .clinic,
+                remainsAs: "any records that it wrote about the patient"))
+        try await self[.specialist].wait("/api/v1/patient-links/\(adaAtClinic)", for: ada)
+        paths += [
+            "/api/v1/patient-links/\(ada)", "/identity/\(ada)", "/identity/\(adaAtClinic)/\(ada)",
+            "/identity/\(ada)/\(ben)", "/fhir/Patient/\(adaAtClinic)/$everything",
+            "/patients/\(adaAtClinic)",
+        ]
+    }
+
+    /// The doctor asks for the clinic's records of her. The request has no text of its own.
+    func requestAccess() async throws {
+        let form = "/patients/\(ada)/access-request?member=\(self[.clinic].id)"
+        try await doctor.wait(form, for: "Send request")
+        let request = try await doctor.save(form)
+        try await self[.adaAtClinic].wait(request, for: "Waiting")
+        paths +=
+            [form, request]
+            + ["sharing", "access-log", "download"].map { "/patients/\(ada)/\($0)" }
+    }
+
+    func chart() async throws {
+        let chart = "/care/patients/\(ada)"
+        for marker in markers("a note") {
+            try await doctor.save(
+                chart + "/note", ["type": "11506-3", "text": "\(marker)", "time": now])
+            add(marker, in: try await newest("DocumentReference"))
+        }
+        let forms: [(form: String, type: String, field: String, more: [String: String])] = [
+            ("problem", "Condition", "problem", ["certainty": "confirmed"]),
+            ("visit", "Encounter", "reason", ["class": "AMB", "clinician": "\(doctor.id)"]),
+            ("plan", "CarePlan", "title", ["activities": "Walk"]),
+        ]
+        for (form, type, field, more) in forms {
+            let marker = marker("a \(form)")
+            var fields = more.merging([field: "\(marker)"]) { $1 }
+            if form != "problem" { fields["time"] = now }
+            try await doctor.save("\(chart)/\(form)", fields)
+            let record = try await newest(type)
+            add(marker, in: record)
+            paths.append("/care/\(form)s/\(record.id)")
+        }
+        try await doctor.save(chart + "/allergy", ["substance": "Latex"])
+        try await doctor.save(
+            chart + "/appointment",
+            [
+                "reason": "Check", "clinician": "\(doctor.id)", "minutes": "15",
+                "time": "2090-03-01T10:00:00+00:00", "mode": "in-person",
+            ])
+        let question = marker("a referral")
+        let referral = try await doctor.save(
+            chart + "/referral",
+            ["to": "\(self[.clinic].id)", "topic": "Lungs", "question": "\(question)"])
+        add(
+            Promise(
+                marker: question, record: "ServiceRequest/\(referral.id)",
+                readers: .readers(of: "ServiceRequest") + .treating(at: .clinic),
+                exempt: .treating(at: .clinic),
+                shown: [(.specialist, referral)]))
+        paths += [
+            "/care/allergies/\(try await newest("AllergyIntolerance").id)",
+            "/care/appointments/\(try await newest("Appointment").id)",
+            "/care/schedule?day=2090-03-01", "/care/register?from=\(ada)",
+        ]
+        paths += [
+            "appointment", "visit", "document", "note", "vitals", "score", "allergy", "plan",
+            "problem", "referral", "opinion",
+        ].map { "\(chart)/\($0)" }
+    }
+
+    /// The clinic performs the orders, and has them whatever she decides.
+    func order() async throws {
+        let markers = markers("an order")
+        for (marker, test) in zip(markers, ["24321-2", "24331-1", "4548-4"]) {
+            let order = try await doctor.save(
+                "/new-order/\(ada)",
+                [
+                    "test": test, "priority": "routine", "performer": "\(self[.clinic].id)",
+                    "indication": "\(marker)",
+                ])
+            add(
+                Promise(
+                    marker: marker, record: "ServiceRequest/\(order.id)",
+                    readers: .readers(of: "ServiceRequest") + .treating(at: .clinic),
+                    exempt: .treating(at: .clinic),
+                    shown: [(.doctor, order), (.technician, order)]))
+            paths += [order + "/result", order + "/cancel"]
+        }
+        paths.append("/new-order/\(ada)")
+    }
+
+    /// Staff who may correct the record read what she wrote.
+    func requestCorrection() async throws {
+        let marker = marker("a correction request")
+        let record = try await create(
+            "Observation", subject + #","status":"final","code":{"text":"Smoker"}"#)
+        try await self[.ada].save("/corrections/\(record)/request", ["text": "\(marker)"])
+        let page = try await doctor.wait("/corrections", for: "/corrections/requests/").text
+        let request = try #require(page.firstMatch(of: /\/corrections\/requests\/\w+/)).0
+        add(
+            Promise(
+                marker: marker, record: record, readers: .hers + .treating(at: .hospital),
+                shown: [(.ada, "/corrections"), (.doctor, String(request))]))
+    }
+
+    /// The note of the review is for those who watch over access, and not for her.
+    func breakGlass() async throws {
+        let marker = marker("a review note")
+        let opened = try await hospital.enrol(.practitioner).byOwnKey.post(
+            "/api/v1/emergencies", form: ["identifier": Self.number, "reason": "unconscious"])
+        let page = "/emergencies/\(try #require(try opened.json.at("id"), "\(opened.text)"))"
+        let officer = self[.privacyOfficer]
+        try await officer.wait(page, for: "Justified")
+        try await officer.sign(
+            officer.post(page, form: ["finding": "justified", "note": "\(marker)"]))
+        let readers: Set = [.privacyOfficer, Reader(place: .hospital, role: .auditor)]
+        add(
+            Promise(
+                marker: marker, record: "Patient/\(ada)", readers: readers, exempt: readers,
+                shown: [(.privacyOfficer, page)]))
+    }
+
+    /// The file itself is fetched by POST, once. The request waits in the approver's inbox.
+    func askForRelease() async throws {
+        let policy = ReleaseAct.policy(.role(.privacyOfficer), openMs: 0)
+        try await hospital.administrator.stamp("release", policy.bytes)
+        let card = String(decoding: try SealingCard(doctor.wallet).bytes, as: UTF8.self)
+        let body = JSONObject(["record": try await newest("CarePlan"), "card": card])
+        let reply = try await doctor.byOwnKey.send("POST", "/api/v1/releases", body: body.bytes)
+        var command = WireReleaseCommand()
+        command.ask.holder = hospital.id.bytes.field
+        command.ask.terms = try #require(try reply.json.at("terms").flatMap(Hex.decode)).field
+        (command.ask.purpose, command.ask.untilMs) = ("treat", network.nowMs + 3_600_000)
+        try await doctor.stamp("release", Wire.encode(command))
+    }
+
+    /// By mail, which this network cannot send; the route would therefore refuse it.
+    func subscribe() async throws {
+        var draft = WireSubscription()
+        (draft.channel, draft.endpoint) = (SubscriptionDocument.mail, "mailto:a@home.example")
+        draft.patient = ada
+        _ = try hospital.node.subscriptions.add(
+            draft, about: try hospital.node.subject(ofPatient: ada),
+            by: AccessRequest(try doctor.caller, purpose: .treat, workstation: ""))
+        let id = try #require(try await doctor.find("Subscription").first?.at("id"))
+        paths += ["", "/$status", "/$events"].map { "/fhir/Subscription/\(id)\($0)" }
+        paths.append("/api/v1/inbox/events?seconds=0")
+    }
+
+    func export() async throws {
+        let started = try await doctor.get(
+            "/fhir/Patient/$export", headers: ["Prefer": "respond-async"])
+        let status = try #require(started.header("content-location"), "\(started.text)")
+        let files = try await doctor.wait(status, for: "output").json.items("output")
+        paths += ([status] + files.compactMap { $0.at("url") }).map {
+            String($0.trimmingPrefix(hospital.url))
+        }
+    }
+
+    static var viewPath: String {
+        let view =
+            #"{"resourceType":"ViewDefinition","resource":"Observation","select":[{"column":["#
+            + #"{"name":"value","path":"value.ofType(string)"}]}]}"#
+        return "/fhir/ViewDefinition/$run?viewResource="
+            + (view.addingPercentEncoding(withAllowedCharacters: .alphanumerics) ?? "")
+    }
+
+    /// At the transaction that registered her.
+    func pointAtLedger() async throws {
+        let record = try #require(Identifier(hex: ada))
+        let place = try #require(try hospital.node.records.index.places(of: record).first).1
+        let height = try #require(
+            try hospital.node.engine.state.store.transaction(place.transaction)
+        ).height
+        paths += [
+            "transactions/\(place.transaction)", "transactions/\(place.transaction)/proof",
+            "blocks/\(height)", "blocks/\(height)/transactions", "state-proof/record/\(ada)",
+            "events?blocks=1",
+        ].map { "/api/v1/ledger/main/\($0)" }
+        paths += ["/api/v1/storage/places?subject=\(ada)", "/api/v1/people/\(self[.ada].id)"]
+    }
+}
