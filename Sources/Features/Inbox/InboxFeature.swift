@@ -1,0 +1,92 @@
+import AccessPolicy
+package import ArgumentParser
+import BreakGlass
+package import CLIKit
+package import FeatureKit
+package import FoundationEssentials
+import LedgerCore
+package import NodeSupport
+import Notifications
+import RecordStore
+import Synchronization
+
+/// Inboxes, live streams, FHIR Subscriptions and mail.
+package enum InboxFeature: NodeFeature {
+    package static func open(_ context: NodeContext) async throws {
+        let services = context.services
+        services.add(LedgerEventCache(context.records.reader, services))
+        services.add(RecentActs(context.records.state, services))
+        services.add(ErasurePages())
+        let subscriptions = try await Subscriptions(context)
+        services.add(NoticeDelivery(subscriptions))
+        services.add(QueuedAddresses(subscriptions: subscriptions))
+        context.access.emergencies.onOpened.withLock {
+            $0 = { [weak subscriptions] in subscriptions?.queueMail(aboutOpened: $0) }
+        }
+    }
+}
+
+extension InboxFeature: StoreOwner, BackupParticipant {
+    package static let stores = [
+        Subscriptions.declaration, BreakGlassMailQueue.declaration, PeoplePlace.declaration,
+    ]
+    /// The files of earlier releases, until they are migrated.
+    package static let backupFolders = [
+        BackupFolder(Subscriptions.declaration.path, precedesChain: true, filesMayVanish: true) {
+            [PeoplePlace.formerFileName, BreakGlassMailQueue.formerFileName].contains($0)
+        }
+    ]
+
+    package static func didRestore(_ draft: DataDirectory, from backup: String, of node: Data)
+        throws
+    {
+        try Subscriptions.noteRestore(draft.notices)
+    }
+}
+
+extension InboxFeature: NoticeKindProvider {
+    package static let noticeKinds: [Notice.Kind] = [
+        .read, .refused, .erased, .written, .shared, .arrived, .consent, .proposalAwaits, .recovery,
+        .person, .network,
+    ]
+    /// The kinds that a stored event about a patient can have.
+    static let aboutPatients = noticeKinds + BreakGlassFeature.noticeKinds
+}
+
+extension InboxFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .clinicians: [InboxCommand.self]
+    ]
+}
+
+extension CairnNode {
+    /// Who is told outside of this node.
+    package var subscriptions: Subscriptions { services[NoticeDelivery.self].subscriptions }
+}
+
+/// Sends notifications while the node runs, and mails patients before their records are erased.
+private final class NoticeDelivery: BackgroundWorker, ErasureParticipant {
+    let subscriptions: Subscriptions
+    private let sendsMail = Atomic(false)
+
+    init(_ subscriptions: Subscriptions) { self.subscriptions = subscriptions }
+
+    func prepare(_ environment: WorkerEnvironment) {
+        sendsMail.store(environment.outside?.notices?.mail != nil, ordering: .releasing)
+    }
+
+    func run(_ environment: WorkerEnvironment) async {
+        guard let notices = environment.outside?.notices else { return }
+        await withTaskExecutorPreference(SerialThread("cairn.notices")) {
+            await subscriptions.run(notices) { environment.servesRecords() }
+        }
+    }
+
+    func willErase(_ erasure: WireErasureState) async {
+        if sendsMail.load(ordering: .acquiring) { await subscriptions.writeAboutErasure(erasure) }
+    }
+
+    func erase(_ records: [Identifier], for erasure: Digest) throws {
+        try subscriptions.erase(records)
+    }
+}

@@ -1,0 +1,147 @@
+import AccessAudit
+import AccessPolicy
+import FHIR
+import FeatureKit
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import Identity
+import LedgerAPI
+import LedgerRuntime
+import NIOCore
+import NodeSupport
+import Notifications
+
+/// GET /api/v1/inbox/events: what concerns the caller as it happens, as server-sent events.
+///
+/// Ids are places in ledger and receipts. Who comes back with `Last-Event-ID` is told what came
+/// after that place, and nothing twice.
+extension Handlers {
+    func inboxEvents(_ call: Call) throws -> Response {
+        try call.body.requireNone()
+        let seconds = try LedgerQuery(call, ["seconds"]).number("seconds")
+        var place = try node.access.newestPlace()
+        if let last = call.header(.lastEventID) {
+            guard let known = NoticePlace(last) else {
+                throw NodeError(
+                    .badRequest, "Last-Event-ID is not an id from this stream",
+                    hint: "omit the header")
+            }
+            place = known
+        }
+        let request = try reader(call).request
+        guard let seat = live.enter(request.caller.person) else {
+            throw NodeError(.busy, "too many live streams are open", hint: "try again later")
+        }
+        let now = clock()
+        let follower = InboxFollower(
+            node: node, lifecycle: lifecycle, seat: seat, place: place, request: request,
+            wantedMs: now + min(seconds ?? .max, InboxFollower.secondsMax) * 1_000,
+            endMs: min(now + InboxFollower.secondsMax * 1_000, call.session?.endsMs ?? .max),
+            clock: clock)
+        return Response(
+            status: .ok,
+            headers: [
+                .contentType: "text/event-stream", .cacheControl: "no-store",
+                .xContentTypeOptions: "nosniff", .accelBuffering: "no",
+            ],
+            body: ResponseBody { writer in try await follower.run(&writer) })
+    }
+}
+
+/// One stream.
+private struct InboxFollower: Sendable {
+    let node: CairnNode
+    let lifecycle: GatewayLifecycle
+    let seat: LiveStreams.Place
+    let place: NoticePlace
+    let request: AccessRequest
+    /// When the client wants it to end, once all is told that there was at the beginning: one look
+    /// takes in some blocks alone, and who comes seldom would fall ever further behind.
+    let wantedMs: UInt64
+    let endMs: UInt64
+    let clock: @Sendable () -> UInt64
+
+    /// After this long a stream ends and the client comes back, with a credential that still holds.
+    static let secondsMax: UInt64 = 900
+    /// Between two looks.
+    private static let pauseMs = 250
+    /// Looks between two signs of life, so that proxies keep the stream open.
+    private static let quietLooksMax = 60
+
+    /// Tells until the client is gone, the time is over or the node stops.
+    func run(_ writer: inout any ResponseBodyWriter) async throws {
+        var place = place
+        var quiet = 0
+        let newest = try node.access.newestPlace().height
+        try await write("retry: 1000\nid: \(place)\n\n", to: &writer)
+        // Who they are is looked up anew each time: roles and relationships end.
+        let caller = request.caller
+        while try node.people.canAct(caller.person, by: caller.key),
+            let listener = try node.access.listener(caller.person, request.purpose)
+        {
+            let found = try await node.access.streamedNews(after: place, for: listener)
+            try await listener.keep(told: found.news.map(\.notice), to: request)
+            for one in found.news {
+                var json = JSONWriter()
+                one.notice.write(to: &json)
+                let data = String(decoding: json.bytes, as: UTF8.self)
+                try await write("event: notice\ndata: \(data)\n\n", to: &writer)
+            }
+            place = found.place
+            quiet += 1
+            let now = clock()
+            let isOver =
+                lifecycle.phase == .stopping || now >= endMs
+                || now >= wantedMs && place.height >= newest
+            if isOver || !found.news.isEmpty || quiet >= InboxFollower.quietLooksMax {
+                // An id alone is remembered, and shows nothing.
+                try await write("id: \(place)\n\n", to: &writer)
+                quiet = 0
+            }
+            if isOver { break }
+            try await Task.sleep(for: .milliseconds(InboxFollower.pauseMs))
+        }
+        try await writer.finish(nil)
+    }
+
+    private func write(_ text: String, to writer: inout any ResponseBodyWriter) async throws {
+        try await writer.write(ByteBuffer(string: text))
+    }
+}
+
+extension Notice {
+    /// As the inbox has it.
+    func write(to writer: inout JSONWriter) {
+        writer.beginObject()
+        writer.member("kind", kind.rawValue)
+        writer.key("atMs")
+        writer.integer(Int(clamping: atMs))
+        writer.member("about", about)
+        writer.endObject()
+    }
+}
+
+extension Handlers {
+    /// GET /api/v1/inbox: what happened lately that concerns the caller.
+    func inbox(_ call: Call) async throws -> Response {
+        let parameters = FHIRParameters(try call.parameters())
+        try parameters.requireOnly(["since"])
+        let since = try parameters.value("since").map { text in
+            guard let since = UInt64(text) else {
+                throw NodeError(.badRequest, "since must be a time in milliseconds since 1970")
+            }
+            return since
+        }
+        var writer = JSONWriter(capacityBytes: 4_096)
+        writer.beginObject()
+        writer.key("notices")
+        writer.beginArray()
+        for notice in try await reader(call).notices(sinceMs: since) {
+            notice.write(to: &writer)
+        }
+        writer.endArray()
+        writer.endObject()
+        return Response.json(writer.bytes, isFHIR: false)
+    }
+}

@@ -1,0 +1,116 @@
+import AccessAudit
+import AccessPolicy
+import ConsoleKit
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import Notifications
+
+/// GET /inbox: what awaits somebody, and what happened lately that concerns them. Mails send people
+/// here who have no `cairn`.
+extension Handlers {
+    func ownInbox(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        let reader = try reader(call)
+        let notices = try await reader.notices(sinceMs: nil)
+        let lines = try InboxLine.all(notices, node.access.recordNoticeSources) {
+            try address(ofRecord: $0)
+        }
+        let patients = try reader.request.own.compactMap { try node.reference(ofSubject: $0) }
+            .sorted()
+        let page = await page(call, title: "Inbox", kind: "inbox")
+        return Response.page(
+            page.html { html in
+                html.element("h1", "Inbox")
+                html.element(
+                    "p", [("class", "lead")],
+                    lines.isEmpty
+                        ? "You have no pending tasks and no notifications from the last 30 days."
+                        : "Your pending tasks, and notifications from the last 30 days.")
+                html.element("ul", [("id", "notices")]) { html in
+                    for line in lines { line.write(to: &html) }
+                }
+                html.element("p") { html in
+                    for patient in patients {
+                        let id = patient.dropFirst("Patient/".count)
+                        html.element(
+                            "a", [("href", "/patients/\(id)/access")],
+                            patients.count == 1 ? "Access log" : "Access log of \(patient)")
+                        html.text(" · ")
+                    }
+                    html.element("a", [("href", "/releases")], "Release requests")
+                    html.text(" · ")
+                    html.element("a", [("href", "/keys")], "Your keys")
+                }
+            })
+    }
+
+    /// Where the console shows a record; `nil` where its patient is not here.
+    private func address(ofRecord reference: String) throws -> String? {
+        guard let patient = try node.patient(ofRecord: reference) else { return nil }
+        let page = "/patients/\(patient.dropFirst("Patient/".count))"
+        return patient == reference ? page : "\(page)#\(reference)"
+    }
+}
+
+/// Something that happened, once or several times.
+struct InboxLine {
+    let kind: Notice.Kind
+    /// When it was last, in ms since 1970.
+    let lastMs: UInt64
+    var count = 1
+    /// Where it is to be seen.
+    var address: String?
+    /// What shows or answers it where no page does.
+    var command: String?
+
+    /// What takes an answer comes first, each by itself. Of the rest there may be hundreds.
+    ///
+    /// - Parameters:
+    ///   - notices: the newest first.
+    ///   - sources: have pages for their own notices.
+    ///   - address: where the console shows a record, `Type/id`.
+    static func all(
+        _ notices: [Notice], _ sources: [any RecordNoticeSource],
+        address: (String) throws -> String?
+    ) rethrows -> [InboxLine] {
+        var (awaited, told) = ([InboxLine](), [InboxLine]())
+        for notice in notices {
+            var line = InboxLine(kind: notice.kind, lastMs: notice.atMs)
+            if let page = sources.compactMap({ $0.address(of: notice) }).first {
+                line.address = page
+                if notice.kind.isAwaited { awaited.append(line) } else { told.append(line) }
+            } else if notice.kind == .arrived {
+                let isHere = notice.about.contains("/")
+                line.address = try isHere ? address(notice.about) : nil
+                line.command = isHere ? "cairn get \(notice.about)" : "cairn share list"
+                told.append(line)
+            } else if let command = notice.kind.command {
+                line.command = "\(command) \(notice.about)"
+                awaited.append(line)
+            } else if let place = told.firstIndex(where: { $0.kind == notice.kind }) {
+                told[place].count += 1
+            } else {
+                told.append(line)
+            }
+        }
+        return awaited + told
+    }
+
+    func write(to html: inout HTML) {
+        html.element("li") { html in
+            html.element("strong", kind.headline + ".")
+            html.text(" ")
+            if let address {
+                html.element("a", [("href", address)], "View")
+            } else if let command {
+                html.element("code", command)
+            }
+            html.element("p", [("class", "quiet")]) { html in
+                html.text(count == 1 ? "On " : "\(count) times, last on ")
+                // The page's script says it in the time of whoever looks.
+                html.element("time", [("data-ms", "\(lastMs)")], "")
+            }
+        }
+    }
+}

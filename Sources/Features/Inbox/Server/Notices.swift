@@ -1,0 +1,179 @@
+package import AccessAudit
+package import AccessPolicy
+import BreakGlass
+import Consent
+import Contracts
+package import FeatureKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import Notifications
+import RecordStore
+
+extension AccessControl {
+    /// Of one answer, beside what awaits somebody, and of each patient's reads.
+    private static let noticesMax = 500
+    /// Of these, reads at one other member, or by its people.
+    private static let othersMax = 100
+    /// Receipts of a patient that are looked through for these: more than another member leaves
+    /// in 30 days.
+    private static let lookedMax = 12_000
+    /// How far they go back where nobody says it: 30 days.
+    private static let noticesMs: UInt64 = 30 * 86_400_000
+
+    /// What concerns who asks, the newest first.
+    ///
+    /// It is read from what the node keeps anyway. So there is no queue that could lose something,
+    /// or tell of what was never durable.
+    ///
+    /// - Parameters:
+    ///   - request: with the patients whom the caller is or acts for.
+    ///   - sinceMs: what awaits the caller is told however old it is.
+    ///   - sourced: the notices of each `RecordNoticeSource`.
+    package func notices(
+        for request: AccessRequest, sinceMs: UInt64?, with sourced: [Notice] = []
+    ) async throws -> [Notice] {
+        let now = clock()
+        let since = sinceMs ?? now - min(now, AccessControl.noticesMs)
+        let person = request.caller.person
+        var notices = try sourced + recoveryNotices(for: person)
+        if let changedMs = try state.person(person)?.changedMs, changedMs > 0 {
+            // The ledger knows no more than when it was over.
+            notices.append(Notice(kind: .person, atMs: min(now, changedMs), about: "\(person)"))
+        }
+        notices += try proposalNotices(to: request.caller.person)
+        notices += try consentNotices(for: request)
+        notices += try overdueNotices(to: request.caller, upTo: now)
+        notices += try arrivalNotices(to: request, sinceMs: since, upTo: now)
+        for (source, id) in acts.all(sinceMs: since) {
+            if let notice = try await source.notice(of: id, to: request.caller) {
+                notices.append(notice)
+            }
+        }
+        for subject in request.own {
+            notices += try recordNotices(about: subject, to: request, sinceMs: since)
+        }
+        if !request.own.isEmpty {
+            // Receipts tell of emergencies.
+            let recent = shares.given { $0.sinceMs >= since && !$0.isByEmergency }
+            for (id, share) in recent {
+                guard let subject = try subject(of: share), request.own.contains(subject),
+                    try !tellsTooMuch(.shared, "\(id)", of: subject, to: request)
+                else { continue }
+                notices.append(Notice(kind: .shared, atMs: share.sinceMs, about: "\(id)"))
+            }
+        }
+        notices.removeAll { $0.atMs < since && !$0.kind.isAwaited }
+        notices.sort { ($0.atMs, $0.about) > ($1.atMs, $1.about) }
+        // What awaits somebody stays, however much came since.
+        var left = AccessControl.noticesMax
+        return notices.filter { notice in
+            if !notice.kind.isAwaited { left -= 1 }
+            return notice.kind.isAwaited || left >= 0
+        }
+    }
+
+    /// New keys that others propose for somebody, or gave them, until they are good.
+    private func recoveryNotices(for person: Identifier) throws -> [Notice] {
+        let now = clock()
+        var notices = [Notice]()
+        for (_, proposal) in try state.proposals()
+        where proposal.standing == .pending && proposal.deadlineMs >= now {
+            let intent = try Intent(bytes: [UInt8](proposal.intent))
+            // Anybody can propose anything, also a key that is none.
+            guard case .recovery(let key, person)? = try? LedgerEventCache.change(intent) else {
+                continue
+            }
+            notices.append(Notice(kind: .recovery, atMs: proposal.sinceMs, about: "\(key)"))
+        }
+        let keys = try PeopleDirectory(state: state, clock: clock).person(person)?.keys ?? []
+        for key in keys where !key.revoked && key.fromMs > now {
+            notices.append(Notice(kind: .recovery, atMs: now, about: "\(key.id)"))
+        }
+        return notices
+    }
+
+    /// A read; what patients read themselves is no news, and what they see later is none yet.
+    ///
+    /// - Parameters:
+    ///   - person: who is told. What others read who act for the patient is news.
+    ///   - classes: as `withheld` has them.
+    func notice(
+        _ receipt: WireAccessReceipt, to person: Identifier, hiding classes: Choice<Sensitivity>
+    ) throws -> Notice? {
+        if receipt.rule == AccessStep.own.rawValue {
+            // Of copies, another member knows who it was.
+            guard !receipt.hasTold, let reader = Identifier(receipt.person), reader != person,
+                try !isPatient(reader, Identifier(receipt.subject))
+            else { return nil }
+        }
+        // Nor is what they read in their account at another member.
+        if receipt.hasTold, receipt.purpose == PurposeOfUse.patrqt.rawValue,
+            let basis = try Digest(receipt.basis).flatMap(state.basis),
+            Identifier(basis.opener) == person,
+            try consents.keystore.shareTerms(basis.opened.terms)?.portalToken != nil
+        {
+            return nil
+        }
+        // What a law has go to another member is told as a read.
+        if receipt.rule != AccessStep.duty.rawValue, let share = try handedOver(receipt) {
+            // Any other is told as a share.
+            guard share.isByEmergency else { return nil }
+            return Notice(
+                kind: .emergency, atMs: receipt.atMs, about: Hex.encode(receipt.basis))
+        }
+        guard try withheld(receipt, hiding: classes) == nil else { return nil }
+        let kind: Notice.Kind =
+            switch AccessNote.Kind(rawValue: receipt.kind) {
+            case .refusal: .refused
+            case .erasure: .erased
+            default: .read
+            }
+        return Notice(kind: kind, atMs: try seenMs(receipt), about: String(receipt.number))
+    }
+
+    private func isPatient(_ person: Identifier, _ subject: Identifier?) throws -> Bool {
+        try records.patients(ofPerson: person).contains {
+            try records.index.subject(of: $0.record) == subject
+        }
+    }
+
+    /// Who looked at a patient's records, and what was written.
+    private func recordNotices(
+        about subject: Identifier, to request: AccessRequest, sinceMs: UInt64
+    ) throws -> [Notice] {
+        let classes = request.unseen[subject, default: .none]
+        var reads = [Notice]()
+        var others = [Identifier: Int]()
+        var (looked, before) = (0, UInt64?.none)
+        // Between others' reads lie the patient's own, of which nobody is told.
+        repeat {
+            let page = try log.receipts(
+                of: subject, newest: AccessControl.noticesMax, before: before)
+            for receipt in page.receipts {
+                guard
+                    let notice = try notice(receipt, to: request.caller.person, hiding: classes)
+                else { continue }
+                if let other = Identifier(receipt.member), other != member,
+                    notice.kind != .emergency
+                {
+                    others[other, default: 0] += 1
+                    guard others[other, default: 0] <= AccessControl.othersMax else { continue }
+                }
+                reads.append(notice)
+            }
+            looked += page.receipts.count
+            let goesOn =
+                reads.count < AccessControl.noticesMax && looked < AccessControl.lookedMax
+                && page.receipts.last.map { $0.atMs >= sinceMs } ?? false
+            before = goesOn ? page.nextBefore : nil
+        } while before != nil
+        let written = try records.index.found(ofSubject: subject)
+            .filter { try $0.data.share == nil && !records.mayHave(classes, $0) }.map { found in
+                Notice(
+                    kind: .written, atMs: UInt64(clamping: found.row.lastUpdatedMs),
+                    about: "\(found.row.record)")
+            }
+        return reads + written
+    }
+}

@@ -1,0 +1,54 @@
+import AccessPolicy
+import BreakGlass
+import Contracts
+import FeatureKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import Notifications
+
+/// Emergencies that nobody has reviewed in time: whoever can do it is told once more, and then
+/// somebody above them.
+extension AccessControl {
+    /// Those whose time ran out after one moment, and up to another; and others' that opened
+    /// something here then, and that the ledger tells nobody of.
+    func overdueNotices(
+        to caller: Caller, after beforeMs: UInt64 = 0, upTo nowMs: UInt64
+    ) throws -> [Notice] {
+        let escalated = try escalations(to: caller, after: beforeMs, upTo: nowMs)
+        guard caller.reviewsEmergencies else { return escalated }
+        let silent = try emergencies.unannounced()
+            .filter { $0.sinceMs > beforeMs && $0.sinceMs <= nowMs }
+            .map { Notice(kind: .emergency, atMs: $0.sinceMs, about: "\($0.id)") }
+        let overdue = emergencies.overdue(after: beforeMs, upTo: nowMs)
+            .filter { $0.person != caller.person }
+            .map { Notice(kind: .emergencyOverdue, atMs: $0.dueMs, about: "\($0.id)") }
+        return silent + overdue + escalated
+    }
+
+    /// Who looks after an emergency that a transaction says, at the member where it was and at the
+    /// one that was asked; nobody where it says something else.
+    func reviewers(of one: LedgerEventCache.One) throws -> [Identifier] {
+        guard case .entry(let id, let source) = one.what, source.contract == .emergency,
+            id == one.transaction,
+            let entry = try state.emergency(id),
+            [Identifier(entry.member), Identifier(entry.event.custodian)].contains(member)
+        else { return [] }
+        let person = Identifier(entry.person)
+        return try PeopleDirectory(state: state).staff(and: []).filter { other in
+            other.member == member && other.id != person
+                && (other.knownRoles.contains(.privacyOfficer)
+                    || other.knownRoles.contains(.administrator))
+        }.map(\.id)
+    }
+
+    /// The same between two places, so that each is told once, however late somebody looks.
+    func overdueNews(
+        to caller: Caller, after beforeMs: UInt64, upTo nowMs: UInt64
+    ) throws -> [PatientNotification] {
+        guard beforeMs < nowMs else { return [] }
+        return try overdueNotices(to: caller, after: beforeMs, upTo: nowMs)
+            .sorted { ($0.atMs, $0.about) < ($1.atMs, $1.about) }
+            .map { PatientNotification(notice: $0, subject: nil) }
+    }
+}

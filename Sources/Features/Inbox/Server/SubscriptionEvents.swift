@@ -1,0 +1,205 @@
+import AccessAudit
+package import AccessPolicy
+import BreakGlass
+import Contracts
+import Erasure
+import FeatureKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Notifications
+import RecordStore
+
+/// What a subscription has to tell.
+extension Subscriptions {
+    /// Events that wait for a receiver, beyond which nothing more is looked for: what comes later
+    /// stays in ledger and receipts until then.
+    private static let waitingMax: UInt64 = 1_000
+    /// Confirmed ones that can still be asked for.
+    private static let keptMax = 1_000
+    /// Between two looks at the copies of a patient's records.
+    private static let copiesMs: UInt64 = 1_000
+
+    /// Looks for what is new to everybody.
+    func look() async {
+        await retries.attempt("look") {
+            let newest = try access.newestPlace()
+            var failure: (any Error)?
+            for id in ids where !Task.isCancelled {
+                // Where that fails the place stands where it was: the next look finds the same.
+                do { try await look(id, upTo: newest) } catch { failure = error }
+            }
+            if let failure { throw failure }
+        }
+    }
+
+    private func look(_ id: Identifier, upTo newest: NoticePlace) async throws {
+        guard let entry = entry(id) else { return }
+        let (kept, now) = (entry.kept, access.clock())
+        guard !kept.isOver(atMs: now) else {
+            // By a clock that was ahead, nothing ends for good.
+            let certainMs = access.records.committer.engine.certainMs(now)
+            guard kept.isOver(atMs: certainMs) else { return }
+            try end(id)
+            if kept.once, !kept.active { countDroppedMail() }
+            return
+        }
+        guard !kept.once else { return }
+        guard kept.newest - kept.confirmed < Subscriptions.waitingMax else { return }
+        let place = NoticePlace(
+            height: kept.height, receipts: kept.receipts, seenMs: kept.seenMs)
+        let subject = Identifier(kept.subject)
+        let isTime = now >= entry.copiesMs || entry.copiesMs > now + Subscriptions.copiesMs
+        let looksForCopies = subject != nil && isTime && access.shares.mayHaveCopies
+        let hasMore =
+            newest.height != place.height
+            || subject == nil
+                && (newest.receipts != place.receipts || newest.seenMs != place.seenMs)
+        guard looksForCopies || hasMore else { return }
+        guard try !isAboutErasedCopy(kept), let listener = try listener(for: kept) else {
+            return try end(id)
+        }
+        let found = try await access.news(after: place, for: listener, about: subject)
+        var news = found.news
+        var copies = [VersionRow]()
+        if looksForCopies, let subject {
+            let told = Dictionary(
+                kept.copies.map { ($0.record, $0.version) }, uniquingKeysWith: { $1 })
+            for copy in try access.copies(about: subject)
+            where copy.row.version > told[copy.row.record.bytes.field] ?? 0 {
+                guard try listener.judge(copy, .read).decision.isPermitted else { continue }
+                copies.append(copy.row)
+                news.append(
+                    PatientNotification(
+                        notice: Notice(kind: .written, atMs: now, about: "\(copy.row.record)"),
+                        subject: subject))
+            }
+        }
+        if let type = kept.filter.type {
+            news = try news.filter { one in
+                let record = Identifier(hex: one.notice.about)
+                return try record.flatMap { try access.records.index.found(record: $0) }?.row.type
+                    == type
+            }
+        }
+        let saves =
+            !news.isEmpty || found.place.height >= entry.savedHeight + Subscriptions.savedBlocks
+        try change(id, saves: saves) { [news, copies] entry in
+            entry.kept.note(found.place)
+            if looksForCopies { entry.copiesMs = now + Subscriptions.copiesMs }
+            for row in copies {
+                entry.kept.copies.removeAll { $0.record == row.record.bytes.field }
+                entry.kept.copies.append(WireToldCopy(row))
+            }
+            for one in news { entry.kept.append(one) }
+        }
+    }
+
+    /// A subscription's person as they are now; `nil` where they have left.
+    func listener(for kept: WireSubscription) throws -> RecordReader? {
+        guard let person = Identifier(kept.person),
+            let purpose = PurposeOfUse(rawValue: kept.purpose)
+        else { return nil }
+        return try access.listener(person, purpose)
+    }
+
+    /// Whether somebody may still hear of what was written down for them when it happened.
+    func mayHear(
+        _ event: WireNoticeEvent, _ kept: WireSubscription, _ listener: RecordReader
+    ) throws -> Bool {
+        guard let subject = Identifier(event.subject) else {
+            if event.kind == Notice.Kind.emergencyEscalated.rawValue {
+                return try access.isTold(
+                    listener.request.caller.person, ofEscalated: event.about)
+            }
+            if event.kind == Notice.Kind.arrived.rawValue {
+                return try !access.arrivals(
+                    for: listener, after: max(1, event.atMs) - 1, upTo: event.atMs
+                ).isEmpty
+            }
+            let forReviewers: [Notice.Kind] = [
+                .emergencyAwaits, .emergencyOverdue, .emergency, .erasureAwaits, .erasedElsewhere,
+                .network,
+            ]
+            return !forReviewers.map(\.rawValue).contains(event.kind)
+                || listener.request.caller.reviewsEmergencies
+        }
+        if kept.subject.isEmpty {
+            guard listener.request.own.contains(subject) else { return false }
+            return try InboxFeature.aboutPatients.first { $0.rawValue == event.kind }.map {
+                try !access.tellsTooMuch($0, event.about, of: subject, to: listener.request)
+            } ?? false
+        }
+        guard let record = Identifier(hex: event.about),
+            let found = try access.records.index.found(record: record),
+            found.data.subject == subject
+        else { return false }
+        return try listener.judge(found, .read).decision.isPermitted
+    }
+
+    /// Takes note of what a receiver confirmed, and forgets what is too old to be asked for.
+    ///
+    /// - Parameter withheld: numbers of what was not told after all.
+    func confirm(
+        _ last: UInt64, without withheld: Set<UInt64>, in kept: inout WireSubscription
+    ) {
+        kept.confirmed = max(kept.confirmed, last)
+        kept.events.removeAll { withheld.contains($0.number) }
+        let old = kept.events.prefix { $0.number <= kept.confirmed }.count
+        kept.events.removeFirst(max(0, old - Subscriptions.keptMax))
+    }
+
+    /// Events of somebody's subscription with these numbers, and what each is about, as far as they
+    /// may hear of it now.
+    package func events(
+        of known: Known, _ numbers: ClosedRange<UInt64>, for reader: RecordReader
+    ) throws -> [SubscriptionDocument.Event] {
+        try known.kept.events.compactMap { event in
+            guard numbers.contains(event.number), try mayHear(event, known.kept, reader) else {
+                return nil
+            }
+            var focus: String?
+            // A copy has the id of its record.
+            let id = event.about.split(separator: "/").last.map(String.init) ?? ""
+            if [Notice.Kind.written, .arrived].map(\.rawValue).contains(event.kind),
+                let record = Identifier(hex: id),
+                let found = try access.records.index.found(record: record)
+            {
+                guard try reader.note(.listing, found) else { return nil }
+                focus = found.row.reference
+            }
+            return SubscriptionDocument.Event(event: event, reference: focus)
+        }
+    }
+}
+
+extension WireSubscription {
+    /// Whether its time has run out.
+    func isOver(atMs ms: UInt64) -> Bool { untilMs != 0 && untilMs <= ms }
+
+    /// Everything up to there was looked at.
+    mutating func note(_ place: NoticePlace) {
+        (height, receipts, seenMs) = (place.height, place.receipts, place.seenMs)
+    }
+
+    fileprivate mutating func append(_ news: PatientNotification) {
+        newest += 1
+        var event = WireNoticeEvent()
+        event.number = newest
+        event.atMs = news.notice.atMs
+        event.kind = news.notice.kind.rawValue
+        event.about = news.notice.about
+        event.subject = (news.subject?.bytes ?? []).field
+        events.append(event)
+    }
+}
+
+extension AccessControl {
+    /// Copies of other members' records about a patient, in the order in which these were written.
+    func copies(about subject: Identifier) throws -> [FoundRecord] {
+        try records.index.found(ofSubject: subject).filter { $0.data.share != nil }.sorted {
+            ($0.row.lastUpdatedMs, $0.row.record) < ($1.row.lastUpdatedMs, $1.row.record)
+        }
+    }
+}
