@@ -1,12 +1,15 @@
 import AccessAudit
 import CairnClient
-@testable import Consent
 import Contracts
 import FeatureKit
 import Identity
+import Inbox
 import LedgerCore
 import LedgerRuntime
 import Notifications
+
+@testable import Consent
+
 import struct LedgerCore.Digest
 
 /// A hospital whose records name a doctor at a clinic.

@@ -1,6 +1,6 @@
 import FeatureKit
+import Inbox
 import Logging
-import Notifications
 
 /// Logs mail that failed or was dropped, without addresses or patient data.
 struct MailStatusLogger {

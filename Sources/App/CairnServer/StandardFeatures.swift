@@ -19,6 +19,7 @@ import Genomes
 import Governance
 import HL7v2
 import Imaging
+import Inbox
 import Insurance
 import Intake
 import KeyEscrow
@@ -27,7 +28,6 @@ import MemberCalls
 import Models
 import NetworkStatus
 package import NodeSupport
-import Notifications
 import Orders
 import PatientIdentity
 import PeerSupport
@@ -64,7 +64,7 @@ package enum StandardFeatures {
         BackupFeature.self,
         KeyEscrowFeature.self,
         ReleasesFeature.self,
-        NotificationsFeature.self,
+        InboxFeature.self,
         OrdersFeature.self,
         AuditReportsFeature.self,
         FHIROperationsFeature.self,

@@ -1,5 +1,6 @@
 import CLIKit
 import CairnClient
+import FHIR
 import FHIRAPI
 import FoundationEssentials
 import Identity

@@ -1,6 +1,6 @@
 package import AccessPolicy
 package import FHIR
-package import FHIRAPI
+import FHIRAPI
 package import RecordStore
 
 /// Reads one format for `IntakeService`. A feature adds its importer to `context.services`; `POST

@@ -1,5 +1,5 @@
 package import FHIR
-package import FHIRAPI
+import FHIRAPI
 import Identity
 import LedgerCore
 import NodeSupport

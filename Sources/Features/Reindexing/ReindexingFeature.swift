@@ -1,3 +1,4 @@
+import FHIR
 import FHIRAPI
 package import FeatureKit
 package import HTTPKit

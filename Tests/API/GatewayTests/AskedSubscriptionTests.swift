@@ -1,9 +1,11 @@
 import Foundation
 import Identity
 import LedgerCore
-@testable import Notifications
 import TestSupport
 import Testing
+
+@testable import Inbox
+@testable import Notifications
 
 /// What other servers' clients say to a subscription.
 extension AccessRouteTests {

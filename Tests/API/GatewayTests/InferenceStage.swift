@@ -7,9 +7,12 @@ import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
-@testable import Notifications
 import RecordStore
 import Testing
+
+@testable import Inbox
+@testable import Notifications
+
 import struct LedgerCore.Digest
 
 /// Two servers with the same records, of which the full one has hidden ones besides, and a nurse at

@@ -1,22 +1,25 @@
 import AccessAudit
 import AccessPolicy
-@testable import BreakGlass
 import Contracts
-@testable import FeatureKit
 import Identity
 import LedgerCore
 import LedgerRuntime
+import SearchIndex
+import Synchronization
+import TestSupport
+import Testing
+
+@testable import BreakGlass
+@testable import FeatureKit
+@testable import Inbox
 @testable import NodeSupport
 @testable import NodeTestSupport
 @testable import Notifications
 @testable import RecordStore
-import SearchIndex
 @testable import Sharing
-import Synchronization
-import TestSupport
-import Testing
 @testable import Vault
 @testable import VaultSharing
+
 import struct LedgerCore.Digest
 
 /// Records that are opened in emergencies, at their own member and at another.

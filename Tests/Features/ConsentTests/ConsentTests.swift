@@ -1,19 +1,22 @@
 import AccessAudit
-@testable import AccessPolicy
 import CairnClient
 import Consent
 import Contracts
 import FHIR
 import FeatureKit
 import Identity
+import Inbox
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
-@testable import NodeTestSupport
 import Notifications
-@testable import RecordStore
 import Sharing
 import Testing
+
+@testable import AccessPolicy
+@testable import NodeTestSupport
+@testable import RecordStore
+
 import struct LedgerCore.Digest
 
 /// What patients permit and forbid, and who may say it for them.

@@ -1,18 +1,21 @@
 import AccessAudit
 import AccessPolicy
 import CairnClient
-@testable import Consent
 import Contracts
 import FeatureKit
 import Identity
+import Inbox
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
-@testable import NodeTestSupport
 import Notifications
-@testable import RecordStore
 import Releases
 import Testing
+
+@testable import Consent
+@testable import NodeTestSupport
+@testable import RecordStore
+
 import struct LedgerCore.Digest
 
 /// What a guardian sees and decides about, where their RelatedPerson says that it is not all.

@@ -11,6 +11,7 @@ import NodeSupport
 import RecordStore
 import Testing
 
+@testable import Inbox
 @testable import NodeTestSupport
 @testable import Notifications
 

@@ -3,16 +3,18 @@ import CairnClient
 import FeatureKit
 import Foundation
 import Identity
+import Inbox
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import Notifications
 import RecordStore
 import Testing
-import struct LedgerCore.Digest
 
 @testable import Erasure
 @testable import NodeTestSupport
+
+import struct LedgerCore.Digest
 
 /// Erasing a patient whom several members know.
 struct WholePatientTests {

@@ -12,12 +12,11 @@ import RecordStore
 import Synchronization
 import TestSupport
 import Testing
+import struct LedgerCore.Digest
 
 @testable import Inbox
 @testable import NodeTestSupport
 @testable import Notifications
-
-import struct LedgerCore.Digest
 
 /// What a person is told of outside of the node, over its end and beyond the loss of their key.
 @Suite("Subscriptions", .timeLimit(.minutes(5)))

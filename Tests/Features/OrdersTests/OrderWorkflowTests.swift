@@ -5,12 +5,14 @@ import FeatureKit
 import Foundation
 import LedgerCore
 import NodeSupport
-@testable import NodeTestSupport
-@testable import Notifications
-@testable import Orders
 import RecordStore
 import SearchIndex
 import Testing
+
+@testable import Inbox
+@testable import NodeTestSupport
+@testable import Notifications
+@testable import Orders
 
 /// Order, result and acknowledgement, over HTTP.
 @Suite struct OrderWorkflowTests {

@@ -58,7 +58,7 @@ struct Plan {
         return requests
     }
 
-    /// All readers at all paths of the routes that have answered nobody: some answer only one person.
+    /// All readers at all paths of the routes that have answered nobody: some answer one person.
     var unanswered: [Sweep.Request] {
         guard story.step == .baseline || story.step == .erasure else { return [] }
         let pools = Dictionary(grouping: story.paths.unique, by: Sweep.route)

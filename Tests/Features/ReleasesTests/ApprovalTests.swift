@@ -4,15 +4,17 @@ import Contracts
 import FeatureKit
 import Foundation
 import Identity
+import Inbox
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
-@testable import NodeTestSupport
 import Notifications
 import Proofs
 import RecordStore
 import Synchronization
 import Testing
+
+@testable import NodeTestSupport
 
 /// Acts that need stamps of two members' people, over both members' nodes.
 @Suite("Approvals over two nodes", .timeLimit(.minutes(5)))

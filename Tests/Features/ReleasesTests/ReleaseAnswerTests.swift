@@ -3,16 +3,19 @@ import CairnClient
 import Contracts
 import FeatureKit
 import Identity
+import Inbox
 import LedgerCore
-@testable import LedgerRuntime
 import NodeSupport
-@testable import NodeTestSupport
 import Notifications
 import RecordStore
-@testable import Releases
 import ReleasesContract
 import Synchronization
 import Testing
+
+@testable import LedgerRuntime
+@testable import NodeTestSupport
+@testable import Releases
+
 import struct LedgerCore.Digest
 
 /// What happens to a file between the question and the last answer, and where an answer is lost.

@@ -1,5 +1,4 @@
 import AccessAudit
-@testable import AccessPolicy
 import CairnClient
 import Consent
 import Contracts
@@ -8,11 +7,15 @@ import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
-@testable import NodeTestSupport
-@testable import Notifications
 import RecordStore
 import Releases
 import Testing
+
+@testable import AccessPolicy
+@testable import Inbox
+@testable import NodeTestSupport
+@testable import Notifications
+
 import struct LedgerCore.Digest
 
 /// Files that several people must agree to hand out.

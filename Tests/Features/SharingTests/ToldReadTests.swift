@@ -1,6 +1,3 @@
-@testable import AccessAudit
-@testable import AccessPolicy
-@testable import BreakGlass
 import CairnClient
 import Consent
 import Contracts
@@ -9,15 +6,21 @@ import FeatureKit
 import Foundation
 import Identity
 import LedgerCore
+import Proofs
+import Synchronization
+import Testing
+
+@testable import AccessAudit
+@testable import AccessPolicy
+@testable import BreakGlass
+@testable import Inbox
 @testable import LedgerRuntime
 @testable import NodeSupport
 @testable import NodeTestSupport
 @testable import Notifications
-import Proofs
 @testable import RecordStore
 @testable import Sharing
-import Synchronization
-import Testing
+
 import struct LedgerCore.Digest
 
 /// Reads of copies, as the member that keeps the records hears of them.

@@ -6,14 +6,17 @@ import Contracts
 import FeatureKit
 import Foundation
 import Identity
+import Inbox
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
-@testable import NodeTestSupport
 import Notifications
 import Proofs
 import RecordStore
 import Testing
+
+@testable import NodeTestSupport
+
 import struct LedgerCore.Digest
 
 /// Lists of reads, whole and altered.

@@ -1,5 +1,5 @@
 package import FHIR
-package import FHIRAPI
+import FHIRAPI
 
 /// Writes an adjudication as FHIR R4 resources.
 package struct ClaimResources {

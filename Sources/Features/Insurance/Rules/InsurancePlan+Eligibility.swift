@@ -1,5 +1,5 @@
 package import FHIR
-package import FHIRAPI
+import FHIRAPI
 
 extension InsurancePlan {
     /// The answer to a CoverageEligibilityRequest: whether the policy is in force on the day asked

@@ -1,6 +1,6 @@
 import Contracts
-import FHIR
-package import FHIRAPI
+package import FHIR
+import FHIRAPI
 import LedgerCore
 import NodeSupport
 import RecordStore

@@ -1,4 +1,5 @@
 import AccessPolicy
+import FHIR
 import FHIRAPI
 import NodeSupport
 

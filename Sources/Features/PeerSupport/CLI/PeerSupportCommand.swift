@@ -1,6 +1,7 @@
 package import ArgumentParser
 package import CLIKit
 import CairnClient
+import FHIR
 import FHIRAPI
 
 extension PeerSupportFeature: CommandProvider {

@@ -2,6 +2,7 @@ import ArgumentParser
 import CLIKit
 import CairnClient
 import Contracts
+import FHIR
 import FHIRAPI
 import FoundationEssentials
 import Identity

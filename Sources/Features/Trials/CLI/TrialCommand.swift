@@ -1,5 +1,6 @@
 package import ArgumentParser
 package import CLIKit
+import FHIR
 import FHIRAPI
 import LedgerCore
 

@@ -1,4 +1,5 @@
 import ConsoleKit
+import FHIR
 import FHIRAPI
 import LedgerCore
 

@@ -1,5 +1,6 @@
 import CairnClient
 import ConsoleKit
+import FHIR
 import FHIRAPI
 import FeatureKit
 import HTTPKit

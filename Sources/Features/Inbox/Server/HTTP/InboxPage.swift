@@ -1,6 +1,7 @@
 import AccessAudit
 import AccessPolicy
 import ConsoleKit
+import FHIR
 import FeatureKit
 import HTTPKit
 import Hummingbird

@@ -1,3 +1,4 @@
+import FHIR
 import FHIRAPI
 package import HTTPKit
 import HTTPTypes
