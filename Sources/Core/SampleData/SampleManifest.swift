@@ -1,3 +1,5 @@
+import FHIR
+
 /// The manifest of a sample, `sample.json`. It is written last, so a folder that has it is
 /// complete.
 package struct SampleManifest: Sendable {
@@ -5,7 +7,7 @@ package struct SampleManifest: Sendable {
     package static let name = "sample.json"
 
     private let population: SamplePopulation
-    private var persons: [JSON] = []
+    private var persons: [JSONValue] = []
     private var counts: [Count]
     /// Entries of all files together.
     package private(set) var resourceCount = 0
@@ -33,7 +35,7 @@ package struct SampleManifest: Sendable {
     /// Counts a patient and all their files.
     package mutating func add(_ patient: SamplePatient) {
         let person = patient.person
-        let records = patient.records.map { record -> JSON in
+        let records = patient.records.map { record -> JSONValue in
             [
                 "member": .string(record.member.rawValue), "id": .string(record.patientID),
                 "number": .string(record.number),
@@ -53,7 +55,7 @@ package struct SampleManifest: Sendable {
 
     /// The manifest as JSON.
     package var bytes: [UInt8] {
-        let members = counts.map { count -> JSON in
+        let members = counts.map { count -> JSONValue in
             let (member, types) = (count.member, count.types)
             return [
                 "folder": .string(member.rawValue), "name": .string(member.name),
@@ -61,12 +63,13 @@ package struct SampleManifest: Sendable {
                 "staff": .array(Staff.all(member).map(Self.staff)),
                 "resources": .integer(types.values.reduce(0, +)),
                 "types": .object(
-                    types.sorted { $0.key < $1.key }.map {
-                        JSON.Member(name: $0.key, value: .integer($0.value))
-                    }),
+                    JSONObject(
+                        members: types.sorted { $0.key < $1.key }.map {
+                            ($0.key, $0.value.jsonValue)
+                        })),
             ]
         }
-        let page: JSON = [
+        let page: JSONValue = [
             // A whole UInt64 is more than a JSON number holds safely.
             "seed": .string("\(population.seed)"), "until": .string(population.until.text),
             "patients": .integer(population.patients), "resources": .integer(resourceCount),
@@ -76,7 +79,7 @@ package struct SampleManifest: Sendable {
         return page.bytes + [0x0a]
     }
 
-    private static func user(_ user: SampleUser) -> JSON {
+    private static func user(_ user: SampleUser) -> JSONValue {
         [
             "name": .string(user.name), "title": .string(user.title),
             "member": .string(user.member.rawValue), "role": .string(user.role),
@@ -84,7 +87,7 @@ package struct SampleManifest: Sendable {
         ]
     }
 
-    private static func staff(_ person: Staff) -> JSON {
+    private static func staff(_ person: Staff) -> JSONValue {
         [
             "name": .string(person.name), "role": .string(person.duty.title),
             "id": .string(person.id),

@@ -1,3 +1,5 @@
+import FHIR
+
 /// Synthetic patients of two members that share some of them. The same seed gives the same bytes on
 /// every machine, and a patient is the same however many others there are.
 ///

@@ -1,3 +1,4 @@
+import CivilTime
 import GRDB
 package import LedgerCore
 
@@ -25,7 +26,7 @@ package struct SearchEntry: Hashable, Sendable {
 /// The zones in which the two ends of a date were written, in minutes ahead of UTC.
 package struct UTCOffsets: Hashable, Sendable {
     /// The farthest that FHIR allows.
-    static let reachMs: Int64 = 14 * 3_600_000
+    static let reachMs = Duration.hours(14).signedMs
 
     package var low: Int16
     package var high: Int16

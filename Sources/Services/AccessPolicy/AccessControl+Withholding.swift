@@ -1,4 +1,5 @@
 import AccessAudit
+import CivilTime
 package import Contracts
 import FoundationEssentials
 package import LedgerCore
@@ -54,7 +55,7 @@ extension AccessControl {
 
 extension WireDutyDelay {
     /// Days in ms; `never` becomes a time far in the future.
-    fileprivate static func ms(_ days: UInt32) -> UInt64 { UInt64(days) * 86_400_000 }
+    fileprivate static func ms(_ days: UInt32) -> UInt64 { Duration.days(days).ms }
 }
 
 extension AccessControl {

@@ -1,4 +1,5 @@
 package import AccessAudit
+import CivilTime
 package import Contracts
 package import Identity
 package import LedgerCore
@@ -41,7 +42,6 @@ package final class AccessControl: Sendable {
         /// How long a treatment counts after its end.
         let afterMs: UInt64
     }
-    private static let dayMs: UInt64 = 24 * 3_600_000
 
     package init(
         _ records: Records, _ identity: NodeIdentity, _ directory: DataDirectory,
@@ -85,8 +85,7 @@ package final class AccessControl: Sendable {
         let policy = try state.accessPolicy(of: member)
         var found = Known(
             height: height, house: PolicyEnvironment(member: member), silenceMs: policy.staleMs,
-            afterMs: UInt64(policy.relationshipDays == 0 ? 30 : policy.relationshipDays)
-                * AccessControl.dayMs)
+            afterMs: Duration.days(policy.relationshipDays == 0 ? 30 : policy.relationshipDays).ms)
         found.house.model =
             PolicyEnvironment.Model(rawValue: try state.parameters().sharing) ?? .relationship
         found.house.needsRelationship = policy.needsRelationship

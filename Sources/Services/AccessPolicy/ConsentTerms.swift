@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import Crypto
 import FoundationEssentials
@@ -73,7 +74,7 @@ extension AccessRule.Provision {
     /// Widens whole UTC days to cover every time zone (UTC+14 to UTC-12), since the patient's is
     /// unknown.
     private mutating func takeDaysAsAnywhere() {
-        let hourMs: Int64 = 3_600_000
+        let hourMs = Duration.hours(1).signedMs
         if dataFromMs % (24 * hourMs) == 0 {
             dataFromMs = max(dataFromMs, .min + 14 * hourMs) - 14 * hourMs
         }

@@ -1,5 +1,6 @@
 import AccessAudit
 import Contracts
+import NodeSupport
 import RecordStore
 import Synchronization
 
@@ -24,7 +25,13 @@ extension RecordReader {
         _ id: String, _ medicines: KnownMedicines
     ) async throws -> Medicine.Found? {
         if let known = medicines[id] { return known }
-        let found = try await records.medicine(id)
+        let found: Medicine.Found?
+        do {
+            found = try await records.medicine(id)
+        } catch let error as NodeError where error.code == .unavailable {
+            // The prescription is served as it is stored, without the name.
+            found = nil
+        }
         if medicines.keep(found, id), let found {
             trail.add(AccessNote(.opening, of: nil, nil), record: found.record)
         }

@@ -112,11 +112,7 @@ extension RecordReader: WriteAuthorizer {
     package func requireOthersWord(on write: PlannedWrite, _ resource: JSONView) throws {
         let author = write.sidecar.author
         let isLetIn = request.caller.scope?.grants.contains { $0.context != "system" } ?? false
-        let named = resource["identifier"]?.elements.compactMap { identifier in
-            identifier["system"]?.string == Records.personSystem
-                ? identifier["value"]?.string.flatMap { Identifier(hex: $0) } : nil
-        }
-        for person in named ?? [] where isLetIn || person == author {
+        for person in resource.identifiers.compactMap(\.person) where isLetIn || person == author {
             if write.sidecar.type == "Patient" {
                 let known = try records.patients(ofPerson: person)
                 if known.contains(where: { $0.record == write.record }) { continue }

@@ -83,8 +83,7 @@ struct Relabelling {
         var judged: [Judged] = []
         for one in found {
             let stored = try await records.open(one.row, isDecided: true)
-            let label = SensitivityLabel(
-                of: try JSONDocument(parsing: try stored.served()).root, by: records.sensitivity)
+            let label = SensitivityLabel(of: try stored.parsed(), by: records.sensitivity)
             var classes = Choice(names: label.codes)
             if let said, said.record == one.row.record {
                 let isSaid =
@@ -164,7 +163,7 @@ struct Relabelling {
         let row = one.found.row
         let stored = try await records.open(row, isDecided: true)
         // Use the served form, so that references stay resolved.
-        var resource = try JSONDocument(parsing: try stored.served()).root
+        var resource = try stored.parsed()
         if one.isSaid {
             resource = try JSONDocument(
                 parsing: try SensitivityMark.bytes(of: resource, as: one.classes.codes)

@@ -1,3 +1,4 @@
+import CivilTime
 package import Contracts
 package import FoundationEssentials
 package import LedgerCore
@@ -158,7 +159,7 @@ package final class ShareTable: Sendable {
             return true
         }
     }
-    private static let sweepMs: UInt64 = 3_600_000
+    private static let sweepMs = Duration.hours(1).ms
 
     /// Sets whether the terms of a basis without a share must be kept.
     package func need(_ terms: Data, _ isNeeded: Bool) {

@@ -1,3 +1,4 @@
+import CivilTime
 package import FoundationEssentials
 package import LedgerCore
 import LedgerRuntime
@@ -63,7 +64,7 @@ extension Records {
 
 extension ShareTable {
     /// How long unsigned terms are kept: longer than any intent stays valid.
-    private static let waitingMs: UInt64 = 24 * 3_600_000
+    private static let waitingMs = Duration.days(1).ms
 
     /// Deletes terms that were not signed in time, or are finished.
     package func sweep(_ keystore: Keystore) throws {

@@ -55,8 +55,7 @@ package enum CareParticipant: Hashable {
                     hasUnknown = true
                     continue
                 }
-                let end = value["period"]?["end"]?.string
-                let untilMs = end.flatMap { FHIRTime.range($0)?.highMs } ?? .max
+                let untilMs = value.period("period")?.endMs ?? .max
                 func add(_ some: [CareParticipant]) {
                     for who in some { found[who] = max(found[who] ?? .min, untilMs) }
                 }
@@ -82,9 +81,8 @@ package enum CareParticipant: Hashable {
         if case .relative(let type, let id, _)? = target(reference) {
             return records.contains(type) ? .record(type: type, id: id) : nil
         }
-        let identifier = reference["identifier"]
-        guard identifier?["system"]?.string == Records.personSystem else { return nil }
-        return identifier?["value"]?.string.map(CareParticipant.person)
+        return ReferenceView(reference)?.identifier?.value(in: Records.personSystem)
+            .map(CareParticipant.person)
     }
 
     private static func isOther(_ reference: JSONView) -> Bool {
@@ -98,7 +96,7 @@ package enum CareParticipant: Hashable {
     }
 
     private static func target(_ reference: JSONView) -> ReferenceTarget? {
-        reference["reference"]?.string.map { ReferenceTarget($0) }
+        ReferenceView(reference)?.target
     }
 
     // MARK: Roles
@@ -118,7 +116,7 @@ package enum CareParticipant: Hashable {
     }
 
     private static func roles(in concepts: JSONView) -> [String] {
-        concepts.elementsOrSelf.flatMap { $0["coding"]?.elements.map { $0 } ?? [] }
+        concepts.elementsOrSelf.flatMap { $0.items("coding") }
             .compactMap { coding in
                 coding["code"]?.string.flatMap { ledgerRole(coding["system"]?.string, $0) }
             }

@@ -6,8 +6,5 @@ package enum ConsentPolicyRule {
     static let closing = ["EMRGONLY", "OPTOUT", "OPTOUTE"]
 
     /// Whether a policy rule denies access by default.
-    package static func closes(_ rule: JSONView) -> Bool {
-        rule["coding"]?.elements.contains { $0["code"]?.string.map(closing.contains) ?? false }
-            ?? false
-    }
+    package static func closes(_ rule: JSONView) -> Bool { rule.hasCode(Set(closing)) }
 }

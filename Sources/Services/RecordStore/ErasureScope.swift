@@ -147,8 +147,7 @@ extension Records {
         for version in try index.history(record: row.record) where !version.deleted {
             let stored = try await open(version)
             guard stored.sidecar.form == .fhirJSON else { continue }
-            names.formUnion(
-                Attachments.ids(in: try JSONDocument(parsing: try stored.served()).root))
+            names.formUnion(Attachments.ids(in: try stored.parsed()))
         }
         return try names.sorted().compactMap { try index.current(type: "Binary", fhirID: $0) }
             .filter(isOwn)

@@ -20,14 +20,10 @@ package enum EssentialMark {
             return resource["status"]?.string == "active"
         case "Consent"?:
             // An advance directive, by FHIR's scope of consents.
-            return resource["scope"]?["coding"]?.elements.contains { coding in
-                coding["code"]?.string == "adr"
-            } ?? false
+            return resource.codes("scope").contains("adr")
         case "DocumentReference"?:
-            return resource["type"]?["coding"]?.elements.contains { coding in
-                coding["system"]?.string == "http://loinc.org"
-                    && directives.contains(coding["code"]?.string ?? "")
-            } ?? false
+            return resource.codes("type", in: "http://loinc.org").contains(
+                where: directives.contains)
         default: return false
         }
     }

@@ -19,18 +19,16 @@ package struct Guardianship: Hashable, Sendable {
     ]
 
     package init?(_ resource: JSONView) {
-        let codes = resource["relationship"]?.elements.flatMap {
-            $0["coding"]?.elements.compactMap { $0["code"]?.string?.lowercased() } ?? []
-        }
-        let period = resource["period"]
+        let codes = resource.codes("relationship").map { $0.lowercased() }
+        let period = resource.period("period")
         guard resource["resourceType"]?.string == GuardianMark.type,
             resource["active"]?.bool != false,
-            let legal = codes?.first(where: Guardianship.legals.contains),
-            let end = period?["end"]?.string.flatMap({ FHIRTime.range($0)?.highMs }),
+            let legal = codes.first(where: Guardianship.legals.contains),
+            let end = period?.endMs,
             let scope = try? GuardianScope(of: resource)
         else { return nil }
         self.legal = legal
-        fromMs = period?["start"]?.string.flatMap { FHIRTime.range($0)?.lowMs } ?? .min
+        fromMs = period?.startMs ?? .min
         untilMs = end
         self.scope = scope
     }
@@ -75,11 +73,7 @@ package enum GuardianMark {
         of resource: JSONView, about patient: Identifier?
     ) -> [SearchEntry] {
         guard let patient, let guardianship = Guardianship(resource) else { return [] }
-        let people = resource["identifier"]?.elements.compactMap { identifier in
-            identifier["system"]?.string == Records.personSystem
-                ? identifier["value"]?.string.flatMap { Identifier(hex: $0) } : nil
-        }
-        return Set(people ?? []).sorted().map { person in
+        return Set(resource.identifiers.compactMap(\.person)).sorted().map { person in
             let code = "\(person)/\(patient)/\(guardianship.text)"
             return SearchEntry(parameter, .token(system: nil, code: code))
         }

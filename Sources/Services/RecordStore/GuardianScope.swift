@@ -26,7 +26,7 @@ extension GuardianScope {
             throw GuardianScope.problem
         }
         guard let scope = found.first else { return }
-        let parts = scope["extension"]?.elements.map { $0 } ?? []
+        let parts = scope.items("extension")
         guard !parts.isEmpty, GuardianScope.has(scope, only: ["url", "extension"]) else {
             throw GuardianScope.problem
         }

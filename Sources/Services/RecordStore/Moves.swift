@@ -116,7 +116,7 @@ extension Records {
         if try uncleanVersions(of: row).contains(where: { $0.contains(row.version) }) {
             return latest
         }
-        let resource = try JSONDocument(parsing: try stored.served()).root
+        let resource = try stored.parsed()
         let isGenome = resource["extension"]?.elements.contains {
             $0["url"]?.string?.hasPrefix(Self.genomePrefix) == true
         }

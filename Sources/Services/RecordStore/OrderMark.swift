@@ -53,8 +53,7 @@ package enum OrderMark: String {
             case .performer: [resource["performer"], resource["dispenseRequest"]?["performer"]]
             }
         for value in elements.flatMap({ $0?.elementsOrSelf.map { $0 } ?? [] }) {
-            guard let text = value["reference"]?.string,
-                case .relative(let type, let id, _) = ReferenceTarget(text),
+            guard case .relative(let type, let id, _)? = ReferenceView(value)?.target,
                 self == .performer ? type == "Organization" : OrderMark.isOrder(type)
             else { continue }
             names.insert("\(type)/\(id)")

@@ -49,9 +49,9 @@ package struct ProviderTies: Sendable {
             throw ProvidersFile.unusable(
                 directory, "\(peer.name) is this member's own node: use a directory or a bucket")
         }
-        // Looked up at each placement: the member may reach this node's ledger only later.
-        let law: @Sendable () -> String? = { [state] in try? state.jurisdiction(of: member) }
-        if let declared = peer.declaredJurisdiction, let law = law(), law != declared {
+        if let declared = peer.declaredJurisdiction, let law = try state.jurisdiction(of: member),
+            law != declared
+        {
             throw ProvidersFile.unusable(
                 directory,
                 "\(peer.name) has the jurisdiction \(declared), but the ledger lists \(law) for "
@@ -61,6 +61,8 @@ package struct ProviderTies: Sendable {
         let way = try peers?.way(
             FragmentPeers.Host(url: peer.place, member: member), identity,
             PeerDirectory(state: state))
+        // Looked up at each placement: the member may reach this node's ledger only later.
+        let law: @Sendable () -> String? = { [state] in try? state.jurisdiction(of: member) }
         return peer.reached(by: way.map(told), lawOnLedger: law)
     }
 

@@ -154,10 +154,7 @@ enum ContextMark {
             return values.elementsOrSelf.compactMap { value in
                 let who = value["actor"] ?? value
                 if let text = who["reference"]?.string { return name(text, .author) }
-                guard let identifier = who["identifier"],
-                    identifier["system"]?.string == Records.personSystem
-                else { return nil }
-                return identifier["value"]?.string.flatMap { Identifier(hex: $0) }.map(name(of:))
+                return IdentifierView(who["identifier"])?.person.map(name(of:))
             }
         }
     }
@@ -208,7 +205,7 @@ extension Records {
     package func contexts(of stored: StoredVersion) throws -> [Identifier] {
         var names: [String] = []
         if stored.sidecar.form == .fhirJSON {
-            let served = try JSONDocument(parsing: try stored.served()).root
+            let served = try stored.parsed()
             names = ContextMark.names(in: served, stored.sidecar)
         }
         return try contexts(names, of: stored.row.record, stored.row.type)

@@ -1,3 +1,4 @@
+import CivilTime
 import Crypto
 import LedgerCore
 import NodeSupport
@@ -35,7 +36,7 @@ package final class TokenIndex: Sendable {
     /// Polling interval.
     private static let lookMs = 1_000
     /// Minimum time between uploads; longer after a slow one, to keep the load on both nodes small.
-    private static let pause = Duration.seconds(3_600)
+    private static let pause = Duration.hours(1)
     private static let pauseFactor = 200
     /// The delay before retrying. It is long after `tooLarge`, which would recur only after reading
     /// all the entries again.

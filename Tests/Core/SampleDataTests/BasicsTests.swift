@@ -45,17 +45,6 @@ struct BasicsTests {
         #expect(Decimal(value, digits: digits).text == text)
     }
 
-    @Test func jsonIsReadBack() throws {
-        let json: JSON = [
-            "text": "\"a\\b\u{1}\n– é\"", "none": nil, "empty": [], "hollow": [:],
-            "list": [1, true, .number(Decimal(2.5, digits: 2))],
-        ]
-        let root = try JSONDocument(parsing: json.bytes).root
-        #expect(root["text"]?.string == "\"a\\b\u{1}\n– é\"")
-        #expect(String(decoding: json.bytes, as: UTF8.self).hasSuffix("\"list\":[1,true,2.50]}"))
-        for name in ["none", "empty", "hollow"] { #expect(root[name] == nil) }
-    }
-
     @Test func base64IsBase64() {
         var random = SeededGenerator(seed: 4)
         for count in 0..<50 {

@@ -29,6 +29,9 @@ package enum JSONValue: JSONWritable, Equatable {
         }
     }
 
+    /// A whole number.
+    package static func integer(_ value: Int) -> JSONValue { value.jsonValue }
+
     /// A value that an object writes even if it is `""`, `[]` or `{}`; `null` for `nil`.
     package static func keeping(_ value: (any JSONWritable)?) -> JSONValue {
         guard let value else { return .null }

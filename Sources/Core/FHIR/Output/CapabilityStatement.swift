@@ -12,8 +12,9 @@ package enum CapabilityStatement {
         search: SearchCapabilities = SearchCapabilities(), formats: [String] = ["json"],
         signIn: String? = nil, topics: [String] = []
     ) -> [UInt8] {
-        document(baseURL, softwareVersion, dateMs, formats, patches: routes.has("PATCH *", on: "*"))
-        { writeRest(routes, search, signIn: signIn, topics, to: &$0) }
+        document(
+            baseURL, softwareVersion, dateMs, formats, patches: routes.has("PATCH *", on: "*"),
+            rest: rest(routes, search, signIn: signIn, topics))
     }
 
     /// The CapabilityStatement of a directory at `baseURL` that only reads and searches `types`.
@@ -21,129 +22,71 @@ package enum CapabilityStatement {
         directory types: [String], search: SearchCapabilities, baseURL: String,
         softwareVersion: String, dateMs: Int64
     ) -> [UInt8] {
-        document(baseURL, softwareVersion, dateMs, ["json"], patches: false) { writer in
-            writer.beginObject()
-            writer.member("mode", "server")
-            writer.key("resource")
-            writer.beginArray()
-            for type in types {
-                writer.beginObject()
-                writer.member("type", type)
-                write(interactions: ["read", "search-type"], to: &writer)
-                search.write(type: type, to: &writer)
-                writer.endObject()
-            }
-            writer.endArray()
-            search.writeCommon(to: &writer)
-            writer.endObject()
+        let resources = types.map { type in
+            var resource = JSONObject([
+                "type": type, "interaction": codes(["read", "search-type"]),
+            ])
+            resource.add(contentsOf: search.members(of: type))
+            return resource
         }
+        let rest = JSONObject([
+            "mode": "server", "resource": resources, "searchParam": search.common,
+        ])
+        return document(baseURL, softwareVersion, dateMs, ["json"], patches: false, rest: rest)
     }
 
     private static func document(
         _ baseURL: String, _ softwareVersion: String, _ dateMs: Int64, _ formats: [String],
-        patches: Bool, _ writeRest: (inout JSONWriter) -> Void
+        patches: Bool, rest: JSONObject
     ) -> [UInt8] {
-        var writer = JSONWriter(capacityBytes: 512 << 10)
-        writer.beginObject()
-        writer.member("resourceType", "CapabilityStatement")
-        writer.member("status", "active")
-        writer.member("date", Instant.format(dateMs))
-        writer.member("kind", "instance")
-        object("software", in: &writer) {
-            $0.member("name", "Cairn")
-            $0.member("version", softwareVersion)
-        }
-        object("implementation", in: &writer) {
-            $0.member("description", "A node of a verifiable shared health record")
-            $0.member("url", baseURL)
-        }
-        writer.member("fhirVersion", FHIRDefinitions.fhirVersion)
         let mediaTypes = formats.map { "application/fhir+" + $0 }
-        strings("format", formats + mediaTypes, in: &writer)
-        if patches {
-            strings(
-                "patchFormat", [JSONPatch.mediaType, JSONMergePatch.mediaType] + mediaTypes,
-                in: &writer)
-        }
-        writer.key("rest")
-        writer.beginArray()
-        writeRest(&writer)
-        writer.endArray()
-        writer.endObject()
-        return writer.bytes
+        let patchFormats = [JSONPatch.mediaType, JSONMergePatch.mediaType] + mediaTypes
+        return JSONObject([
+            "resourceType": "CapabilityStatement", "status": "active",
+            "date": Instant.format(dateMs), "kind": "instance",
+            "software": JSONObject(["name": "Cairn", "version": softwareVersion]),
+            "implementation": JSONObject([
+                "description": "A node of a verifiable shared health record", "url": baseURL,
+            ]),
+            "fhirVersion": FHIRDefinitions.fhirVersion, "format": formats + mediaTypes,
+            "patchFormat": patches ? patchFormats : nil, "rest": [rest],
+        ]).bytes
     }
 
-    private static func writeRest(
-        _ routes: RESTRoutes, _ search: SearchCapabilities, signIn: String?, _ topics: [String],
-        to writer: inout JSONWriter
-    ) {
-        writer.beginObject()
-        writer.member("mode", "server")
-        writer.member("documentation", searching)
-        object("security", in: &writer) {
-            if let signIn { write(signIn: signIn, to: &$0) }
-            $0.key("cors")
-            $0.boolean(true)
-            if signIn != nil { writeService(to: &$0) }
-            $0.member("description", security)
+    private static func rest(
+        _ routes: RESTRoutes, _ search: SearchCapabilities, signIn: String?, _ topics: [String]
+    ) -> JSONObject {
+        let resources = FHIRDefinitions.shared.resourceTypes.map {
+            $0 == "Subscription" ? subscription(routes, topics) : resource($0, routes, search)
         }
-        writer.key("resource")
-        writer.beginArray()
-        for type in FHIRDefinitions.shared.resourceTypes {
-            if type == "Subscription" {
-                writeSubscription(routes, topics, to: &writer)
-            } else {
-                write(type, routes, search, to: &writer)
-            }
-        }
-        writer.endArray()
-        write(interactions: routes.interactions(on: nil), to: &writer)
-        search.writeCommon(to: &writer)
-        write(operations: routes.operations(on: nil), to: &writer)
         let compartments = SearchTables.shared.compartments.keys.sorted()
             .filter { routes.has("GET * *", on: $0) }
             .map {
                 "http://hl7.org/fhir/CompartmentDefinition/" + $0.prefix(1).lowercased()
                     + $0.dropFirst()
             }
-        if !compartments.isEmpty { strings("compartment", compartments, in: &writer) }
-        writer.endObject()
+        let services = "http://terminology.hl7.org/CodeSystem/restful-security-service"
+        return JSONObject([
+            "mode": "server", "documentation": searching,
+            "security": JSONObject([
+                "extension": signIn.map { [oauthURIs($0)] }, "cors": true,
+                "service": signIn == nil ? nil : [JSONObject.concept(services, "SMART-on-FHIR")],
+                "description": security,
+            ]),
+            "resource": resources, "interaction": codes(routes.interactions(on: nil)),
+            "searchParam": search.common, "operation": operations(routes, on: nil),
+            "compartment": compartments,
+        ])
     }
 
-    /// Writes the `oauth-uris` extension of SMART App Launch.
-    private static func write(signIn: String, to writer: inout JSONWriter) {
-        let structure = "http://fhir-registry.smarthealthit.org/StructureDefinition/oauth-uris"
-        writer.key("extension")
-        writer.beginArray()
-        writer.beginObject()
-        writer.member("url", structure)
-        writer.key("extension")
-        writer.beginArray()
-        for name in ["authorize", "token", "introspect", "revoke"] {
-            writer.beginObject()
-            writer.member("url", name)
-            writer.member("valueUri", "\(signIn)/\(name)")
-            writer.endObject()
-        }
-        writer.endArray()
-        writer.endObject()
-        writer.endArray()
-    }
-
-    private static func writeService(to writer: inout JSONWriter) {
-        writer.key("service")
-        writer.beginArray()
-        writer.beginObject()
-        writer.key("coding")
-        writer.beginArray()
-        writer.beginObject()
-        writer.member(
-            "system", "http://terminology.hl7.org/CodeSystem/restful-security-service")
-        writer.member("code", "SMART-on-FHIR")
-        writer.endObject()
-        writer.endArray()
-        writer.endObject()
-        writer.endArray()
+    /// The `oauth-uris` extension of SMART App Launch.
+    private static func oauthURIs(_ signIn: String) -> JSONObject {
+        JSONObject([
+            "url": "http://fhir-registry.smarthealthit.org/StructureDefinition/oauth-uris",
+            "extension": ["authorize", "token", "introspect", "revoke"].map { (name: String) in
+                JSONObject(["url": name, "valueUri": "\(signIn)/\(name)"])
+            },
+        ])
     }
 
     private static let searching =
@@ -160,116 +103,59 @@ package enum CapabilityStatement {
         + "a signature by an enrolled key (RFC 9421), except GET [base]/metadata. Roles on the "
         + "ledger decide what a person may do."
 
-    /// Writes the Subscription resource with its topics, as the R5 Backport guide specifies.
-    private static func writeSubscription(
-        _ routes: RESTRoutes, _ topics: [String], to writer: inout JSONWriter
-    ) {
+    private static let binary =
+        "A body that is not a Binary resource is stored as a file, as it is; in a Bundle it comes "
+        + "without its data, tagged SUBSETTED. If-None-Exist applies only to a Binary in FHIR JSON."
+
+    /// The Subscription resource with its topics, as the R5 Backport guide specifies.
+    private static func subscription(_ routes: RESTRoutes, _ topics: [String]) -> JSONObject {
+        let type = "Subscription"
         let structure = "http://hl7.org/fhir/uv/subscriptions-backport/StructureDefinition/"
-        writer.beginObject()
-        if !topics.isEmpty {
-            writer.key("extension")
-            writer.beginArray()
-            for topic in topics {
-                writer.beginObject()
-                writer.member("url", structure + "capabilitystatement-subscriptiontopic-canonical")
-                writer.member("valueCanonical", topic)
-                writer.endObject()
-            }
-            writer.endArray()
+        let topicURL = structure + "capabilitystatement-subscriptiontopic-canonical"
+        var resource = JSONObject([
+            "extension": topics.map { JSONObject(["url": topicURL, "valueCanonical": $0]) },
+            "type": type, "profile": "http://hl7.org/fhir/StructureDefinition/Subscription",
+            "supportedProfile": [structure + "backport-subscription"],
+            "documentation":
+                "Topic-based subscriptions as in HL7's R5 Backport guide, not stored as records, "
+                + "with $status and $events. Each person sees their own.",
+            "interaction": codes(routes.interactions(on: type)),
+        ])
+        resource.add(contentsOf: conditions(of: type, routes))
+        return resource.adding(["operation": operations(routes, on: type)])
+    }
+
+    private static func resource(
+        _ type: String, _ routes: RESTRoutes, _ search: SearchCapabilities
+    ) -> JSONObject {
+        var resource = JSONObject([
+            "type": type, "profile": "http://hl7.org/fhir/StructureDefinition/" + type,
+            "documentation": type == "Binary" ? binary : nil,
+            "interaction": codes(routes.interactions(on: type)), "versioning": "versioned",
+            "readHistory": routes.has("GET * _history *", on: type),
+            "updateCreate": routes.has("PUT *", on: type),
+            "conditionalCreate": routes.has("POST", on: type), "conditionalRead": "full-support",
+        ])
+        resource.add(contentsOf: conditions(of: type, routes))
+        resource.add(contentsOf: search.members(of: type))
+        return resource.adding(["operation": operations(routes, on: type)])
+    }
+
+    private static func conditions(of type: String, _ routes: RESTRoutes) -> JSONObject {
+        JSONObject([
+            "conditionalUpdate": routes.has("PUT", on: type),
+            "conditionalDelete": routes.has("DELETE", on: type) ? "single" : "not-supported",
+            "referencePolicy": ["literal", "logical"],
+        ])
+    }
+
+    private static func operations(_ routes: RESTRoutes, on type: String?) -> [JSONObject] {
+        routes.operations(on: type).map {
+            JSONObject(["name": $0.name, "definition": $0.definition])
         }
-        writer.member("type", "Subscription")
-        writer.member("profile", "http://hl7.org/fhir/StructureDefinition/Subscription")
-        strings("supportedProfile", [structure + "backport-subscription"], in: &writer)
-        writer.member(
-            "documentation",
-            "Topic-based subscriptions as in HL7's R5 Backport guide, not stored as records, "
-                + "with $status and $events. Each person sees their own.")
-        write(interactions: routes.interactions(on: "Subscription"), to: &writer)
-        writeConditions(of: "Subscription", routes, to: &writer)
-        write(operations: routes.operations(on: "Subscription"), to: &writer)
-        writer.endObject()
     }
 
-    private static func write(
-        _ type: String, _ routes: RESTRoutes, _ search: SearchCapabilities,
-        to writer: inout JSONWriter
-    ) {
-        writer.beginObject()
-        writer.member("type", type)
-        writer.member("profile", "http://hl7.org/fhir/StructureDefinition/" + type)
-        if type == "Binary" {
-            writer.member(
-                "documentation",
-                "A body that is not a Binary resource is stored as a file, as it is; "
-                    + "in a Bundle it comes without its data, tagged SUBSETTED. If-None-Exist "
-                    + "applies only to a Binary in FHIR JSON.")
-        }
-        write(interactions: routes.interactions(on: type), to: &writer)
-        writer.member("versioning", "versioned")
-        flag("readHistory", routes.has("GET * _history *", on: type), in: &writer)
-        flag("updateCreate", routes.has("PUT *", on: type), in: &writer)
-        flag("conditionalCreate", routes.has("POST", on: type), in: &writer)
-        writer.member("conditionalRead", "full-support")
-        writeConditions(of: type, routes, to: &writer)
-        search.write(type: type, to: &writer)
-        write(operations: routes.operations(on: type), to: &writer)
-        writer.endObject()
-    }
-
-    private static func writeConditions(
-        of type: String, _ routes: RESTRoutes, to writer: inout JSONWriter
-    ) {
-        flag("conditionalUpdate", routes.has("PUT", on: type), in: &writer)
-        writer.member(
-            "conditionalDelete", routes.has("DELETE", on: type) ? "single" : "not-supported")
-        strings("referencePolicy", ["literal", "logical"], in: &writer)
-    }
-
-    private static func write(operations: [RESTRoutes.Operation], to writer: inout JSONWriter) {
-        guard !operations.isEmpty else { return }
-        writer.key("operation")
-        writer.beginArray()
-        for operation in operations {
-            writer.beginObject()
-            writer.member("name", operation.name)
-            writer.member("definition", operation.definition)
-            writer.endObject()
-        }
-        writer.endArray()
-    }
-
-    private static func write(interactions: [String], to writer: inout JSONWriter) {
-        guard !interactions.isEmpty else { return }
-        writer.key("interaction")
-        writer.beginArray()
-        for code in interactions {
-            writer.beginObject()
-            writer.member("code", code)
-            writer.endObject()
-        }
-        writer.endArray()
-    }
-
-    private static func flag(_ name: String, _ value: Bool, in writer: inout JSONWriter) {
-        writer.key(name)
-        writer.boolean(value)
-    }
-
-    private static func object(
-        _ name: String, in writer: inout JSONWriter, _ body: (inout JSONWriter) -> Void
-    ) {
-        writer.key(name)
-        writer.beginObject()
-        body(&writer)
-        writer.endObject()
-    }
-
-    static func strings(
-        _ name: String, _ values: [String], in writer: inout JSONWriter
-    ) {
-        writer.key(name)
-        writer.beginArray()
-        for value in values { writer.string(value) }
-        writer.endArray()
+    private static func codes(_ interactions: [String]) -> [JSONObject] {
+        interactions.map { JSONObject(["code": $0]) }
     }
 }

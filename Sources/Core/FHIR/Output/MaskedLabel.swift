@@ -3,10 +3,7 @@
 package enum MaskedLabel {
     /// Writes the Coding.
     package static func write(to writer: inout JSONWriter) {
-        writer.beginObject()
-        writer.member("system", "http://terminology.hl7.org/CodeSystem/v3-ObservationValue")
-        writer.member("code", "MASKED")
-        writer.member("display", "masked")
-        writer.endObject()
+        let system = "http://terminology.hl7.org/CodeSystem/v3-ObservationValue"
+        JSONObject.coding(system, "MASKED", "masked").write(to: &writer)
     }
 }

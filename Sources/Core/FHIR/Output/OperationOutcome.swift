@@ -5,28 +5,14 @@ package enum OperationOutcome {
         let issues =
             issues.isEmpty
             ? [Issue(.informational, severity: .information, "All OK")] : issues
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("resourceType", "OperationOutcome")
-        writer.key("issue")
-        writer.beginArray()
-        for issue in issues { write(issue, to: &writer) }
-        writer.endArray()
-        writer.endObject()
-        return writer.bytes
+        return JSONObject(["resourceType": "OperationOutcome", "issue": issues.map(json(of:))])
+            .bytes
     }
 
-    private static func write(_ issue: Issue, to writer: inout JSONWriter) {
-        writer.beginObject()
-        writer.member("severity", issue.severity.rawValue)
-        writer.member("code", issue.code.rawValue)
-        writer.member("diagnostics", issue.diagnostics)
-        if let expression = issue.expression {
-            writer.key("expression")
-            writer.beginArray()
-            writer.string(expression)
-            writer.endArray()
-        }
-        writer.endObject()
+    private static func json(of issue: Issue) -> JSONObject {
+        JSONObject([
+            "severity": issue.severity.rawValue, "code": issue.code.rawValue,
+            "diagnostics": issue.diagnostics, "expression": issue.expression.map { [$0] },
+        ])
     }
 }

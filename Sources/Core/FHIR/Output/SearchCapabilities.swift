@@ -14,6 +14,10 @@ package struct SearchCapabilities: Sendable {
             (self.name, self.kind) = (name, kind)
             (self.definition, self.targets) = (definition, targets)
         }
+
+        fileprivate var json: JSONObject {
+            JSONObject(["name": name, "definition": definition, "type": kind.rawValue])
+        }
     }
 
     /// Every type has these, so they are listed once, for the server. `_id` and `_lastUpdated` are
@@ -41,20 +45,19 @@ package struct SearchCapabilities: Sendable {
         }
     }
 
-    /// The members of one `rest.resource`.
-    func write(type: String, to writer: inout JSONWriter) {
-        guard let own = parameters[type] else { return }
+    /// The search members of one `rest.resource`.
+    func members(of type: String) -> JSONObject {
+        guard let own = parameters[type] else { return JSONObject() }
         let includes = own.filter { $0.kind == .reference }.map { "\(type):\($0.name)" }
-        if !includes.isEmpty {
-            CapabilityStatement.strings("searchInclude", ["*"] + includes, in: &writer)
-        }
-        CapabilityStatement.strings(
-            "searchRevInclude", ["*"] + reverseIncludes[type, default: []], in: &writer)
-        write(own.filter { !Self.commonNames.contains($0.name) }, to: &writer)
+        return JSONObject([
+            "searchInclude": includes.isEmpty ? nil : ["*"] + includes,
+            "searchRevInclude": ["*"] + reverseIncludes[type, default: []],
+            "searchParam": own.filter { !Self.commonNames.contains($0.name) }.map(\.json),
+        ])
     }
 
     /// `rest.searchParam`: what all types have.
-    func writeCommon(to writer: inout JSONWriter) {
+    var common: [JSONObject] {
         let names = ["_id", "_lastUpdated"] + Self.commonNames
         var common = parameters.values.first?.filter { names.contains($0.name) } ?? []
         if hasFullText {
@@ -64,20 +67,6 @@ package struct SearchCapabilities: Sendable {
                 Parameter(name: "_content", kind: .string, definition: base + "Resource-content"),
             ]
         }
-        write(common, to: &writer)
-    }
-
-    private func write(_ parameters: [Parameter], to writer: inout JSONWriter) {
-        guard !parameters.isEmpty else { return }
-        writer.key("searchParam")
-        writer.beginArray()
-        for parameter in parameters {
-            writer.beginObject()
-            writer.member("name", parameter.name)
-            if let definition = parameter.definition { writer.member("definition", definition) }
-            writer.member("type", parameter.kind.rawValue)
-            writer.endObject()
-        }
-        writer.endArray()
+        return common.map(\.json)
     }
 }

@@ -14,6 +14,14 @@ public struct FHIRResource: Hashable, Sendable {
     public let id: String?
 
     /// The given text is not a JSON object with a `resourceType`.
+    ///
+    /// ```swift
+    /// do {
+    ///     resources.append(try FHIRResource(json: line))
+    /// } catch let error as FHIRResource.ParsingError {
+    ///     problems.append(error.description)
+    /// }
+    /// ```
     public struct ParsingError: Error, Sendable, CustomStringConvertible {
         /// What is wrong with the text.
         public let description: String

@@ -1,3 +1,5 @@
+import CivilTime
+
 /// A value with a UCUM unit or a calendar duration.
 package struct FHIRPathQuantity: Sendable, CustomStringConvertible {
     /// The number, with its written precision.
@@ -114,16 +116,18 @@ enum CalendarUnit: String, CaseIterable {
     }
 
     var lengthMs: Int {
-        switch self {
-        case .year: 365 * 86_400_000
-        case .month: 30 * 86_400_000
-        case .week: 7 * 86_400_000
-        case .day: 86_400_000
-        case .hour: 3_600_000
-        case .minute: 60_000
-        case .second: 1000
-        case .millisecond: 1
-        }
+        let length: Duration =
+            switch self {
+            case .year: .days(365)
+            case .month: .days(30)
+            case .week: .days(7)
+            case .day: .days(1)
+            case .hour: .hours(1)
+            case .minute: .minutes(1)
+            case .second: .seconds(1)
+            case .millisecond: .milliseconds(1)
+            }
+        return length.wholeMilliseconds
     }
 }
 

@@ -1,8 +1,12 @@
+import CivilTime
+
 /// Calendar arithmetic, precision and boundaries.
 extension FHIRPathTemporal {
-    private static let dayMs = 86_400_000
+    private static let dayMs = Duration.days(1).wholeMilliseconds
     /// The length of each field when a finer duration is converted to it.
-    private static let fieldMs = [365 * dayMs, 30 * dayMs, dayMs, 3_600_000, 60_000, 1000]
+    static let fieldMs = [
+        Duration.days(365), .days(30), .days(1), .hours(1), .minutes(1), .seconds(1),
+    ].map(\.wholeMilliseconds)
     /// Longer than the range of years in any unit, and short enough not to overflow.
     private static let durationMsMax = 20_000 * 365 * dayMs
 
@@ -42,7 +46,8 @@ extension FHIRPathTemporal {
         }
         guard (1...9999).contains(result.fields[Self.year]) else { return nil }
         if fields.count > Self.day {
-            let last = Self.days(inMonth: result.fields[Self.month], of: result.fields[Self.year])
+            let last = CivilDate.daysInMonth(
+                year: result.fields[Self.year], month: result.fields[Self.month])
             result.fields[Self.day] = min(fields[Self.day], last)
         }
         return result
@@ -63,7 +68,8 @@ extension FHIRPathTemporal {
         if type == .dateTime, fields.count == Self.minute { result.fields.append(0) }
         while result.fields.count <= Self.second {
             let known = result.fields
-            let lastDay = known.count > 1 ? Self.days(inMonth: known[1], of: known[0]) : 31
+            let lastDay =
+                known.count > 1 ? CivilDate.daysInMonth(year: known[0], month: known[1]) : 31
             let ends = isHigh ? [0, 12, lastDay, 23, 59, 59] : [0, 1, 1, 0, 0, 0]
             result.fields.append(ends[known.count])
         }

@@ -1,3 +1,4 @@
+import CivilTime
 import FHIR
 
 /// A Date, DateTime or Time, known to the precision at which it was written.
@@ -45,7 +46,9 @@ package struct FHIRPathTemporal: Sendable, CustomStringConvertible {
             fields.append(value)
         }
         guard isTime ? hasTime : !fields.isEmpty else { return nil }
-        if fields.count > Self.day, fields[2] > Self.days(inMonth: fields[1], of: fields[0]) {
+        if fields.count > Self.day,
+            fields[2] > CivilDate.daysInMonth(year: fields[0], month: fields[1])
+        {
             return nil
         }
         if fields.count > Self.second, rest.dropFirst().first?.isDigit == true, rest.skip(".") {
@@ -106,19 +109,11 @@ package struct FHIRPathTemporal: Sendable, CustomStringConvertible {
     var localMs: Int64 {
         var midnight = Self(type: .dateTime, fields: date.fields)
         while midnight.fields.count < 3 { midnight.fields.append(1) }
-        let clock = zip(fields.dropFirst(3), [3_600_000, 60_000, 1000]).reduce(0) {
+        let clock = zip(fields.dropFirst(3), Self.fieldMs.dropFirst(3)).reduce(0) {
             $0 + $1.0 * $1.1
         }
         let dayMs = FHIRTime.range(midnight.description)?.lowMs ?? 0
         return dayMs + Int64(clock + nanoseconds / 1_000_000)
-    }
-
-    static func days(inMonth month: Int, of year: Int) -> Int {
-        switch month {
-        case 2: year % 4 == 0 && (year % 100 != 0 || year % 400 == 0) ? 29 : 28
-        case 4, 6, 9, 11: 30
-        default: 31
-        }
     }
 
     // MARK: Comparison
@@ -127,7 +122,7 @@ package struct FHIRPathTemporal: Sendable, CustomStringConvertible {
     var comparableFields: [Int] {
         var result = fields
         if let offset = offsetMinutes, offset != 0,
-            let utc = Self(ms: localMs - Int64(offset) * 60_000)
+            let utc = Self(ms: localMs - Duration.minutes(offset).signedMs)
         {
             result = Array(utc.fields.prefix(fields.count))
         }
@@ -139,9 +134,9 @@ package struct FHIRPathTemporal: Sendable, CustomStringConvertible {
         guard hasTime, other.hasTime else { return Self.order(fields, other.fields) }
         if (offsetMinutes == nil) != (other.offsetMinutes == nil) {
             let offsets = (offsetMinutes ?? 0) - (other.offsetMinutes ?? 0)
-            let distanceMs = localMs - other.localMs - Int64(offsets) * 60_000
+            let distanceMs = localMs - other.localMs - Duration.minutes(offsets).signedMs
             // No time zone is further than 14 hours from UTC.
-            guard abs(distanceMs) > 14 * 3_600_000 else { return nil }
+            guard abs(distanceMs) > Duration.hours(14).signedMs else { return nil }
         }
         return Self.order(comparableFields, other.comparableFields)
     }

@@ -1,3 +1,5 @@
+import CivilTime
+
 /// A day of the Gregorian calendar, counted from 1970-01-01.
 package struct SampleDay: Sendable, Hashable, Comparable {
     /// Days since 1970-01-01.
@@ -5,15 +7,8 @@ package struct SampleDay: Sendable, Hashable, Comparable {
 
     init(number: Int) { self.number = number }
 
-    /// Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms": years begin in March, so that
-    /// the leap day is the last.
     init(_ year: Int, _ month: Int, _ day: Int) {
-        let shifted = month > 2 ? year : year - 1
-        let era = (shifted >= 0 ? shifted : shifted - 399) / 400
-        let yearOfEra = shifted - era * 400
-        let dayOfYear = (153 * (month > 2 ? month - 3 : month + 9) + 2) / 5 + day - 1
-        let dayOfEra = yearOfEra * 365 + yearOfEra / 4 - yearOfEra / 100 + dayOfYear
-        number = era * 146_097 + dayOfEra - 719_468
+        number = CivilDate(year: year, month: month, day: day).dayNumber
     }
 
     /// `YYYY-MM-DD`, of a day that exists; nothing else.
@@ -28,27 +23,16 @@ package struct SampleDay: Sendable, Hashable, Comparable {
         guard self.text == text else { return nil }
     }
 
+    private var date: CivilDate { CivilDate(dayNumber: number) }
+
     /// Year, month from 1, day from 1.
     var components: (year: Int, month: Int, day: Int) {
-        let shifted = number + 719_468
-        let era = (shifted >= 0 ? shifted : shifted - 146_096) / 146_097
-        let dayOfEra = shifted - era * 146_097
-        let yearOfEra =
-            (dayOfEra - dayOfEra / 1_460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let marchMonth = (5 * dayOfYear + 2) / 153
-        let month = marchMonth < 10 ? marchMonth + 3 : marchMonth - 9
-        return (
-            yearOfEra + era * 400 + (month <= 2 ? 1 : 0), month,
-            dayOfYear - (153 * marchMonth + 2) / 5 + 1
-        )
+        let date = date
+        return (date.year, date.month, date.day)
     }
 
     /// `YYYY-MM-DD`.
-    package var text: String {
-        let (year, month, day) = components
-        return "\(Digits.padded(year, 4))-\(Digits.padded(month, 2))-\(Digits.padded(day, 2))"
-    }
+    package var text: String { date.description }
 
     /// 0 is Monday.
     var weekday: Int { ((number + 3) % 7 + 7) % 7 }
@@ -60,10 +44,7 @@ package struct SampleDay: Sendable, Hashable, Comparable {
     func years(since day: SampleDay) -> Double { Double(number - day.number) / 365.25 }
 
     /// Completed years since `birth`, as people count their age.
-    func age(bornOn birth: SampleDay) -> Int {
-        let (now, then) = (components, birth.components)
-        return now.year - then.year - ((now.month, now.day) < (then.month, then.day) ? 1 : 0)
-    }
+    func age(bornOn birth: SampleDay) -> Int { date.years(since: birth.date) }
 
     static func + (day: SampleDay, count: Int) -> SampleDay {
         SampleDay(number: day.number + count)

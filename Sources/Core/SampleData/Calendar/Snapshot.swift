@@ -1,3 +1,5 @@
+import CivilTime
+
 /// A point in time, to the second, in UTC.
 struct Snapshot: Sendable, Hashable, Comparable {
     /// Since 1970.
@@ -6,17 +8,12 @@ struct Snapshot: Sendable, Hashable, Comparable {
     init(seconds: Int) { self.seconds = seconds }
 
     init(_ day: SampleDay, _ hour: Int, _ minute: Int) {
-        seconds = (day.number * 24 + hour) * 3_600 + minute * 60
+        seconds = (Duration.days(day.number) + .hours(hour) + .minutes(minute)).wholeSeconds
     }
 
-    var day: SampleDay {
-        SampleDay(number: (seconds - (seconds % 86_400 + 86_400) % 86_400) / 86_400)
-    }
+    var day: SampleDay { SampleDay(number: CivilDate.dayNumber(ms: ms)) }
 
-    private var clock: (hour: Int, minute: Int, second: Int) {
-        let rest = seconds - day.number * 86_400
-        return (rest / 3_600, rest / 60 % 60, rest % 60)
-    }
+    private var ms: Int64 { Int64(seconds) * 1000 }
 
     /// FHIR's dateTime and instant.
     var text: String { "\(day.text)T\(clockText(separator: ":"))Z" }
@@ -26,7 +23,8 @@ struct Snapshot: Sendable, Hashable, Comparable {
 
     /// Hours, minutes and seconds, two digits each.
     func clockText(separator: String) -> String {
-        [clock.hour, clock.minute, clock.second].map { Digits.padded($0, 2) }
+        let clock = CivilDateTime(ms: ms)
+        return [clock.hour, clock.minute, clock.second].map { Digits.padded($0, 2) }
             .joined(separator: separator)
     }
 

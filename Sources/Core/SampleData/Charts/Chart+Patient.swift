@@ -1,3 +1,5 @@
+import FHIR
+
 extension Chart {
     /// The Patient, and what belongs to the registration.
     func register(at moment: Snapshot) {
@@ -6,11 +8,11 @@ extension Chart {
         if person.members.count == 2, member == person.home { addConsent(at: moment + 4) }
     }
 
-    func patientMembers(number: String) -> JSON {
-        let name: JSON = [
+    func patientMembers(number: String) -> JSONValue {
+        let name: JSONValue = [
             "use": "official", "family": .string(person.family), "given": [.string(person.given)],
         ]
-        let phone: JSON = ["system": "phone", "value": .string(person.phone), "use": "home"]
+        let phone: JSONValue = ["system": "phone", "value": .string(person.phone), "use": "home"]
         var identifiers = [
             identifier("MR", "Medical record number", member.system("patient"), number),
             identifier(
@@ -31,7 +33,7 @@ extension Chart {
 
     func identifier(
         _ code: String, _ display: String, _ system: String, _ value: String
-    ) -> JSON {
+    ) -> JSONValue {
         [
             "use": code == "MR" ? "usual" : "official",
             "type": .concept(.identifierType, code, display), "system": .string(system),
@@ -43,21 +45,21 @@ extension Chart {
 
     private static let guardianGiven = "Ingrid"
 
-    private var guardianName: JSON {
+    private var guardianName: JSONValue {
         [
             "use": "official", "family": .string(person.family),
             "given": [.string(Chart.guardianGiven)],
         ]
     }
 
-    private var guardianContact: JSON {
-        let relationship: JSON = .concept(.roleCode, "MTH", "mother")
+    private var guardianContact: JSONValue {
+        let relationship: JSONValue = .concept(.roleCode, "MTH", "mother")
         return ["relationship": [relationship], "name": guardianName, "gender": "female"]
     }
 
     private func addGuardian(at moment: Snapshot) {
-        let phone: JSON = ["system": "phone", "value": .string(person.phone), "use": "mobile"]
-        let period: JSON = ["start": .string(person.birth.text)]
+        let phone: JSONValue = ["system": "phone", "value": .string(person.phone), "use": "mobile"]
+        let period: JSONValue = ["start": .string(person.birth.text)]
         add(
             "RelatedPerson", at: moment,
             [
@@ -78,12 +80,12 @@ extension Chart {
     private func addConsent(at moment: Snapshot) {
         let refuses = person.role == .refusedConsent
         let other: SampleMember = member == .clinic ? .hospital : .clinic
-        let actor: JSON = [
+        let actor: JSONValue = [
             "role": .concept(.participation, "IRCP", "information recipient"),
             "reference": .logical(
                 "Organization", NationalSystem.organization, other.organizationID, other.name),
         ]
-        let provision: JSON = [
+        let provision: JSONValue = [
             "type": refuses ? "deny" : "permit",
             "period": ["start": .string(moment.day.text)], "actor": [actor],
             "purpose": [Coding(system: .actReason, code: "TREAT", display: "treatment").json],
@@ -109,11 +111,11 @@ extension Chart {
     /// Registers a duplicate Patient, with an initial for the given name and no national number.
     /// New entries refer to the duplicate until the merge.
     func registerDuplicate(at moment: Snapshot) {
-        let name: JSON = [
+        let name: JSONValue = [
             "use": "official", "family": .string(person.family),
             "given": [.string("\(person.given.prefix(1)).")],
         ]
-        let members = patientMembers(number: "\(number)-2").setting([
+        let members = patientMembers(number: "\(number)-2").merging([
             "identifier": [
                 identifier("MR", "Medical record number", member.system("patient"), "\(number)-2")
             ],
@@ -126,8 +128,8 @@ extension Chart {
     func mergeDuplicate(at moment: Snapshot) {
         let duplicate = subject
         subject = "Patient/\(patientID)"
-        let kept: JSON = ["other": .reference(subject), "type": "replaced-by"]
-        let gone: JSON = ["other": .reference(duplicate), "type": "replaces"]
+        let kept: JSONValue = ["other": .reference(subject), "type": "replaced-by"]
+        let gone: JSONValue = ["other": .reference(duplicate), "type": "replaces"]
         amend(duplicate, at: moment, ["active": false, "link": [kept]])
         amend(subject, at: moment, ["link": [gone]])
     }

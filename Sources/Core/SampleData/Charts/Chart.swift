@@ -1,3 +1,5 @@
+import FHIR
+
 /// One member's records about one person, under construction.
 ///
 /// A class, because all scenes append to the same chart. It never leaves the function that creates
@@ -52,22 +54,23 @@ final class Chart {
     ///
     /// - Returns: `Type/id`.
     @discardableResult
-    func add(_ type: String, at moment: Snapshot, id: String? = nil, _ members: JSON) -> String {
+    func add(_ type: String, at moment: Snapshot, id: String? = nil, _ members: JSONValue) -> String
+    {
         let id = id ?? newID().text
-        let head: JSON = ["resourceType": .string(type), "id": .string(id)]
+        let head: JSONValue = ["resourceType": .string(type), "id": .string(id)]
         let entry = SampleEntry(
-            type: type, id: id, version: 1, moment: moment, resource: head.setting(members))
+            type: type, id: id, version: 1, moment: moment, resource: head.merging(members))
         entries.append(entry)
         return entry.reference
     }
 
     /// Adds version 2 of an existing resource, with `changes` applied.
-    func amend(_ reference: String, at moment: Snapshot, _ changes: JSON) {
+    func amend(_ reference: String, at moment: Snapshot, _ changes: JSONValue) {
         guard let first = entries.last(where: { $0.reference == reference }) else { return }
         later.append(
             SampleEntry(
                 type: first.type, id: first.id, version: 2, moment: moment,
-                resource: first.resource.setting(changes)))
+                resource: first.resource.merging(changes)))
     }
 
     /// All first versions by time, ties in insertion order.
@@ -79,8 +82,8 @@ final class Chart {
 
     // MARK: What is known about the person
 
-    var patient: JSON { .reference("Patient/\(patientID)", person.name) }
-    var subjectJSON: JSON { .reference(subject, person.name) }
+    var patient: JSONValue { .reference("Patient/\(patientID)", person.name) }
+    var subjectJSON: JSONValue { .reference(subject, person.name) }
 
     func condition(_ concept: Concept) -> String? { conditions[concept.text] }
 
@@ -102,24 +105,24 @@ final class Chart {
     }
 }
 
-extension JSON {
+extension JSONValue {
     /// A literal reference with an optional display text.
-    static func reference(_ reference: String, _ display: String? = nil) -> JSON {
+    static func reference(_ reference: String, _ display: String? = nil) -> JSONValue {
         ["reference": .string(reference), "display": display.map { .string($0) }]
     }
 
     /// A logical reference, to a resource that is stored elsewhere.
     static func logical(
         _ type: String, _ system: String, _ value: String, _ display: String
-    ) -> JSON {
-        let identifier: JSON = ["system": .string(system), "value": .string(value)]
+    ) -> JSONValue {
+        let identifier: JSONValue = ["system": .string(system), "value": .string(value)]
         return [
             "type": .string(type), "identifier": identifier, "display": .string(display),
         ]
     }
 
     /// A concept of one code, without a text of its own.
-    static func concept(_ system: CodeSystem, _ code: String, _ display: String) -> JSON {
+    static func concept(_ system: CodeSystem, _ code: String, _ display: String) -> JSONValue {
         ["coding": [Coding(system: system, code: code, display: display).json]]
     }
 }

@@ -1,3 +1,5 @@
+import FHIR
+
 /// One version of one resource, as one entry of a transaction.
 package struct SampleEntry: Sendable {
     /// The resource's type.
@@ -8,7 +10,7 @@ package struct SampleEntry: Sendable {
     package let version: Int
     /// When it was recorded.
     let moment: Snapshot
-    let resource: JSON
+    let resource: JSONValue
 
     /// `Type/id`.
     package var reference: String { "\(type)/\(id)" }
@@ -17,14 +19,10 @@ package struct SampleEntry: Sendable {
     package var bytes: [UInt8] { resource.bytes }
 
     /// The entry of a transaction Bundle.
-    var json: JSON {
-        let request: JSON = [
-            "method": "PUT", "url": .string(reference),
-            "ifMatch": version > 1 ? "W/\"\(version - 1)\"" : nil,
-        ]
-        return [
-            "fullUrl": .string("urn:uuid:\(id)"), "resource": resource, "request": request,
-        ]
+    var json: JSONObject {
+        .entry(
+            "PUT", reference, resource: resource, fullURL: "urn:uuid:\(id)",
+            ifMatch: version > 1 ? "W/\"\(version - 1)\"" : nil)
     }
 
     /// What the resource refers to, as `Type/id`, in its order.
@@ -34,11 +32,11 @@ package struct SampleEntry: Sendable {
         return found
     }
 
-    private static func collect(_ json: JSON, into found: inout [String]) {
+    private static func collect(_ json: JSONValue, into found: inout [String]) {
         switch json {
         case .array(let values): values.forEach { collect($0, into: &found) }
-        case .object(let members):
-            for member in members {
+        case .object(let object):
+            for member in object.members {
                 if case .string(let text) = member.value {
                     let isBinary = member.name == "url" && text.hasPrefix("Binary/")
                     if member.name == "reference" || isBinary { found.append(text) }
@@ -66,13 +64,7 @@ package struct SampleUpload: Sendable {
     static let bytesMax = 1_000_000
 
     /// The transaction Bundle as JSON.
-    package var bundle: [UInt8] {
-        let json: JSON = [
-            "resourceType": "Bundle", "type": "transaction",
-            "entry": .array(entries.map(\.json)),
-        ]
-        return json.bytes + [0x0a]
-    }
+    package var bundle: [UInt8] { JSONObject.transaction(entries.map(\.json)).bytes + [0x0a] }
 
     /// Cuts entries into uploads that each are small enough.
     static func cut(
@@ -99,14 +91,14 @@ package struct SampleUpload: Sendable {
     }
 }
 
-extension JSON {
+extension JSONValue {
     /// The sum of the lengths of its strings.
     fileprivate var textBytes: Int {
         switch self {
         case .string(let text): text.utf8.count
         case .array(let values): values.reduce(0) { $0 + $1.textBytes }
-        case .object(let members): members.reduce(0) { $0 + $1.value.textBytes }
-        case .number, .boolean: 0
+        case .object(let object): object.members.reduce(0) { $0 + $1.value.textBytes }
+        default: 0
         }
     }
 }

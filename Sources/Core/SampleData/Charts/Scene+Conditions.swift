@@ -1,3 +1,5 @@
+import FHIR
+
 extension Scene {
     /// Records a Condition; a chronic one only once per chart.
     ///
@@ -11,7 +13,7 @@ extension Scene {
     ) -> String {
         if abated == nil, let known = chart.condition(concept) { return known }
         let over = abated.flatMap { $0 <= chart.until ? $0 : nil }
-        let detail: JSON = ["detail": .list(evidence.map { .reference($0) })]
+        let detail: JSONValue = ["detail": .array(evidence.map { .reference($0) })]
         let reference = chart.add(
             "Condition", at: now,
             [
@@ -38,8 +40,8 @@ extension Scene {
 
     /// Records an AllergyIntolerance.
     func recordAllergy(_ allergy: Allergy, since: SampleDay) {
-        let manifestation: JSON = [allergy.reaction.json]
-        let reaction: JSON = [
+        let manifestation: JSONValue = [allergy.reaction.json]
+        let reaction: JSONValue = [
             "manifestation": manifestation, "severity": .string(allergy.severity),
         ]
         chart.add(
@@ -58,20 +60,20 @@ extension Scene {
     /// Records a Procedure.
     ///
     /// - Parameter more: Members that only some procedures have.
-    func recordProcedure(_ concept: Concept, reason: String?, more: JSON = [:]) {
-        let performer: JSON = ["actor": doctor.json]
-        let head: JSON = [
+    func recordProcedure(_ concept: Concept, reason: String?, more: JSONValue = [:]) {
+        let performer: JSONValue = ["actor": doctor.json]
+        let head: JSONValue = [
             "status": "completed", "code": concept.json, "subject": chart.subjectJSON,
             "encounter": .reference(encounter), "performedDateTime": .string(now.text),
             "performer": [performer], "reasonReference": reason.map { [.reference($0)] },
         ]
-        chart.add("Procedure", at: now, head.setting(more))
+        chart.add("Procedure", at: now, head.merging(more))
     }
 
     /// Records a vaccination given now, or a past one from the vaccination card.
     func immunise(_ vaccine: Vaccine, on given: SampleDay? = nil) {
         let nurse = Staff.of(chart.member, .nursing)
-        let performer: JSON = ["actor": nurse.json]
+        let performer: JSONValue = ["actor": nurse.json]
         chart.add(
             "Immunization", at: now,
             [

@@ -1,3 +1,5 @@
+import FHIR
+
 /// A file that belongs to a record.
 struct AttachedFile {
     let contentType: String
@@ -7,7 +9,7 @@ struct AttachedFile {
     let kind: Concept
 
     /// The file's FHIR Attachment.
-    func attachment(binary: String) -> JSON {
+    func attachment(binary: String) -> JSONValue {
         [
             "contentType": .string(contentType), "url": .string(binary),
             "size": .integer(bytes.count), "title": .string(title),
@@ -28,11 +30,11 @@ extension Scene {
                 "data": .string(Base64.text(file.bytes)),
             ])
         var attachment = file.attachment(binary: binary)
-        attachment = attachment.setting(["creation": .string(now.text)])
-        let content: JSON = ["attachment": attachment]
-        let context: JSON = [
+        attachment = attachment.merging(["creation": .string(now.text)])
+        let content: JSONValue = ["attachment": attachment]
+        let context: JSONValue = [
             "encounter": [.reference(encounter)],
-            "related": .list(related.map { .reference($0) }),
+            "related": .array(related.map { .reference($0) }),
         ]
         let document = chart.add(
             "DocumentReference", at: now,

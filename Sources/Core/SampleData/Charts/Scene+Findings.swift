@@ -1,3 +1,5 @@
+import FHIR
+
 /// Coded result values.
 enum Finding {
     static let negative = Coding.snomed("260385009", "Negative")
@@ -17,15 +19,15 @@ extension Scene {
     private static let socialHistory = category("social-history", "Social History")
 
     private func observation(
-        _ category: JSON, _ concept: Concept, _ value: (name: String, json: JSON)
+        _ category: JSONValue, _ concept: Concept, _ value: (name: String, json: JSONValue)
     ) -> String {
-        let head: JSON = [
+        let head: JSONValue = [
             "status": "final", "category": category, "code": concept.json,
             "subject": chart.subjectJSON, "encounter": .reference(encounter),
             "effectiveDateTime": .string(now.text), "performer": [doctor.json],
         ]
-        let tail = JSON.object([JSON.Member(name: value.name, value: value.json)])
-        return chart.add("Observation", at: now, head.setting(tail))
+        let tail = JSONValue.object(JSONObject([value.name: value.json]))
+        return chart.add("Observation", at: now, head.merging(tail))
     }
 
     /// Smoking, as a code.

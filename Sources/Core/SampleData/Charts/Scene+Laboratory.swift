@@ -1,3 +1,5 @@
+import FHIR
+
 /// A panel's results, with references to their resources.
 struct LaboratoryResult {
     let panel: Panel
@@ -111,7 +113,7 @@ extension Scene {
         let found = measure.rounded(value)
         let mark = (line.range ?? ReferenceRange(nil, nil)).interpretation(found.value)
         let issued = now + days * 24 * 60
-        let note: JSON = ["time": .string(issued.text), "text": .string(because)]
+        let note: JSONValue = ["time": .string(issued.text), "text": .string(because)]
         chart.amend(
             line.reference, at: issued,
             [

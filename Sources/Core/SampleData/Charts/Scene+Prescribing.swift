@@ -1,3 +1,5 @@
+import FHIR
+
 extension Scene {
     /// Duration of a prescription for a long-term medicine.
     static let lastingDays = 365
@@ -16,18 +18,18 @@ extension Scene {
     ) -> String {
         let lastDay = day + days
         let earlier = chart.prescription(medicine)
-        let members: JSON = [
+        let members: JSONValue = [
             "status": .string(status(lastDay)), "intent": "order",
             "category": [.concept(.dispensing, "community", "Community")],
             "medicationCodeableConcept": medicine.json, "subject": chart.subjectJSON,
             "encounter": .reference(encounter),
-            "supportingInformation": .list(results.map { .reference($0) }),
+            "supportingInformation": .array(results.map { .reference($0) }),
             "authoredOn": .string(now.text), "requester": doctor.json,
             "reasonReference": condition.map { [.reference($0)] },
         ]
         let reference = chart.add(
             "MedicationRequest", at: now,
-            members.setting([
+            members.merging([
                 "dosageInstruction": [dosage(medicine)],
                 "dispenseRequest": dispensing(medicine, days: days, until: lastDay),
                 "priorPrescription": earlier.map { .reference($0.reference) },
@@ -43,13 +45,13 @@ extension Scene {
         return person.role == .deceased ? "stopped" : "active"
     }
 
-    private func dosage(_ medicine: Medicine) -> JSON {
-        let timing: JSON = [
+    private func dosage(_ medicine: Medicine) -> JSONValue {
+        let timing: JSONValue = [
             "repeat": [
                 "frequency": .integer(medicine.frequency), "period": 1, "periodUnit": "d",
             ]
         ]
-        let dose: JSON = [
+        let dose: JSONValue = [
             "doseQuantity": [
                 "value": .integer(Int(medicine.dose)), "unit": .string(medicine.unit),
             ]
@@ -60,7 +62,7 @@ extension Scene {
         ]
     }
 
-    private func dispensing(_ medicine: Medicine, days: Int, until: SampleDay) -> JSON {
+    private func dispensing(_ medicine: Medicine, days: Int, until: SampleDay) -> JSONValue {
         let count =
             medicine.isAsNeeded ? 20 : Int(medicine.dose) * medicine.frequency * min(days, 90)
         let repeats = medicine.isAsNeeded ? 1 : max((days - 1) / 90, 0)

@@ -1,3 +1,5 @@
+import FHIR
+
 extension Scene {
     private static let study = Concept("12-lead ECG", .loinc("11524-6", "EKG study"))
 
@@ -26,8 +28,8 @@ extension Scene {
             document = file(recording, related: [order]).document
         }
         wait(8)
-        let components = rhythm.measurements.map { coding, value, unit, ucum -> JSON in
-            let quantity: JSON = [
+        let components = rhythm.measurements.map { coding, value, unit, ucum -> JSONValue in
+            let quantity: JSONValue = [
                 "value": .integer(value), "unit": .string(unit),
                 "system": .string(CodeSystem.ucum.rawValue), "code": .string(ucum),
             ]
@@ -97,9 +99,9 @@ extension Scene {
 
     private func imagingStudy(
         order: String, study: String, series: String, instance: String, code: Concept
-    ) -> JSON {
+    ) -> JSONValue {
         let modality = Coding(system: .dicom, code: "CR", display: "Computed Radiography")
-        let image: JSON = [
+        let image: JSONValue = [
             "uid": .string(instance),
             "sopClass": [
                 "system": "urn:ietf:rfc:3986",
@@ -107,13 +109,13 @@ extension Scene {
             ],
             "number": 1, "title": "PA",
         ]
-        let part: JSON = [
+        let part: JSONValue = [
             "uid": .string(series), "number": 1, "modality": modality.json,
             "description": "Chest PA", "numberOfInstances": 1,
             "bodySite": Coding.snomed("51185008", "Thoracic structure").json,
             "started": .string(now.text), "instance": [image],
         ]
-        let identifier: JSON = [
+        let identifier: JSONValue = [
             "system": "urn:dicom:uid", "value": .string("urn:oid:\(study)"),
         ]
         return [

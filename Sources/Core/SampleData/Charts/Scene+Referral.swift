@@ -1,3 +1,5 @@
+import FHIR
+
 /// A referral to another member, with its identifier.
 struct Referral: Sendable {
     let from: SampleMember
@@ -9,7 +11,7 @@ struct Referral: Sendable {
     static let system = "referral"
 
     /// A logical reference to the order, for the receiving member's encounter.
-    var json: JSON {
+    var json: JSONValue {
         .logical(
             "ServiceRequest", from.system(Referral.system), number,
             "\(concept.text), asked by \(from.name)")
@@ -24,10 +26,10 @@ extension Scene {
         let concept = Concept(
             "Referral to \(duty.title.lowercased())",
             .snomed("3457005", "Patient referral"))
-        let identifier: JSON = [
+        let identifier: JSONValue = [
             "system": .string(chart.member.system(Referral.system)), "value": .string(number),
         ]
-        let performer: JSON = .logical(
+        let performer: JSONValue = .logical(
             "Organization", NationalSystem.organization, other.organizationID, other.name)
         chart.add(
             "ServiceRequest", at: now,

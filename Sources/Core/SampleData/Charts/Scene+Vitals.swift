@@ -1,3 +1,5 @@
+import FHIR
+
 extension Scene {
     private static let vitalSigns = category("vital-signs", "Vital Signs")
     /// From this age on blood pressure is taken at every visit.
@@ -25,9 +27,9 @@ extension Scene {
     private func takeBloodPressure(_ body: Body, _ dice: inout Dice, _ nurse: Staff) {
         let (systolic, diastolic) = body.bloodPressure(on: day, &dice)
         let parts = [(Measure.systolic, systolic), (.diastolic, diastolic)]
-        let components = parts.map { measure, value -> JSON in
-            let code: JSON = ["code": measure.concept.json]
-            return code.setting(self.value(of: measure, value))
+        let components = parts.map { measure, value -> JSONValue in
+            let code: JSONValue = ["code": measure.concept.json]
+            return code.merging(self.value(of: measure, value))
         }
         let site = Concept("Left upper arm", .snomed("368208006", "Left upper arm structure"))
         chart.add(
@@ -58,16 +60,16 @@ extension Scene {
     /// One value of a vital sign.
     @discardableResult
     func measure(_ measure: Measure, _ value: Double, _ performer: Staff) -> String {
-        let head: JSON = [
+        let head: JSONValue = [
             "status": "final", "category": Scene.vitalSigns, "code": measure.concept.json,
             "subject": chart.subjectJSON, "encounter": .reference(encounter),
             "effectiveDateTime": .string(now.text), "performer": [performer.json],
         ]
-        return chart.add("Observation", at: now, head.setting(self.value(of: measure, value)))
+        return chart.add("Observation", at: now, head.merging(self.value(of: measure, value)))
     }
 
     /// The value and its reference range, with an interpretation only if it is abnormal.
-    private func value(of measure: Measure, _ value: Double) -> JSON {
+    private func value(of measure: Measure, _ value: Double) -> JSONValue {
         let rounded = measure.rounded(value)
         let range = measure.range(sex: person.sex, age: age)
         let interpretation = range?.interpretation(rounded.value)

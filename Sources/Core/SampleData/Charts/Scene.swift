@@ -1,3 +1,5 @@
+import FHIR
+
 /// An encounter under construction, with its doctor and current time.
 struct Scene {
     let chart: Chart
@@ -48,27 +50,27 @@ struct Scene {
     ///   - more: Members of the Encounter that only some have.
     init(
         _ kind: Kind, _ chart: Chart, _ doctor: Staff, at start: Snapshot, minutes: Int,
-        reasons: [Concept] = [], more: JSON = [:]
+        reasons: [Concept] = [], more: JSONValue = [:]
     ) {
         self.chart = chart
         self.doctor = doctor
         now = start + 3
-        let period: JSON = [
+        let period: JSONValue = [
             "start": .string(start.text), "end": .string((start + minutes).text),
         ]
-        let participant: JSON = [
+        let participant: JSONValue = [
             "type": [.concept(.participation, "ATND", "attender")], "individual": doctor.json,
         ]
-        let members: JSON = [
+        let members: JSONValue = [
             "status": "finished", "class": kind.patientClass.json,
             "type": [kind.concept.json], "subject": chart.subjectJSON,
             "participant": [participant], "period": period,
-            "reasonCode": .list(reasons.map(\.json)),
+            "reasonCode": .array(reasons.map(\.json)),
         ]
-        let place: JSON = ["location": doctor.duty.location(of: chart.member)]
+        let place: JSONValue = ["location": doctor.duty.location(of: chart.member)]
         encounter = chart.add(
             "Encounter", at: start,
-            members.setting(more).setting([
+            members.merging(more).merging([
                 "location": [place],
                 "serviceProvider": .reference(
                     "Organization/\(chart.member.organizationID)", chart.member.name),
@@ -79,7 +81,7 @@ struct Scene {
     mutating func wait(_ minutes: Int) { now = now + minutes }
 
     /// A category of Observations.
-    static func category(_ code: String, _ display: String) -> JSON {
+    static func category(_ code: String, _ display: String) -> JSONValue {
         [.concept(.observationCategory, code, display)]
     }
 }
@@ -88,7 +90,7 @@ extension Staff.Duty {
     /// The id of this department's Location.
     func locationID(of member: SampleMember) -> String { member.id("Location", rawValue) }
 
-    func location(of member: SampleMember) -> JSON {
+    func location(of member: SampleMember) -> JSONValue {
         .reference("Location/\(locationID(of: member))", title)
     }
 }

@@ -1,10 +1,12 @@
+import FHIR
+
 /// A code out of a code system.
 struct Coding: Sendable, Hashable {
     let system: CodeSystem
     let code: String
     let display: String
 
-    var json: JSON {
+    var json: JSONValue {
         ["system": .string(system.rawValue), "code": .string(code), "display": .string(display)]
     }
 }
@@ -56,7 +58,7 @@ struct Concept: Sendable, Hashable {
         codings = [coding]
     }
 
-    var json: JSON { ["coding": .array(codings.map(\.json)), "text": .string(text)] }
+    var json: JSONValue { ["coding": .array(codings.map(\.json)), "text": .string(text)] }
 }
 
 extension Coding {

@@ -1,3 +1,5 @@
+import FHIR
+
 /// What is measured as a number with a unit.
 enum Measure: String, Sendable, CaseIterable {
     case systolic, diastolic, heartRate, weight, height, bodyMassIndex, temperature
@@ -35,9 +37,9 @@ enum Measure: String, Sendable, CaseIterable {
     /// The value, rounded to the measure's decimal places.
     func rounded(_ value: Double) -> Decimal { Decimal(value, digits: notation.digits) }
 
-    func quantity(_ value: Decimal) -> JSON {
+    func quantity(_ value: Decimal) -> JSONValue {
         [
-            "value": .number(value), "unit": .string(notation.unit),
+            "value": .number(value.text), "unit": .string(notation.unit),
             "system": .string(CodeSystem.ucum.rawValue), "code": .string(notation.ucum),
         ]
     }
@@ -75,7 +77,7 @@ struct ReferenceRange: Sendable {
         }
     }
 
-    func json(_ measure: Measure) -> JSON {
+    func json(_ measure: Measure) -> JSONValue {
         [
             "low": low.map { measure.quantity(measure.rounded($0)) },
             "high": high.map { measure.quantity(measure.rounded($0)) },

@@ -1,3 +1,5 @@
+import FHIR
+
 /// What is prescribed: substance, strength and how it is taken.
 struct Medicine: Sendable, Hashable {
     /// Substance and strength, as on the box.
@@ -28,7 +30,7 @@ struct Medicine: Sendable, Hashable {
         self.isAsNeeded = isAsNeeded
     }
 
-    var json: JSON {
+    var json: JSONValue {
         [
             "coding": .array(([rxnorm, atc].compactMap { $0 }).map(\.json)),
             "text": .string(name),

@@ -1,3 +1,5 @@
+import FHIR
+
 extension LifeCourse {
     /// A visit for an acute illness.
     mutating func holdAcute(_ illness: AcuteIllness, _ chart: Chart, _ start: Snapshot) {
@@ -96,7 +98,7 @@ extension LifeCourse {
         let death = Snapshot(start.day - 1, 4, 35)
         body.acute = (.pneumonia, admitted.day - 2)
         let minutes = (death.seconds - admitted.seconds) / 60
-        let disposition: JSON = [
+        let disposition: JSONValue = [
             "dischargeDisposition": .concept(.dischargeDisposition, "exp", "Expired")
         ]
         var scene = Scene(

@@ -1,3 +1,5 @@
+import FHIR
+
 extension LifeCourse {
     /// Adds home measurements of blood pressure, glucose and weight, spread evenly over the years,
     /// until the chart has `count` entries.
@@ -20,7 +22,7 @@ extension LifeCourse {
         case 0, 2:
             let (systolic, diastolic) = body.bloodPressure(on: moment.day, &dice)
             let parts = [(Measure.systolic, systolic), (.diastolic, diastolic)]
-            let components = parts.map { measure, value -> JSON in
+            let components = parts.map { measure, value -> JSONValue in
                 [
                     "code": measure.concept.json,
                     "valueQuantity": measure.quantity(measure.rounded(value)),
@@ -42,13 +44,13 @@ extension LifeCourse {
             ["valueQuantity": measure.quantity(measure.rounded(value))], at: moment, chart)
     }
 
-    private func add(_ concept: Concept, _ value: JSON, at moment: Snapshot, _ chart: Chart) {
-        let head: JSON = [
+    private func add(_ concept: Concept, _ value: JSONValue, at moment: Snapshot, _ chart: Chart) {
+        let head: JSONValue = [
             "status": "final", "category": Scene.category("vital-signs", "Vital Signs"),
             "code": concept.json, "subject": chart.patient,
             "effectiveDateTime": .string(moment.text), "performer": [chart.patient],
         ]
-        chart.add("Observation", at: moment, head.setting(value))
+        chart.add("Observation", at: moment, head.merging(value))
     }
 }
 

@@ -1,3 +1,5 @@
+import FHIR
+
 /// A PDF 1.4 file (ISO 32000-1) with the fonts that every reader has.
 struct PDFDocument {
     /// A4, in points.

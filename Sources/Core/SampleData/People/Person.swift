@@ -1,3 +1,5 @@
+import FHIR
+
 /// Administrative gender, as far as the sample needs it.
 package enum Sex: String, Sendable {
     case female, male
@@ -85,7 +87,7 @@ struct PostalAddress: Sendable, Hashable {
     let city: String
     let postalCode: String
 
-    var json: JSON {
+    var json: JSONValue {
         [
             "use": "home", "line": [.string(line)], "city": .string(city),
             "postalCode": .string(postalCode),

@@ -1,3 +1,5 @@
+import FHIR
+
 /// Invented Patients for measuring record linkage: each person as first registered, and once more
 /// with the errors of a registration desk.
 ///
@@ -112,7 +114,7 @@ package struct SampleRegistrations: Sendable {
     }
 
     private func json(_ person: Person) -> [UInt8] {
-        let patient: JSON = [
+        let patient: JSONValue = [
             "resourceType": "Patient",
             "identifier": person.number.map {
                 [
@@ -127,7 +129,7 @@ package struct SampleRegistrations: Sendable {
             "telecom": person.phone.map { [["system": "phone", "value": .string($0)]] },
             "gender": .string(person.gender), "birthDate": .string(person.birth),
             "address": person.street.map {
-                [["line": [.string($0)], "postalCode": person.postcode.map(JSON.string)]]
+                [["line": [.string($0)], "postalCode": person.postcode.map(JSONValue.string)]]
             },
             "multipleBirthBoolean": person.isMarkedTwin ? .boolean(true) : nil,
         ]

@@ -1,3 +1,5 @@
+import FHIR
+
 /// A sample user with a login: one for each kind of user that the console serves.
 ///
 /// The ids are ledger person ids. Resources carry them as an identifier, which links a Patient or
@@ -20,7 +22,7 @@ package struct SampleUser: Sendable {
     private static let system = "urn:cairn:person"
 
     /// A person's id as a FHIR Identifier.
-    static func identifier(_ person: String) -> JSON {
+    static func identifier(_ person: String) -> JSONValue {
         ["system": .string(system), "value": .string(person)]
     }
 

@@ -1,3 +1,5 @@
+import FHIR
+
 /// Somebody who works at a member.
 struct Staff: Sendable, Hashable {
     let member: SampleMember
@@ -18,7 +20,7 @@ struct Staff: Sendable, Hashable {
     var reference: String { "Practitioner/\(id)" }
     var name: String { [prefix, given, family].compactMap { $0 }.joined(separator: " ") }
 
-    var json: JSON { ["reference": .string(reference), "display": .string(name)] }
+    var json: JSONValue { ["reference": .string(reference), "display": .string(name)] }
 
     /// The member's staff for a duty, falling back to general practice or internal medicine.
     static func of(_ member: SampleMember, _ duty: Duty) -> Staff {

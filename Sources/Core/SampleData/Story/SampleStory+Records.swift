@@ -1,11 +1,13 @@
+import FHIR
+
 extension SampleStory {
     /// Practitioners for the staff users who have none in the sample.
     var staff: [SampleEntry] {
         let known = SampleMember.allCases.flatMap(Staff.all).map(\.ledgerID)
         let users = SampleUser.all(Self.population)
         return users.filter { $0.role != "patient" && !known.contains($0.person) }.map { user in
-            let words = user.name.split(separator: " ").map { JSON.string(String($0)) }
-            let name: JSON = [
+            let words = user.name.split(separator: " ").map { JSONValue.string(String($0)) }
+            let name: JSONValue = [
                 "use": "official", "family": words.last, "given": .array(words.dropLast()),
             ]
             return entry(
@@ -33,19 +35,21 @@ extension SampleStory {
     ) -> SampleEntry {
         let chart = Self.chart(person.index, at: .hospital)
         let number = "\(chart.member.numberPrefix)-20000\(place)"
-        let name: JSON = ["use": "official", "family": .string(family), "given": [.string(given)]]
+        let name: JSONValue = [
+            "use": "official", "family": .string(family), "given": [.string(given)],
+        ]
         let identifier = chart.identifier(
             "MR", "Medical record number", chart.member.system("patient"), number)
         return entry(
             "Patient", number, at: .hospital,
-            chart.patientMembers(number: number).setting([
+            chart.patientMembers(number: number).merging([
                 "identifier": [identifier], "name": [name],
             ]))
     }
 
     /// A laboratory order with its appointment, and the main patient's recent HbA1c and allergy.
     var clinicRecords: [SampleEntry] {
-        let member: JSON = ["system": "urn:cairn:member", "value": .string(hospitalID)]
+        let member: JSONValue = ["system": "urn:cairn:member", "value": .string(hospitalID)]
         let name = SampleMember.hospital.name
         let hospital = entry(
             "Organization", "hospital", at: .clinic,
@@ -56,7 +60,7 @@ extension SampleStory {
             ["priority": "urgent", "performer": [.reference(hospital.reference, name)]])
         let visit = appointment(for: .correction, at: .clinic, "Discuss laboratory results")
         let allergy = Allergy.penicillin
-        let reaction: JSON = [
+        let reaction: JSONValue = [
             "manifestation": [allergy.reaction.json], "severity": .string(allergy.severity),
         ]
         let confirmed = penicillinStatement(
@@ -75,7 +79,7 @@ extension SampleStory {
             Concept("Chest X-ray", .loinc("30745-4", "XR Chest Views")),
             .snomed("363679005", "Imaging"), for: .fibrillation, at: .hospital,
             because: "Shortness of breath on exertion", ["priority": "routine"])
-        let note: JSON = ["text": "Tolerated amoxicillin during her hospital stay in 2022."]
+        let note: JSONValue = ["text": "Tolerated amoxicillin during her hospital stay in 2022."]
         let refuted = penicillinStatement(
             at: .hospital, daysAgo: 200,
             [
@@ -94,28 +98,28 @@ extension SampleStory {
 
     private func order(
         _ concept: Concept, _ category: Coding, for role: SampleRole, at member: SampleMember,
-        because reason: String, _ more: JSON
+        because reason: String, _ more: JSONValue
     ) -> SampleEntry {
-        let members: JSON = [
+        let members: JSONValue = [
             "status": "active", "intent": "order", "category": [Concept(category).json],
             "code": concept.json, "subject": Self.chart(role, at: member).patient,
             "authoredOn": .string(now.text), "requester": Self.doctor(at: member).json,
             "reasonCode": [["text": .string(reason)]],
         ]
-        return entry("ServiceRequest", concept.text, at: member, members.setting(more))
+        return entry("ServiceRequest", concept.text, at: member, members.merging(more))
     }
 
     private func penicillinStatement(
-        at member: SampleMember, daysAgo: Int, _ more: JSON
+        at member: SampleMember, daysAgo: Int, _ more: JSONValue
     ) -> SampleEntry {
-        let members: JSON = [
+        let members: JSONValue = [
             "type": "allergy", "category": [.string(Allergy.penicillin.category)],
             "code": Allergy.penicillin.concept.json,
             "patient": Self.chart(.main, at: member).patient,
             "recordedDate": .string(ago(days: daysAgo).text),
             "recorder": Self.doctor(at: member).json,
         ]
-        return entry("AllergyIntolerance", "penicillin", at: member, members.setting(more))
+        return entry("AllergyIntolerance", "penicillin", at: member, members.merging(more))
     }
 
     /// Recent enough that ordering the test again shows it first.

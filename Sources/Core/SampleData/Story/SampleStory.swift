@@ -1,3 +1,5 @@
+import FHIR
+
 /// What `cairn demo` adds to the sample at its first start: work that is open today, for each role.
 ///
 /// Resources have fixed ids, so writing them again creates no second one.
@@ -71,11 +73,11 @@ package struct SampleStory: Sendable {
 
     /// A resource whose id follows from its name.
     func entry(
-        _ type: String, _ name: String, at member: SampleMember, _ members: JSON
+        _ type: String, _ name: String, at member: SampleMember, _ members: JSONValue
     ) -> SampleEntry {
         let id = member.id(type, "story-\(name)")
-        let head: JSON = ["resourceType": .string(type), "id": .string(id)]
+        let head: JSONValue = ["resourceType": .string(type), "id": .string(id)]
         return SampleEntry(
-            type: type, id: id, version: 1, moment: now, resource: head.setting(members))
+            type: type, id: id, version: 1, moment: now, resource: head.merging(members))
     }
 }

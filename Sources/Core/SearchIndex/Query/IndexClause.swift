@@ -1,3 +1,4 @@
+import CivilTime
 package import LedgerCore
 
 /// A search condition. It matches if any alternative does, so never if it has none.
@@ -133,8 +134,8 @@ package struct DateMatch: Sendable, Hashable {
     /// Whether a value that covers `low` to `high` matches.
     package func matches(low: Int64, high: Int64, offsets: UTCOffsets = UTCOffsets()) -> Bool {
         // An open end has no offset.
-        let low = isWallClock ? low &+ Int64(offsets.low) * 60_000 : low
-        let high = isWallClock ? high &+ Int64(offsets.high) * 60_000 : high
+        let low = isWallClock ? low &+ Duration.minutes(offsets.low).signedMs : low
+        let high = isWallClock ? high &+ Duration.minutes(offsets.high).signedMs : high
         return switch comparison {
         case .equal: low >= lowMs && high <= highMs
         case .notEqual: low < lowMs || high > highMs

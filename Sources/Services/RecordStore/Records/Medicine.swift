@@ -1,6 +1,7 @@
 package import Contracts
 package import FHIR
 package import LedgerCore
+import NodeSupport
 import Synchronization
 
 /// Resolves the name of a Medication that a prescription references. Its id means nothing to a
@@ -30,11 +31,10 @@ package enum Medicine {
     /// The id of the Medication that a prescription references; `nil` if it has a `display`.
     package static func id(in stored: StoredVersion) throws -> String? {
         guard stored.sidecar.form == .fhirJSON, stored.sidecar.type.hasPrefix("Medication"),
-            let reference = try JSONDocument(parsing: stored.served()).root["medicationReference"],
-            reference["display"] == nil, let text = reference["reference"]?.string,
-            case .relative("Medication", let id, _) = ReferenceTarget(text)
+            let reference = try stored.parsed().reference("medicationReference"),
+            reference.json["display"] == nil
         else { return nil }
-        return id
+        return reference.id(ofType: "Medication")
     }
 
     /// Adds an edit that inserts the name as the reference's `display`.
@@ -68,9 +68,7 @@ package final class KnownMedicines: Sendable {
         known.withLock { $0.updateValue(found, forKey: id) == nil }
     }
 
-    package init() {
-    }
-
+    package init() {}
 }
 
 extension Records {
@@ -94,19 +92,19 @@ extension Records {
     }
 
     /// A Medication by its id; `nil` where there is none here, or it neither has a name nor is
-    /// sensitive.
+    /// sensitive. Throws while it is unreachable, so that a prescription does not miss its label.
     package func medicine(_ id: String) async throws -> Medicine.Found? {
-        guard let row = try index.current(type: "Medication", fhirID: id), !row.deleted,
+        guard let row = try index.current(type: "Medication", fhirID: id), !row.deleted else {
+            return nil
+        }
+        let medicine: JSONView
+        do {
+            medicine = try await open(row, isDecided: true).parsed()
+        } catch let error as NodeError where error.code == .damaged || error.code == .gone {
             // A damaged Medication must not block the prescription.
-            let found = try? await open(row, isDecided: true)
-        else { return nil }
-        let medicine = try JSONDocument(parsing: found.served()).root
-        let code = medicine["code"]
-        let codings = code?["coding"]?.elements.map { $0 } ?? []
-        let names =
-            [code?["text"]?.string] + codings.map { $0["display"]?.string }
-            + codings.map { $0["code"]?.string }
-        let name = names.compactMap { $0 }.first
+            return nil
+        }
+        let name = medicine["code"]?.concept
         let classes = SensitivityLabel(of: medicine, by: sensitivity).codes
         guard name != nil || !classes.isEmpty else { return nil }
         return Medicine.Found(row.record, name ?? row.reference, Choice(names: classes))

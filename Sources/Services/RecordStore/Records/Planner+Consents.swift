@@ -7,7 +7,7 @@ extension Planner {
 
     /// Refuses a Consent that appears to deny access, since a stored resource enforces nothing.
     func requireHarmless(_ consent: JSONView) throws {
-        let scopes = consent["scope"]?["coding"]?.elements.compactMap { $0["code"]?.string } ?? []
+        let scopes = consent.codes("scope")
         guard consent["status"]?.string == "active",
             !scopes.contains(where: Planner.otherScopes.contains),
             Planner.optsOut(consent) || consent["provision"].map(Planner.denies) ?? false

@@ -71,8 +71,7 @@ extension Records {
     ) async throws -> Choice<Sensitivity> {
         guard let row = try index.current(record: record) else { return .none }
         let before = try await open(row, isDecided: true)
-        let label = SensitivityLabel(
-            of: try JSONDocument(parsing: try before.served()).root, by: sensitivity)
+        let label = SensitivityLabel(of: try before.parsed(), by: sensitivity)
         guard label.isFixed else { return .none }
         let declassified =
             Choice<Sensitivity>(names: label.judged).bits

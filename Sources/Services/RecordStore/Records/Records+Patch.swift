@@ -63,6 +63,6 @@ extension Records {
             throw NodeError(
                 .unprocessable, "a file cannot be patched", hint: "PUT its new content")
         }
-        return try JSONDocument(parsing: try stored.served()).root
+        return try stored.parsed()
     }
 }

@@ -1,3 +1,4 @@
+package import FHIR
 package import LedgerCore
 import SearchIndex
 
@@ -43,5 +44,12 @@ extension Records {
     package struct Place: Sendable {
         package let transaction: Digest
         package let height: UInt64
+    }
+}
+
+extension IdentifierView {
+    /// The person on the ledger, if the identifier's system is `Records.personSystem`.
+    package var person: Identifier? {
+        value(in: Records.personSystem).flatMap { Identifier(hex: $0) }
     }
 }

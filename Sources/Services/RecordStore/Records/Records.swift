@@ -233,6 +233,9 @@ package struct StoredVersion: Sendable {
 
     /// The resource as it is served, with the server's id, version, time and resolved references.
     package func served() throws -> [UInt8] { try sidecar.served(content) }
+
+    /// The served resource, parsed.
+    package func parsed() throws -> JSONView { try JSONDocument(parsing: try served()).root }
 }
 
 /// A page of search results.

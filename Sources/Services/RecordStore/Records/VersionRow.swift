@@ -101,7 +101,8 @@ package struct IndexedVersion: Sendable {
     }
 
     /// Elements with the clinical date of resources that have no `date` search parameter, such as
-    /// diagnoses, prescriptions and orders.
+    /// diagnoses, prescriptions and orders. The earliest counts. This is not `clinicalDate`: the
+    /// index stores the result and consent rules compare it, so it must not change.
     private static let timeElements = [
         "authored", "authoredOn", "billablePeriod", "created", "createdDateTime", "createdPeriod",
         "dateTime", "effectiveDateTime", "effectivePeriod", "identifiedDateTime",

@@ -30,7 +30,8 @@ package final class StorageUpkeep: Sendable {
         self.vault = vault
         self.ties = ties
         self.directory = directory
-        file = Mutex(File(text: StorageUpkeep.read(directory)))
+        // If this read fails, `takeFile` reports it.
+        file = Mutex(File(text: try? StorageUpkeep.read(directory)))
         scrubber = Scrubber(vault, clock: clock) { remove in
             while !Task.isCancelled {
                 if let held = CollectionHold.forRound(directory) {
@@ -71,12 +72,12 @@ package final class StorageUpkeep: Sendable {
 
     /// Applies the file if it has changed and is valid.
     private func takeFile() {
-        // A missing file is ignored: it must not remove the node's backends.
-        guard let text = StorageUpkeep.read(directory), text != file.withLock({ $0.text }) else {
-            return
-        }
+        var text: [UInt8]?
         var problem: String?
         do {
+            text = try StorageUpkeep.read(directory)
+            // A missing file is ignored: it must not remove the node's backends.
+            guard let text, text != file.withLock({ $0.text }) else { return }
             let configuration = try ties.connect(
                 try ProvidersFile.configuration(directory, reading: text))
             _ = try ProvidersFile.allowedTokenHolder(directory, among: configuration)
@@ -91,9 +92,8 @@ package final class StorageUpkeep: Sendable {
         }
     }
 
-    private static func read(_ directory: DataDirectory) -> [UInt8]? {
+    private static func read(_ directory: DataDirectory) throws -> [UInt8]? {
         guard FileSystem.exists(directory.providersFile) else { return nil }
-        return try? FileSystem.read(
-            directory.providersFile, limitBytes: ProvidersFile.bytesMax)
+        return try FileSystem.read(directory.providersFile, limitBytes: ProvidersFile.bytesMax)
     }
 }

@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import Identity
 import LedgerCore
@@ -13,7 +14,7 @@ import Vault
 /// before submission, and no other is built while a block may still accept it.
 extension Records {
     /// After an intent's window has ended, clocks of nodes may still differ by this much.
-    private static var driftMs: UInt64 { 60_000 }
+    private static let driftMs = Duration.minutes(1).ms
 
     /// Commits the file.
     func finish(_ draft: inout UploadDraft, _ request: WriteRequest) async throws -> WriteOutcome {
