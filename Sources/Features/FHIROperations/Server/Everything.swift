@@ -2,7 +2,7 @@ import AccessPolicy
 import FHIR
 import FHIRAPI
 import FHIRSearch
-import HTTPKit
+package import HTTPKit
 import LedgerCore
 import NodeSupport
 import RecordStore
@@ -152,5 +152,13 @@ struct Everything {
         return try await reader.follow(references, except: own, base: base) {
             $0.data.subject == nil && Everything.sharedTypes.contains($0.row.type)
         }
+    }
+}
+
+extension FHIROperationsFeature {
+    /// One page of `$everything`, for the Patient in a call's path and the parameters in its query.
+    package static func everythingPage(_ context: RouteContext) async throws -> [UInt8] {
+        let input = try OperationInput(context.call, parameters: nil)
+        return try await Everything(input, context.call, context.reader).page()
     }
 }
