@@ -13,9 +13,4 @@ extension RecordReader {
         trail.add(note, record: found.row.record)
         return decision.isPermitted
     }
-
-    /// Whether `notePrivate` would permit it; leaves no note.
-    package func mayReadPrivate(_ found: FoundRecord) throws -> Bool {
-        try decide(found.data, .read).isPermitted
-    }
 }

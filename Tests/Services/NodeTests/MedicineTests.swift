@@ -2,8 +2,10 @@ import AccessAudit
 import AccessPolicy
 import Contracts
 import FeatureKit
+import Foundation
 import Identity
 import LedgerCore
+import NodeSupport
 @testable import NodeTestSupport
 @testable import RecordStore
 import Testing
@@ -49,6 +51,23 @@ struct MedicineTests {
             let found = try stage.records.index.found(type: "MedicationRequest", fhirID: id)
             #expect(found?.data.sensitivity.codes == ["hiv"])
         }
+    }
+
+    @Test func anUnreachableMedicineDoesNotPassAsHarmless() async throws {
+        let folder = try TestFolder()
+        let stage = try await ErasureStage(folder.path + "/data")
+        try await Self.put("m", stage)
+        let (files, disks) = (FileManager.default, stage.node.directory.path + "/providers")
+        try files.moveItem(atPath: disks, toPath: disks + ".away")
+        try Data().write(to: URL(filePath: disks))
+        let error = await #expect(throws: NodeError.self) {
+            try await stage.records.classes(ofMedicines: ["Medication/m"])
+        }
+        #expect(error?.code == .unavailable)
+        try files.removeItem(atPath: disks)
+        try files.moveItem(atPath: disks + ".away", toPath: disks)
+        #expect(try await stage.records.classes(ofMedicines: ["Medication/m"]).codes == ["hiv"])
+        try await stage.node.stop()
     }
 
     /// Whichever comes first, also in one transaction.

@@ -31,15 +31,6 @@ package struct Planner {
     /// `Type/id` of all records that a transaction writes.
     var together: Set<String> = []
 
-    /// A resource to create.
-    struct Creation {
-        let type: String
-        let resource: JSONView
-        let ifNoneExist: String?
-        /// Its index among the request's writes, from which a `Cairn-Stamp` derives ids.
-        let position: Int
-    }
-
     // MARK: Targets: which record a write is about
 
     /// A new record under a server-given id, or the one that already satisfies `ifNoneExist`.
