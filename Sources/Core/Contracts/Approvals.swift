@@ -1,3 +1,4 @@
+import CivilTime
 package import LedgerCore
 
 /// Proposals: intents that wait on the ledger for approvals and run in the block in which their
@@ -10,7 +11,7 @@ package enum Approvals {
     /// Longest intent that is kept on the ledger.
     static let intentBytesMax = 64 * 1024
     /// Longest time from a proposed intent's beginning to its deadline, in ms: 31 days.
-    package static let windowMaxMs: UInt64 = 31 * 86_400_000
+    package static let windowMaxMs = Duration.days(31).ms
 
     static func apply(
         _ transaction: UnverifiedTransaction, _ authority: Authority, _ context: BlockContext,

@@ -89,7 +89,7 @@ package enum ContractVersions {
         guard intent.contract == Contracts.Name.members.rawValue,
             intent.contractVersion == membersVersion,
             try !isActive(intent.contract, membersVersion, state),
-            let command: WireMembersCommand = try? Contracts.command(intent.command)
+            let command = WireMembersCommand(command: intent.command)
         else { return false }
         switch command.command {
         case .activate, .cancelActivation: return true

@@ -1,3 +1,4 @@
+import CivilTime
 package import LedgerCore
 
 /// Break-glass events and their reviews (docs/design/access-control.md).
@@ -8,7 +9,7 @@ package enum Emergencies: LedgerContract {
     package static let name = Contracts.Name.emergency
 
     /// How long break-glass access lasts after its event, in ms: a day.
-    package static let lastsMs: UInt64 = 86_400_000
+    package static let lastsMs = Duration.days(1).ms
     /// What a review can come to.
     package static let findings = ["justified", "not-justified"]
 

@@ -55,7 +55,7 @@ struct RecordReads: Sendable {
     private static func command(of transaction: UnverifiedTransaction) -> WireRecordsCommand? {
         let intent = transaction.intent
         guard intent.contract == Contracts.Name.records.rawValue,
-            let command: WireRecordsCommand = try? Contracts.command(intent.command),
+            let command = WireRecordsCommand(command: intent.command),
             (1...WireLimit.writesPerIntent).contains(command.writes.count)
         else { return nil }
         return command

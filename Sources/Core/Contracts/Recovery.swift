@@ -1,3 +1,4 @@
+import CivilTime
 package import LedgerCore
 
 /// Key recovery through trustees or an administrator.
@@ -10,7 +11,7 @@ enum Recovery {
     /// Longest delay in ms: a year.
     static let delayMaxMs = UInt64(SignaturePolicy.Limit.seconds) * 1000
     /// The delay without a plan, and before a first plan takes effect, in ms: three days.
-    static let delayMs: UInt64 = 3 * 86_400_000
+    static let delayMs = Duration.days(3).ms
     /// The `people` version that adds recovery.
     private static let version: UInt32 = 3
 

@@ -1,3 +1,4 @@
+import CivilTime
 package import LedgerCore
 
 /// The text form, which people read and write:
@@ -74,13 +75,15 @@ extension SignaturePolicy {
 private enum PolicyDuration {
     struct Unit {
         let name: String
-        let seconds: UInt32
+        let length: Duration
+
+        var seconds: UInt32 { UInt32(length.wholeSeconds) }
     }
 
     /// Longest first.
     static let units = [
-        Unit(name: "day", seconds: 86_400), Unit(name: "hour", seconds: 3_600),
-        Unit(name: "minute", seconds: 60), Unit(name: "second", seconds: 1),
+        Unit(name: "day", length: .days(1)), Unit(name: "hour", length: .hours(1)),
+        Unit(name: "minute", length: .minutes(1)), Unit(name: "second", length: .seconds(1)),
     ]
 
     /// In the largest unit that leaves no rest.

@@ -1,3 +1,4 @@
+import CivilTime
 package import LedgerCore
 
 extension SignaturePolicy {
@@ -12,7 +13,7 @@ extension SignaturePolicy {
         /// Parts of one `and`, `or` or `outOf`.
         package static let parts = 16
         /// Longest deadline: 366 days.
-        package static let seconds: UInt32 = 366 * 86_400
+        package static let seconds = UInt32(Duration.days(366).wholeSeconds)
         /// Longest text in bytes: 32 leaves with two names and a member each, with room.
         package static let textBytes = 16 * 1024
     }

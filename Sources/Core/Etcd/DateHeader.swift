@@ -1,4 +1,4 @@
-import FoundationEssentials
+import CivilTime
 
 /// The `Date` header of an HTTP answer: the only place where etcd says what its clock shows.
 enum DateHeader {
@@ -8,11 +8,11 @@ enum DateHeader {
     /// Seconds since 1970 of `Sun, 06 Nov 1994 08:49:37 GMT`; `nil` for another form.
     static func seconds(_ text: String) -> UInt64? {
         let parts = text.split { $0 == " " || $0 == ":" }
-        guard parts.count == 8, let month = months.firstIndex(of: parts[2]) else { return nil }
-        let components = DateComponents(
-            timeZone: .gmt, year: Int(parts[3]), month: month + 1, day: Int(parts[1]),
-            hour: Int(parts[4]), minute: Int(parts[5]), second: Int(parts[6]))
-        return Calendar(identifier: .gregorian).date(from: components)
-            .flatMap { UInt64(exactly: $0.timeIntervalSince1970.rounded()) }
+        let numbers = parts.compactMap { UInt16($0).map { Int($0) } }
+        guard parts.count == 8, numbers.count == 5, let month = months.firstIndex(of: parts[2])
+        else { return nil }
+        let date = CivilDate(year: numbers[1], month: month + 1, day: numbers[0])
+        let time = CivilDateTime(date, hour: numbers[2], minute: numbers[3], second: numbers[4])
+        return UInt64(exactly: time.ms / 1_000)
     }
 }

@@ -1,4 +1,5 @@
 import AsyncHTTPClient
+import CivilTime
 import FoundationEssentials
 import NIOCore
 import NIOHTTP1
@@ -72,7 +73,7 @@ package final class EtcdClient: Sendable {
     /// The time at the endpoint that answered last, in ms since 1970, to about a second.
     package var timeMs: UInt64? {
         guard let (_, seconds, at) = shared.withLock({ $0.dated }) else { return nil }
-        return seconds * 1_000 + UInt64(max(0, (.now - at) / .milliseconds(1)))
+        return seconds * 1_000 + at.duration(to: .now).ms
     }
 
     /// Reads keys, linearizably: it fails without a majority. A range of large values needs a

@@ -14,6 +14,11 @@ package struct Batch: Hashable, Sendable {
     /// Exact bytes of submissions, in order.
     package var submissions: [[UInt8]]
 
+    /// The submissions that decode. Execution skips the others, so all readers must too.
+    package var decodedSubmissions: some Sequence<Submission> {
+        submissions.lazy.compactMap { try? Submission(bytes: $0) }
+    }
+
     /// Which state root the block's header carries. The raw values are the wire's.
     package enum Seal: Int, Sendable {
         case none = 0

@@ -192,9 +192,7 @@ package struct SnapshotBlock: Sendable {
         var refused = [Digest]()
         var refusals = block.refusals[...]
         var index = 0
-        for bytes in try Batch(bytes: block.batchBytes).submissions {
-            // What does not decode was left out when the block was made.
-            guard let submission = try? Submission(bytes: bytes) else { continue }
+        for submission in try Batch(bytes: block.batchBytes).decodedSubmissions {
             for (place, transaction) in submission.transactions.enumerated() {
                 defer { index += 1 }
                 if let refusal = refusals.first, refusal.index == index {

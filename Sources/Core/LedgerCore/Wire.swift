@@ -81,6 +81,18 @@ package enum Wire {
     }
 }
 
+extension SwiftProtobuf.Message {
+    /// Decodes the command of an intent; `nil` if it is not a canonical message of this type.
+    package init?(command bytes: [UInt8]) {
+        let limit = WireLimit.intentBytes
+        guard
+            let message = try? Wire.decode(
+                Self.self, from: bytes, what: "command", limitBytes: limit)
+        else { return nil }
+        self = message
+    }
+}
+
 extension Digest {
     /// Reads a field that must hold 32 bytes.
     package init(field bytes: some Sequence<UInt8>, of what: String) throws(MalformedBytes) {

@@ -1,5 +1,7 @@
 import AsyncHTTPClient
+import CivilTime
 import Crypto
+import FHIRXML
 import Glibc
 import LedgerCore
 import NIOCore
@@ -32,8 +34,8 @@ struct S3Client: Sendable {
             self.body = body
             // CompleteMultipartUpload can fail after it has sent status 200. The body of a
             // successful GET is an object, whatever it looks like.
-            let root = status >= 400 || method == .POST ? XMLElement(document: body) : nil
-            let text = root?.name == "Error" ? root?["Code"] : nil
+            let root = status >= 400 || method == .POST ? XMLTree(s3Response: body) : nil
+            let text = root?.name == "Error" ? root?["Code"]?.text : nil
             code = text.map { String($0.prefix(64).filter { $0.isASCII && $0.isLetter }) }
         }
 
@@ -148,12 +150,7 @@ struct S3Client: Sendable {
 
     /// Now, as `20130524T000000Z`.
     static func time() -> String {
-        var now = time_t()
-        var parts = tm()
-        Glibc.time(&now)
-        gmtime_r(&now, &parts)
-        func padded(_ number: Int32) -> String { number < 10 ? "0\(number)" : "\(number)" }
-        let day = "\(parts.tm_year + 1_900)\(padded(parts.tm_mon + 1))\(padded(parts.tm_mday))"
-        return "\(day)T\(padded(parts.tm_hour))\(padded(parts.tm_min))\(padded(parts.tm_sec))Z"
+        let now = CivilDateTime(ms: Int64(Glibc.time(nil)) * 1_000)
+        return "\(now.date)T\(now.clock)Z".filter { $0 != "-" && $0 != ":" }
     }
 }

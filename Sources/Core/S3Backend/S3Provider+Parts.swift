@@ -1,3 +1,4 @@
+import FHIRXML
 import LedgerCore
 import NIOHTTP1
 import Vault
@@ -11,7 +12,7 @@ extension S3Provider {
         let begun = try await client.send(
             .init(method: .POST, key: key, query: [("uploads", "")]))
         guard begun.status == 200 else { throw begun.problem(client.place) }
-        guard let root = XMLElement(document: begun.body), let upload = root["UploadId"] else {
+        guard let root = XMLTree(s3Response: begun.body), let upload = root["UploadId"]?.text else {
             throw unreadable
         }
         do {
@@ -63,7 +64,7 @@ extension S3Provider {
             .init(
                 method: .POST, key: client.bucket.key(name), query: [("uploadId", upload)],
                 body: Array(body.utf8)[...]))
-        let root = XMLElement(document: answer.body)
+        let root = XMLTree(s3Response: answer.body)
         if answer.status == 200, root?.name == "CompleteMultipartUploadResult" { return }
         // The answer to an earlier attempt may have been lost.
         if answer.code == "NoSuchUpload", try await head(name) == sizeBytes { return }

@@ -1,3 +1,4 @@
+import FHIRXML
 import NIOHTTP1
 import Vault
 
@@ -50,7 +51,7 @@ extension S3Provider {
     private func versionIDs(
         _ key: String, tolerating: (Int) -> Bool = { _ in false }
     ) async throws -> [String]? {
-        var entries: [XMLElement] = []
+        var entries: [XMLTree] = []
         var position: [(name: String, value: String)] = []
         while true {
             var request = S3Client.Request(method: .GET)
@@ -58,17 +59,17 @@ extension S3Provider {
             request.query += position
             request.answerBytesMax = Limits.listingBytes
             let answer = try await client.send(request)
-            guard answer.status == 200, let root = XMLElement(document: answer.body),
+            guard answer.status == 200, let root = XMLTree(s3Response: answer.body),
                 root.name == "ListVersionsResult"
             else {
                 if tolerating(answer.status) { return nil }
                 throw versionsRemain("ListObjectVersions failed with \(answer.summary)")
             }
-            entries += root.children.filter { $0["Key"] == key }
-            guard root["IsTruncated"] == "true" else { break }
+            entries += root.children.filter { $0["Key"]?.text == key }
+            guard root["IsTruncated"]?.text == "true" else { break }
             let next = [
-                ("key-marker", root["NextKeyMarker"] ?? ""),
-                ("version-id-marker", root["NextVersionIdMarker"] ?? ""),
+                ("key-marker", root["NextKeyMarker"]?.text ?? ""),
+                ("version-id-marker", root["NextVersionIdMarker"]?.text ?? ""),
             ].filter { !$0.1.isEmpty }
             guard !next.isEmpty, next.map(\.1) != position.map(\.value) else {
                 throw versionsRemain("ListObjectVersions does not advance")
@@ -76,7 +77,7 @@ extension S3Provider {
             position = next
         }
         return ["Version", "DeleteMarker"].flatMap { kind in
-            entries.reversed().filter { $0.name == kind }.map { $0["VersionId"] ?? "null" }
+            entries.reversed().filter { $0.name == kind }.map { $0["VersionId"]?.text ?? "null" }
         }
     }
 

@@ -1,3 +1,4 @@
+import FHIRXML
 import LedgerCore
 import NIOHTTP1
 package import Vault
@@ -90,10 +91,10 @@ package struct S3Provider: StorageBackend {
     func page(_ body: [UInt8], after cursor: String?) throws(VaultError) -> ProviderPage {
         let unreadable = VaultError.away(
             place: client.place, reason: "invalid response to ListObjectsV2")
-        guard let root = XMLElement(document: body), root.name == "ListBucketResult" else {
+        guard let root = XMLTree(s3Response: body), root.name == "ListBucketResult" else {
             throw unreadable
         }
-        let keys = root.children.filter { $0.name == "Contents" }.compactMap { $0["Key"] }
+        let keys = root.all("Contents").compactMap { $0["Key"]?.text }
         var page = ProviderPage()
         for key in keys {
             if let name = client.bucket.name(key) {
@@ -102,8 +103,9 @@ package struct S3Provider: StorageBackend {
                 page.strays.append(key)
             }
         }
-        guard root["IsTruncated"] == "true" else { return page }
-        guard let token = root["NextContinuationToken"], !token.isEmpty, token != cursor else {
+        guard root["IsTruncated"]?.text == "true" else { return page }
+        guard let token = root["NextContinuationToken"]?.text, !token.isEmpty, token != cursor
+        else {
             throw unreadable
         }
         page.next = token

@@ -1,3 +1,5 @@
+import CivilTime
+
 /// Every limit of the vault, with its reason.
 package enum Limits {
     /// Plaintext bytes encrypted by one GCM call: the size at which swift-crypto is fastest, and
@@ -54,9 +56,9 @@ package enum Limits {
     static let restFactor = 4
     /// The interval between checks for packs to merge, and the pause after a failure.
     static let arrangePauseMilliseconds = 1_000
-    static let arrangeRetryMilliseconds = 60_000
+    static let arrangeRetryMilliseconds = Duration.minutes(1).wholeMilliseconds
     /// The interval between scans for idle packs.
-    static let idleLookSeconds = 3_600
+    static let idleLookSeconds = Duration.hours(1).wholeSeconds
     /// The most packs that one such scan returns.
     static let idlePacks = 4_096
     /// How often the catalogue takes note of which packs were read.

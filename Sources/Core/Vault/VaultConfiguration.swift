@@ -1,3 +1,5 @@
+import CivilTime
+
 /// Where a vault lies and how it spreads packs.
 package struct VaultConfiguration: Sendable {
     /// Holds `catalogue`, `index/locations`, `keys/keyrings` and `cache`; made if absent.
@@ -40,7 +42,7 @@ package struct VaultConfiguration: Sendable {
 
     /// Days since 1970 by the system clock.
     package static let today: @Sendable () -> Int = {
-        Posix.nowNanoseconds() / 1_000_000_000 / 86_400
+        Duration.nanoseconds(Posix.nowNanoseconds()).wholeDays
     }
 
     /// How long a read waits for local disks. Tests raise it for loaded machines.

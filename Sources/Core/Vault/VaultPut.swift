@@ -138,7 +138,8 @@ extension Vault {
     /// Removes what a failed commit wrote, unless the catalogue may name it already.
     func undo(_ records: [PackRecord], slots: [Keystore.NewSlot]) async {
         if catalogue.isUncertain { return }
-        let named = records.contains { (try? catalogue.record(of: $0.pack)) != nil }
+        // If the catalogue cannot be read, it may name them.
+        let named = records.contains { (try? catalogue.keeps($0.pack)) != false }
         if named {
             // What stays is collected once its window has ended, and the rest by a sweep.
             for record in records where (try? catalogue.keeps(record.pack)) == true { tend(record) }

@@ -23,9 +23,6 @@ extension CairnNode {
         }
     }
 
-    /// Whether this node hosts fragments for other members.
-    package var hostsFragments: Bool { hosted != nil }
-
     /// Hosted bytes, by member.
     package var hostedBytes: [Identifier: Int] { hosted?.usedBytes ?? [:] }
 

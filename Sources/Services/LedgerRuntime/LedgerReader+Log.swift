@@ -39,10 +39,7 @@ extension LedgerReader {
 
     /// A block's transactions in order, refused ones included.
     package func transactions(of block: Block) throws -> [UnverifiedTransaction] {
-        try Batch(bytes: block.batchBytes).submissions.flatMap { bytes in
-            // What did not decode was left out when the block was made, and is left out here.
-            (try? Submission(bytes: bytes))?.transactions ?? []
-        }
+        try Batch(bytes: block.batchBytes).decodedSubmissions.flatMap(\.transactions)
     }
 
     /// The height of the block that a leaf is in; `nil` where the log is not that long.

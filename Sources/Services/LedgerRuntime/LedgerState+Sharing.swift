@@ -61,9 +61,7 @@ extension LedgerReader {
         _ ids: Set<Digest>, at height: UInt64
     ) throws -> [Digest: UnverifiedTransaction] {
         var found: [Digest: UnverifiedTransaction] = [:]
-        for bytes in try Batch(bytes: whole(height).batchBytes).submissions {
-            // What did not decode was left out when the block was made, and is left out here.
-            guard let submission = try? Submission(bytes: bytes) else { continue }
+        for submission in try Batch(bytes: whole(height).batchBytes).decodedSubmissions {
             for transaction in submission.transactions where ids.contains(transaction.id) {
                 found[transaction.id] = transaction
             }

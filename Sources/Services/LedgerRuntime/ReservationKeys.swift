@@ -1,3 +1,4 @@
+import CivilTime
 package import Crypto
 package import LedgerCore
 import Synchronization
@@ -18,12 +19,12 @@ package final class ReservationKeys: Sendable {
     private let keys: Mutex<Keys>
 
     /// How long an idempotency key is remembered: 400 days.
-    package static let idempotencyMs: UInt64 = 400 * 86_400_000
+    package static let idempotencyMs = Duration.days(400).ms
     /// Longest `Idempotency-Key`.
     package static let idempotencyKeyBytesMax = 255
     /// How long the previous key is still used for reservations: longer than the window of any
     /// write planned without the new one.
-    package static let overlapMs: UInt64 = 3_600_000
+    package static let overlapMs = Duration.hours(1).ms
 
     package init(key: SymmetricKey) { keys = Mutex(Keys(taking: [key], earlier: [])) }
 

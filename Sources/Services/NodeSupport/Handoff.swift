@@ -40,15 +40,7 @@ package final class Handoff<Element: Sendable>: Sendable {
 
     /// Hands an element over where there is room; `false` where there is none or the queue is
     /// closed.
-    package func offer(_ element: Element) -> Bool {
-        state.withLock { state in
-            guard state.waiting.count < limit, !state.closed else { return false }
-            state.waiting.append(element)
-            state.receiver?.resume()
-            state.receiver = nil
-            return true
-        }
-    }
+    package func offer(_ element: Element) -> Bool { offer(contentsOf: [element]) }
 
     /// Hands elements over where there is room for all of them; `false` where there is not or the
     /// queue is closed.

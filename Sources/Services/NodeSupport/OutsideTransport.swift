@@ -1,3 +1,4 @@
+import CivilTime
 package import Identity
 package import LedgerCore
 
@@ -60,9 +61,9 @@ package struct TimestampPlan: Sendable {
     package var isRequired: Bool
 
     /// Once an hour: public authorities ask for moderation.
-    package static let intervalMsUsual: UInt64 = 3_600_000
+    package static let intervalMsUsual = Duration.hours(1).ms
     /// Four hours, which tolerates a short outage of the authority.
-    package static let windowMsUsual: UInt64 = 4 * 3_600_000
+    package static let windowMsUsual = Duration.hours(4).ms
 
     package init(
         url: String, authority: TimestampAuthority, intervalMs: UInt64 = intervalMsUsual,

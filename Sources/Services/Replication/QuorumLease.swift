@@ -1,3 +1,4 @@
+import CivilTime
 import LedgerCore
 package import LedgerRuntime
 package import NodeSupport
@@ -24,9 +25,9 @@ package final class QuorumLease: Sendable {
     }
 
     /// The lease duration if the ledger sets none.
-    static let silenceMaxMsDefault: UInt64 = 3_600_000
+    static let silenceMaxMsDefault = Duration.hours(1).ms
     /// How far the saved value may lag behind.
-    private static let unkeptMs: UInt64 = 60_000
+    private static let unkeptMs = Duration.minutes(1).ms
     /// The file holds one decimal number.
     private static let fileBytesMax = 32
 

@@ -1,11 +1,11 @@
 import Crypto
 import Foundation
 import JWTKit
-import LedgerCore
 import TestSupport
 import Testing
 
 @testable import Identity
+@testable import LedgerCore
 
 @Suite struct TokenTests {
     static let nowMs: Int64 = 1_800_000_000_500
@@ -96,7 +96,7 @@ import Testing
             payload(), kid: kid, header: ["typ": .string("at+jwt")])
         // JWTKit does not normalise s: half of its tokens are of the form that we refuse.
         let signature = try CompactJWS(made).signature
-        if LowSForm.isLow(signature) {
+        if LowS.isLow(signature[32...]) {
             #expect(try verify(made).claims == payload().claims)
         } else {
             #expect(throws: TokenError.badSignature) { try verify(made) }
@@ -198,7 +198,7 @@ import Testing
         var high = jws.signature
         var borrow = 0
         for position in stride(from: 31, through: 0, by: -1) {
-            let difference = Int(LowSForm.order[position]) - Int(high[32 + position]) - borrow
+            let difference = Int(LowS.order[position]) - Int(high[32 + position]) - borrow
             borrow = difference < 0 ? 1 : 0
             high[32 + position] = UInt8(truncatingIfNeeded: difference)
         }

@@ -1,4 +1,5 @@
 import AsyncHTTPClient
+import FHIRXML
 import FoundationEssentials
 import Glibc
 import LedgerCore
@@ -185,23 +186,25 @@ import Testing
             </List>
 
             """
-        let root = try #require(XMLElement(document: Array(good.utf8)))
+        let root = try #require(XMLTree(s3Response: Array(good.utf8)))
         #expect(root.name == "List" && root.children.count == 3)
-        #expect(root["Key"] == "a&b<>é" && root["Empty"] == "" && root["None"] == nil)
-        let deep = String(repeating: "<a>", count: 9) + String(repeating: "</a>", count: 9)
-        let many = "<a>" + String(repeating: "<b/>", count: 20_001) + "</a>"
+        #expect(root["Key"]?.text == "a&b<>é" && root["Empty"]?.text == "" && root["None"] == nil)
+        let stray = XMLTree(s3Response: Array(" \n<Key>a&#x1;b\u{2}</Key>".utf8))
+        #expect(stray?.text == "a\u{fffd}b ")
+        let deep = String(repeating: "<a>", count: 999) + String(repeating: "</a>", count: 999)
+        let many = "<a>" + String(repeating: "<b/>", count: 40_001) + "</a>"
         for bad in [
             "", "text", "<a>", "<a></b>", "<a/><b/>", "<a>&other;</a>", "<a>&amp</a>", "<a b></a>",
-            "<a b=c></a>", "<!DOCTYPE a [<!ENTITY b \"c\">]><a>&b;</a>", "<a><!-- b --></a>",
-            "<a><![CDATA[b]]></a>", "<a>&#x110000;</a>", "<a>&#xd800;</a>", "< a/>", deep, many,
+            "<a b=c></a>", "<!DOCTYPE a [<!ENTITY b \"c\">]><a>&b;</a>",
+            "<a>&#x110000;</a>", "<a>&#xd800;</a>", "< a/>", deep, many,
         ] {
-            #expect(XMLElement(document: Array(bad.utf8)) == nil, "\(bad.prefix(60))")
+            #expect(XMLTree(s3Response: Array(bad.utf8)) == nil, "\(bad.prefix(60))")
         }
-        #expect(XMLElement(document: Array("<a>".utf8) + [0xff] + Array("</a>".utf8)) == nil)
+        #expect(XMLTree(s3Response: Array("<a>".utf8) + [0xff] + Array("</a>".utf8)) == nil)
         // No cut and no change makes it crash.
         var random = SeededGenerator(announcing: #function)
         for _ in 0..<2_000 {
-            _ = XMLElement(document: random.mutated(Array(good.utf8), changesMax: 4))
+            _ = XMLTree(s3Response: random.mutated(Array(good.utf8), changesMax: 4))
         }
     }
 }

@@ -27,6 +27,25 @@ struct SweepTests {
         vault.close()
     }
 
+    /// A failed read must not pass for "not in the catalogue": the caller would delete the data.
+    @Test func anUnreadableCatalogueLosesNothing() async throws {
+        var random = SeededGenerator(announcing: #function)
+        let fixture = Fixture()
+        defer { fixture.remove() }
+        let vault = try fixture.open()
+        defer { vault.close() }
+        var builder = PackBuilder()
+        let version = try random.version(vault.own(), size: 1_000)
+        builder.add(try SealedRuns(version, VersionKeys(secret: version.secret)))
+        let record = try await vault.spread(builder.finish(vault.keys))
+        _ = try vault.catalogue.append([record])
+        #expect(try vault.catalogue.containsWhole(version.locator))
+        vault.catalogue.close()
+        #expect(throws: (any Error).self) { try vault.catalogue.containsWhole(version.locator) }
+        await vault.undo([record], slots: [])
+        #expect(try fixture.files("providers").count == 6)
+    }
+
     /// The catalogue's disk was full after the first of two packs.
     @Test func whatDidNotComeIntoTheCatalogueGoes() async throws {
         var random = SeededGenerator(announcing: #function)

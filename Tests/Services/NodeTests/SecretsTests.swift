@@ -56,7 +56,8 @@ struct SecretsTests {
         try renewal.ask()
         try renewal.begin()
         #expect(throws: NodeError.self) { try renewal.finish() }
-        #expect(renewal.isWaiting && renewal.isBegun)
+        #expect(renewal.isWaiting)
+        #expect(try renewal.isBegun())
     }
 
     @Test func writesAndReadsGoOn() async throws {

@@ -106,9 +106,7 @@ struct AuditDirectory {
         let bytes = transaction.intent.command
         switch transaction.intent.contract {
         case Contracts.Name.members.rawValue:
-            let command = try? Wire.decode(
-                WireMembersCommand.self, from: bytes, what: "command",
-                limitBytes: WireLimit.intentBytes)
+            let command = WireMembersCommand(command: bytes)
             switch command?.command {
             case .admit(let admit):
                 add(admit.member)
@@ -139,9 +137,7 @@ struct AuditDirectory {
             default: return [("members-command", transaction.id.description, "")]
             }
         case Contracts.Name.people.rawValue:
-            let command = try? Wire.decode(
-                WirePeopleCommand.self, from: bytes, what: "command",
-                limitBytes: WireLimit.intentBytes)
+            let command = WirePeopleCommand(command: bytes)
             switch command?.command {
             case .enrol(let enrol):
                 return [
@@ -176,9 +172,7 @@ struct AuditDirectory {
     private mutating func vote(
         _ transaction: UnverifiedTransaction, from node: Identifier
     ) -> [(kind: String, subject: String, name: String)] {
-        let command = try? Wire.decode(
-            WireApprovalsCommand.self, from: transaction.intent.command, what: "command",
-            limitBytes: WireLimit.intentBytes)
+        let command = WireApprovalsCommand(command: transaction.intent.command)
         switch command?.command {
         case .propose(let proposal):
             guard let intent = transaction.proposed else { return [] }
@@ -201,9 +195,7 @@ struct AuditDirectory {
     ///   quorum applies.
     private mutating func propose(_ intent: Intent, _ proposal: Digest, hasPolicy: Bool) {
         guard intent.contract == Contracts.Name.members.rawValue,
-            let command = try? Wire.decode(
-                WireMembersCommand.self, from: intent.command, what: "command",
-                limitBytes: WireLimit.intentBytes)
+            let command = WireMembersCommand(command: intent.command)
         else { return }
         switch command.command {
         case .admit(let admit):

@@ -1,3 +1,4 @@
+import FHIR
 package import LedgerCore
 
 /// A request before it is signed and sent.
@@ -46,6 +47,9 @@ package struct ClientResponse: Sendable {
     /// Names in lower case.
     let headers: [(name: String, value: String)]
     package let body: [UInt8]
+
+    /// The parsed body; `nil` if it is not JSON.
+    var json: JSONView? { try? JSONDocument(parsing: body).root }
 
     /// The first value of a header.
     package func header(_ name: String) -> String? {

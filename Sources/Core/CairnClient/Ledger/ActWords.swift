@@ -15,9 +15,7 @@ package enum ActWords {
     }
 
     private static func members(_ bytes: [UInt8]) -> String? {
-        let wire = try? Wire.decode(
-            WireMembersCommand.self, from: bytes, what: "command",
-            limitBytes: WireLimit.intentBytes)
+        let wire = WireMembersCommand(command: bytes)
         switch wire?.command {
         case .activate(let activate):
             let versions = activate.versions.map { "\($0.contract) \($0.version)" }
@@ -48,9 +46,7 @@ package enum ActWords {
     private static func kind(_ key: WireKnownKey) -> String { key.kind?.rawValue ?? "unknown" }
 
     private static func people(_ bytes: [UInt8]) -> String? {
-        let wire = try? Wire.decode(
-            WirePeopleCommand.self, from: bytes, what: "command",
-            limitBytes: WireLimit.intentBytes)
+        let wire = WirePeopleCommand(command: bytes)
         switch wire?.command {
         case .enrol(let enrol):
             return "enrol \(Hex.encode(enrol.person.id)) at \(Hex.encode(enrol.person.member)) as "

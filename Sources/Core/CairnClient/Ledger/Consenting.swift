@@ -35,11 +35,9 @@ extension CairnHTTPClient {
                 .post, statute.map { "/api/v1/duties?statute=\($0)" } ?? "/api/v1/consents",
                 headers: [("Content-Type", "application/json")],
                 body: .bytes(consent, digest: nil)))
-        guard let root = try? JSONDocument(parsing: answer.body).root,
+        guard let root = answer.json,
             let bytes = root["command"]?.string.flatMap({ Hex.decode($0) }),
-            let command = try? Wire.decode(
-                WireOpenBasis.self, from: bytes, what: "command",
-                limitBytes: WireLimit.intentBytes)
+            let command = WireOpenBasis(command: bytes)
         else { throw ClientError.unexpected(what: "the command is missing") }
         return (command, root["subject"]?.string ?? "")
     }

@@ -146,7 +146,7 @@ extension CairnHTTPClient {
     func ledger(_ channel: String, _ what: String) async throws -> JSONView {
         let target = "/api/v1/ledger/\(RequestTarget.segment(channel))/\(what)"
         let answer = try await send(ClientRequest(.get, target))
-        guard let root = try? JSONDocument(parsing: answer.body).root else {
+        guard let root = answer.json else {
             throw ClientError.unexpected(what: "the body is not valid JSON")
         }
         return root

@@ -16,7 +16,7 @@ extension CairnHTTPClient {
     /// Asks the node which network it serves.
     package func discover() async throws -> Discovery {
         let response = try await send(ClientRequest(.get, "/.well-known/cairn"))
-        guard let root = try? JSONDocument(parsing: response.body).root,
+        guard let root = response.json,
             let network = root["network"]?.string.flatMap({ Digest(hex: $0) })
         else { throw ClientError.unexpected(what: "/.well-known/cairn lists no network") }
         let channel = root["channel"]?.string ?? "main"
@@ -34,7 +34,7 @@ extension CairnHTTPClient {
             .post, "/api/v1/tokens", headers: [("Content-Type", "application/json")],
             body: .bytes(Array("{}".utf8), digest: nil))
         let response = try await send(request)
-        guard let root = try? JSONDocument(parsing: response.body).root,
+        guard let root = response.json,
             let token = root["access_token"]?.string
         else { throw ClientError.unexpected(what: "access_token is missing") }
         return (token, root["expires_in"]?.numberText.flatMap { Int($0) } ?? 0)

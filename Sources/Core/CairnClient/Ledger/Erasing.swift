@@ -65,7 +65,7 @@ extension CairnHTTPClient {
         var target = "/api/v1/erasures/scope?\(query.name)=\(RequestTarget.segment(query.value))"
         if let ground { target += "&ground=\(RequestTarget.segment(ground))" }
         let answer = try await send(ClientRequest(.get, target))
-        guard let root = try? JSONDocument(parsing: answer.body).root,
+        guard let root = answer.json,
             let records = root["records"]
         else { throw ClientError.unexpected(what: "the list of records is missing") }
         return try records.elements.map { view in

@@ -17,7 +17,7 @@ extension CairnHTTPClient {
     /// Asks the node for an invitation.
     package func invite() async throws -> (url: String, invitation: Invitation, expiresMs: Int) {
         let answer = try await send(ClientRequest(.post, "/api/v1/network/invitations"))
-        guard let root = try? JSONDocument(parsing: answer.body).root,
+        guard let root = answer.json,
             let url = root["url"]?.string,
             let invitation = root["invitation"]?.string.flatMap({ Invitation(text: $0) })
         else { throw ClientError.unexpected(what: "the invitation is missing") }
@@ -27,7 +27,7 @@ extension CairnHTTPClient {
     /// The members that wait to be admitted.
     package func joinRequests() async throws -> [JoinRequest] {
         let answer = try await send(ClientRequest(.get, "/api/v1/network/requests"))
-        guard let root = try? JSONDocument(parsing: answer.body).root,
+        guard let root = answer.json,
             let requests = root["requests"]
         else { throw ClientError.unexpected(what: "the list of join requests is missing") }
         return try requests.elements.map { entry in

@@ -28,17 +28,11 @@ extension CairnHTTPClient {
 
     /// Throws unless the node can use an etcd cluster with its own certificates.
     package func checkEtcd(_ endpoints: [String]) async throws {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key("endpoints")
-        writer.beginArray()
-        for endpoint in endpoints { writer.string(endpoint) }
-        writer.endArray()
-        writer.endObject()
+        let body = JSONObject(["endpoints": JSONValue.keeping(endpoints)])
         _ = try await send(
             ClientRequest(
                 .post, "/api/v1/network/etcd-check",
                 headers: [("Content-Type", "application/json")],
-                body: .bytes(writer.bytes, digest: nil)))
+                body: .bytes(body.bytes, digest: nil)))
     }
 }

@@ -45,16 +45,14 @@ extension CairnHTTPClient {
     package func prepareRelease(
         _ record: String, for card: SealingCard
     ) async throws -> PreparedRelease {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("record", record)
-        writer.member("card", String(decoding: card.bytes, as: UTF8.self))
-        writer.endObject()
+        let body = JSONObject([
+            "record": record, "card": String(decoding: card.bytes, as: UTF8.self),
+        ])
         let answer = try await send(
             ClientRequest(
                 .post, "/api/v1/releases", headers: [("Content-Type", "application/json")],
-                body: .bytes(writer.bytes, digest: nil)))
-        guard let root = try? JSONDocument(parsing: answer.body).root,
+                body: .bytes(body.bytes, digest: nil)))
+        guard let root = answer.json,
             let holder = root["holder"]?.string.flatMap({ Identifier(hex: $0) }),
             let terms = root["terms"]?.string.flatMap({ Digest(hex: $0) })
         else { throw ClientError.unexpected(what: "the release terms are missing") }

@@ -48,7 +48,7 @@ extension CairnHTTPClient {
                 "/api/v1/shares?"
                     + query.map { "\($0.0)=\(RequestTarget.segment($0.1))" }.joined(separator: "&")
             ))
-        guard let root = try? JSONDocument(parsing: answer.body).root,
+        guard let root = answer.json,
             let terms = root["terms"]?.string.flatMap({ Digest(hex: $0) }),
             let handles = root["handles"]?.elements.compactMap({
                 $0.string.flatMap { Identifier(hex: $0) }

@@ -55,7 +55,7 @@ extension Loader {
         _ response: ClientResponse, of bundle: BundleReader, _ digest: Digest, place: LoadPlace,
         into result: inout LoadResult
     ) async throws {
-        guard let root = try? JSONDocument(parsing: response.body).root,
+        guard let root = response.json,
             root["resourceType"]?.isString("Bundle") ?? false
         else { throw ClientError.unexpected(what: "the response is not a Bundle") }
         let answers = root["entry"].map { Array($0.elements) } ?? []

@@ -68,60 +68,26 @@ struct LoadDocument: Hashable, Sendable {
     /// The prefix of both idempotency keys. It covers all inputs of the two resources, so the same
     /// bytes under two names, or for two patients, are two documents.
     func key(file: Digest) -> Digest {
-        var writer = JSONWriter()
-        writer.beginArray()
-        writer.string(file.description)
-        writer.string(mediaType)
-        writer.string(title)
-        if let patient { writer.string(patient) }
-        writer.endArray()
-        return Digest.sha256(writer.bytes)
+        let inputs = [file.description, mediaType, title, patient].compactMap { $0 }
+        return Digest.sha256(inputs.jsonValue.bytes)
     }
 
     /// The DocumentReference. It omits the name of an end-to-end encrypted file.
     func reference(binary: String, sizeBytes: Int) -> [UInt8] {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("resourceType", "DocumentReference")
-        writer.member("status", "current")
-        if let patient {
-            writer.key("subject")
-            writer.beginObject()
-            writer.member("reference", "Patient/\(patient)")
-            writer.endObject()
-        }
         let isSealed = Envelope.isMediaType(mediaType)
-        if isSealed { LoadDocument.writeLabel(to: &writer) }
-        writer.key("content")
-        writer.beginArray()
-        writer.beginObject()
-        writer.key("attachment")
-        writer.beginObject()
-        writer.member("contentType", mediaType)
-        writer.member("url", binary)
-        // FHIR's unsignedInt ends at 2^31 - 1; larger files go without.
-        if sizeBytes <= Int(Int32.max) {
-            writer.key("size")
-            writer.integer(sizeBytes)
-        }
-        if !isSealed { writer.member("title", title) }
-        writer.endObject()
-        writer.endObject()
-        writer.endArray()
-        writer.endObject()
-        return writer.bytes
-    }
-
-    /// Writes the security label of an end-to-end encrypted file.
-    private static func writeLabel(to writer: inout JSONWriter) {
-        writer.key("securityLabel")
-        writer.beginArray()
-        writer.beginObject()
-        writer.key("coding")
-        writer.beginArray()
-        MaskedLabel.write(to: &writer)
-        writer.endArray()
-        writer.endObject()
-        writer.endArray()
+        let attachment = JSONObject([
+            "contentType": mediaType, "url": binary,
+            // FHIR's unsignedInt ends at 2^31 - 1; larger files go without.
+            "size": sizeBytes <= Int(Int32.max) ? sizeBytes : nil, "title": isSealed ? nil : title,
+        ])
+        var label = JSONWriter()
+        MaskedLabel.write(to: &label)
+        let labels = [JSONObject(["coding": [JSONValue.raw(label.bytes[...])]])]
+        return JSONObject([
+            "resourceType": "DocumentReference", "status": "current",
+            "subject": patient.map { JSONObject.reference("Patient/\($0)") },
+            "securityLabel": isSealed ? labels : nil,
+            "content": [JSONObject(["attachment": attachment])],
+        ]).bytes
     }
 }

@@ -1,4 +1,5 @@
 import AsyncHTTPClient
+import CivilTime
 package import Identity
 import LedgerCore
 package import NIOCore
@@ -24,7 +25,7 @@ package struct PeerClient: Sendable {
     private static let goneSeconds: Int = 10
     /// Timeout for a request, and again for its response, on top of the transfer time. The peer may
     /// have to wait for memory, read files or store the data.
-    package var patienceMs = 60_000
+    package var patienceMs = Duration.minutes(1).wholeMilliseconds
     /// The slowest supported connection: 10 kB a second.
     private static let bytesPerMs = 10
     /// A genesis is the largest answer that is neither a stream nor a fragment.

@@ -72,17 +72,20 @@ struct MembershipReplay {
 
     /// Applies the activation pending for `height`, if any. For callers that see every block.
     mutating func begin(height: UInt64) throws(ProofRefusal) {
+        if height > 0, try applyActivation(at: height) { self.height = height }
+    }
+
+    /// Returns false if no activation is pending for `height`.
+    private mutating func applyActivation(at height: UInt64) throws(ProofRefusal) -> Bool {
         do {
-            guard height > 0, try ContractVersions.table(state).pending.height == height else {
-                return
-            }
+            guard try ContractVersions.table(state).pending.height == height else { return false }
             try ContractVersions.begin(height: height, state: &state)
+            return true
         } catch let lacked as LackedVersion {
             throw ProofRefusal(.versionUnknown, lacked.message)
         } catch {
             throw ProofRefusal(.activationInvalid, "an activation cannot be applied")
         }
-        self.height = height
     }
 
     /// Applies the activations whose block begins before `leaf`. Each must be pending for that
@@ -90,18 +93,9 @@ struct MembershipReplay {
     private mutating func activate(before leaf: UInt64) throws(ProofRefusal) {
         while let next = activations.first, next.leaf < leaf {
             activations.removeFirst()
-            do {
-                guard try ContractVersions.table(state).pending.height == next.height else {
-                    throw ProofRefusal(
-                        .activationInvalid, "no activation is pending for height \(next.height)")
-                }
-                try ContractVersions.begin(height: next.height, state: &state)
-            } catch let refusal as ProofRefusal {
-                throw refusal
-            } catch let lacked as LackedVersion {
-                throw ProofRefusal(.versionUnknown, lacked.message)
-            } catch {
-                throw ProofRefusal(.activationInvalid, "an activation cannot be applied")
+            guard try applyActivation(at: next.height) else {
+                throw ProofRefusal(
+                    .activationInvalid, "no activation is pending for height \(next.height)")
             }
             height = max(height, next.height)
         }

@@ -1,3 +1,4 @@
+import CivilTime
 package import FHIR
 package import Identity
 package import LedgerCore
@@ -16,7 +17,7 @@ package struct StampBuilder: Sendable {
     let nowMs: @Sendable () -> UInt64
 
     /// How long before now a signature is valid, to allow for clock skew.
-    package static let beforeMs: UInt64 = 60_000
+    package static let beforeMs = Duration.minutes(1).ms
     /// How long after now a signature is valid: enough for a request and its retries. With
     /// `beforeMs`, it is below the maximum window, by default 10 minutes.
     package static let afterMs: UInt64 = 240_000

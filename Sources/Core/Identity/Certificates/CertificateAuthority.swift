@@ -1,3 +1,4 @@
+import CivilTime
 package import Crypto
 package import FoundationEssentials
 package import LedgerCore
@@ -12,9 +13,9 @@ package struct CertificateAuthority: Sendable {
     private let key: P256.Signing.PrivateKey
 
     /// 10 years: a member renews it by a proposal and a vote, not by a script.
-    package static let lifetimeSeconds = 3_652.0 * 86_400
+    package static let lifetimeSeconds = Duration.days(3_652).totalSeconds
     /// 90 days: a stolen leaf key is of use for that long at most; nodes renew at two thirds.
-    package static let leafLifetimeSeconds = 90.0 * 86_400
+    package static let leafLifetimeSeconds = Duration.days(90).totalSeconds
     /// How far a certificate's first second lies back, for peers whose clocks run behind.
     package static let backdateSeconds = 300.0
     /// RFC 5280 appendix A.1, ub-organization-name.

@@ -1,3 +1,4 @@
+import CivilTime
 package import LedgerCore
 import Synchronization
 
@@ -64,7 +65,7 @@ package struct IssuedTokens: Sendable {
 /// whole grant, because it was copied and the thief cannot be told from the client.
 package final class AuthorizationServer: Sendable {
     /// The lifetime of an authorization code.
-    package static let codeLifetimeMs: UInt64 = 60_000
+    package static let codeLifetimeMs = Duration.minutes(1).ms
     /// The lifetime of an access token, which limits the use of a stolen one.
     package static let accessLifetimeMs: UInt64 = 900_000
     /// The lifetime of a backend service's token: the five minutes that SMART recommends.
@@ -72,7 +73,7 @@ package final class AuthorizationServer: Sendable {
     /// The hard end of a grant, refreshed or not: a working day.
     package static let grantLifetimeMs: UInt64 = Sessions.sessionLifetimeMs
     /// An offline grant expires after 90 days without use.
-    package static let unusedLifetimeMs: UInt64 = 90 * 86_400_000
+    package static let unusedLifetimeMs = Duration.days(90).ms
     /// Grants at once, at some 500 bytes each.
     package static let grantsMax = 16_384
     /// The most offline grants.

@@ -1,3 +1,4 @@
+import CivilTime
 package import LedgerCore
 import Synchronization
 
@@ -10,7 +11,7 @@ package final class Sessions: Sendable {
     /// How long a link may be used: long enough to walk to another screen, no longer.
     package static let linkLifetimeMs: UInt64 = 600_000
     /// The hard end of a session: a working day. It is never prolonged.
-    package static let sessionLifetimeMs: UInt64 = 8 * 3_600_000
+    package static let sessionLifetimeMs = Duration.hours(8).ms
     /// The default idle timeout of a session.
     package static let idleMinutes = 30
     /// Links that wait to be used, at some 100 bytes each.
@@ -34,7 +35,7 @@ package final class Sessions: Sendable {
     /// Creates an empty session store.
     package init(idleMinutes: Int = Sessions.idleMinutes) {
         self.idleMinutes = idleMinutes
-        state = Mutex(SessionState(idleMs: UInt64(idleMinutes) * 60_000))
+        state = Mutex(SessionState(idleMs: Duration.minutes(idleMinutes).ms))
     }
 
     /// Creates a login link's secret for a person.

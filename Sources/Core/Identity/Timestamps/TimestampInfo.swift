@@ -1,3 +1,4 @@
+import CivilTime
 import FoundationEssentials
 import SwiftASN1
 
@@ -21,21 +22,17 @@ struct TimestampInfo {
         algorithm = try TimestampParts.algorithm(imprint[0])
         self.imprint = [UInt8](try ASN1OctetString(derEncoded: imprint[1]).bytes)
         try TimestampParts.require(parts.removeFirst().identifier == .integer)
-        time = try TimestampInfo.date(try GeneralizedTime(derEncoded: parts.removeFirst()))
+        time = TimestampInfo.date(try GeneralizedTime(derEncoded: parts.removeFirst()))
         // Accuracy and ordering come before the nonce, a name and extensions after it.
         nonce = try parts.first { $0.identifier == .integer }.map {
             try [UInt8](ArraySlice<UInt8>(derEncoded: $0))
         }
     }
 
-    private static func date(_ time: GeneralizedTime) throws -> Date {
-        var calendar = Calendar(identifier: .gregorian)
-        guard let utc = TimeZone(secondsFromGMT: 0) else { throw TimestampError.malformed }
-        calendar.timeZone = utc
-        let components = DateComponents(
-            year: time.year, month: time.month, day: time.day, hour: time.hours,
-            minute: time.minutes, second: time.seconds)
-        guard let date = calendar.date(from: components) else { throw TimestampError.malformed }
-        return date.addingTimeInterval(time.fractionalSeconds)
+    private static func date(_ time: GeneralizedTime) -> Date {
+        let date = CivilDate(year: time.year, month: time.month, day: time.day)
+        let ms = CivilDateTime(date, hour: time.hours, minute: time.minutes, second: time.seconds)
+            .ms
+        return Date(timeIntervalSince1970: Double(ms / 1_000)) + time.fractionalSeconds
     }
 }

@@ -1,3 +1,4 @@
+import CivilTime
 package import Crypto
 import FoundationEssentials
 import JWTKit
@@ -12,7 +13,7 @@ package struct TokenIssuer: Sendable {
     /// 15 minutes, which limits the use of a stolen token and takes one refresh per visit.
     package static let lifetimeSecondsStandard: Int64 = 900
     /// No token outlives a working hour, whatever a member configures.
-    package static let lifetimeSecondsMax: Int64 = 3_600
+    package static let lifetimeSecondsMax = Int64(Duration.hours(1).wholeSeconds)
     /// A base URL.
     package static let audienceBytesMax = 400
 

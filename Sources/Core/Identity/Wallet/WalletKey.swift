@@ -72,7 +72,7 @@ package struct WalletKey: Sendable {
         case .ed25519(let key):
             return [UInt8](try key.signature(for: message))
         case .p256(let key):
-            return LowSForm.normalise([UInt8](try key.signature(for: message).rawRepresentation))
+            return LowS.normalize([UInt8](try key.signature(for: message).rawRepresentation))
         }
     }
 }

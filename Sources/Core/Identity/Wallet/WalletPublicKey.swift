@@ -61,7 +61,7 @@ package struct WalletPublicKey: Hashable, Sendable {
         case .ed25519(let key):
             return key.isValidSignature(signature, for: message)
         case .p256(let key):
-            guard !lowSRequired || LowSForm.isLow(signature),
+            guard !lowSRequired || LowS.isLow(signature[32...]),
                 let parsed = try? P256.Signing.ECDSASignature(rawRepresentation: signature)
             else { return false }
             return key.isValidSignature(parsed, for: message)

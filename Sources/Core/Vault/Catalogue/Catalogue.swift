@@ -156,8 +156,9 @@ package final class Catalogue: Sendable {
     func contains(_ locator: Identifier) throws -> Bool { try locations.contains(locator) }
 
     /// Whether the catalogue has every segment of a version.
-    package func containsWhole(_ locator: Identifier) -> Bool {
-        (try? locations.version(locator))?.isEmpty == false
+    package func containsWhole(_ locator: Identifier) throws -> Bool {
+        let segments = try locations.segments(locator)
+        return !segments.isEmpty && Location.isWhole(segments)
     }
 
     /// Whether a pack is in the catalogue and not collected.

@@ -85,24 +85,8 @@ struct Locations: Sendable {
 
     /// The packs of a version in order, or none. Throws `damaged` where some are missing.
     func version(_ locator: Identifier) throws -> [Location] {
-        let first = [1] + locator.bytes + [0, 0, 0, 0]
-        guard let bytes = try vaultErrors({ try store.get(first) }) else { return [] }
-        guard let location = Location(bytes) else { throw damaged("locator \(locator)") }
-        var locations = [location]
-        if !location.content.isFinal {
-            locations = []
-            var isSound = true
-            try vaultErrors {
-                try store.scan(prefix: [1] + locator.bytes) { _, value in
-                    let location = Location([UInt8](value))
-                    location.map { locations.append($0) }
-                    isSound = isSound && location != nil
-                    return .continue
-                }
-            }
-            guard isSound else { throw damaged("locator \(locator)") }
-        }
-        guard Location.isWhole(locations) else {
+        let locations = try segments(locator)
+        guard locations.isEmpty || Location.isWhole(locations) else {
             throw VaultError.damaged(
                 place: "locator \(locator)", reason: "the catalogue lists only some of its segments"
             )
@@ -110,20 +94,28 @@ struct Locations: Sendable {
         return locations
     }
 
+    /// The listed segments of a version in order; none if the first is missing.
+    func segments(_ locator: Identifier) throws -> [Location] {
+        let first = [1] + locator.bytes + [0, 0, 0, 0]
+        guard let bytes = try vaultErrors({ try store.get(first) }) else { return [] }
+        guard let location = Location(bytes) else { throw damaged("locator \(locator)") }
+        return location.content.isFinal ? [location] : try scan(locator)
+    }
+
     /// The packs that hold any part of a version, also where some of it is missing.
-    func packs(holding locator: Identifier) throws -> [Identifier] {
-        var packs: [Identifier] = []
-        var isSound = true
+    func packs(holding locator: Identifier) throws -> [Identifier] { try scan(locator).map(\.pack) }
+
+    private func scan(_ locator: Identifier) throws -> [Location] {
+        var rows: [Location?] = []
         try vaultErrors {
             try store.scan(prefix: [1] + locator.bytes) { _, value in
-                let location = Location([UInt8](value))
-                location.map { packs.append($0.pack) }
-                isSound = isSound && location != nil
+                rows.append(Location([UInt8](value)))
                 return .continue
             }
         }
-        guard isSound else { throw damaged("locator \(locator)") }
-        return packs
+        let locations = rows.compactMap { $0 }
+        guard locations.count == rows.count else { throw damaged("locator \(locator)") }
+        return locations
     }
 
     /// Whether the catalogue keeps a pack.

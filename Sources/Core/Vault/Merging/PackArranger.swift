@@ -1,3 +1,4 @@
+import CivilTime
 import LedgerCore
 import Synchronization
 import Threads
@@ -31,8 +32,8 @@ struct PackArranger: Sendable {
             do {
                 if try await arranger.step() {
                     // A busy disk makes steps and pauses longer.
-                    let took = (ContinuousClock.now - start) / .milliseconds(1)
-                    pause = min(Int(took) * Limits.restFactor, Limits.arrangeRetryMilliseconds)
+                    let took = (ContinuousClock.now - start).wholeMilliseconds
+                    pause = min(took * Limits.restFactor, Limits.arrangeRetryMilliseconds)
                 }
             } catch { pause = Limits.arrangeRetryMilliseconds }
             await StorageThreads.pause(milliseconds: pause)

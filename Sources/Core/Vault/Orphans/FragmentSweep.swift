@@ -118,7 +118,7 @@ package struct FragmentSweep {
         if let locators {
             // Versions that are also in a catalogued pack are left from an interrupted merge.
             let living = try locators.filter(vault.keystore.keeps)
-            let known = living.filter(vault.catalogue.containsWhole)
+            let known = try living.filter(vault.catalogue.containsWhole)
             if fragments.isKept, known.count < living.count { return 0 }
             // The pack may be newer than the catalogue, as after a restore.
             if try await vault.lacksPacks(of: known) {

@@ -1,3 +1,4 @@
+import CivilTime
 import Synchronization
 import Threads
 
@@ -26,7 +27,7 @@ final class ScrubBrake: Sendable {
         while !Task.isCancelled {
             let rest = rest
             guard rest > .zero else { return }
-            let milliseconds = Int(rest / .milliseconds(1)) + 1
+            let milliseconds = rest.wholeMilliseconds + 1
             await StorageThreads.pause(
                 milliseconds: min(ScrubBrake.napMilliseconds, milliseconds))
         }

@@ -1,3 +1,4 @@
+import CivilTime
 import LedgerCore
 import Synchronization
 import Threads
@@ -219,14 +220,12 @@ package final class Scrubber: Sendable {
 
 // Rounds.
 extension Scrubber {
-    private static let dayMs = 86_400_000.0
-
     /// The fraction of packs due by now; `nil` if background rounds are disabled.
     private func share(_ round: ScrubState.Round, nowMs: UInt64) -> Double? {
         if round.isAsked { return 1 }
         let days = vault.fragments.pace.days
         guard days > 0 else { return nil }
-        return Double(nowMs - min(round.beganMs, nowMs)) / (Double(days) * Scrubber.dayMs)
+        return Double(nowMs - min(round.beganMs, nowMs)) / Double(Duration.days(days).ms)
     }
 
     private func scrub() async throws -> Bool {

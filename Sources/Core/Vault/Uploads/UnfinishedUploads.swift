@@ -66,7 +66,7 @@ extension Vault {
     func abandonUpload(_ locator: Identifier) throws {
         try UploadParts.remove(locator, vault: configuration.directory)
         // A complete upload's fate is decided by its transaction.
-        if try keystore.keeps(locator), !catalogue.containsWhole(locator) {
+        if try keystore.keeps(locator), try !catalogue.containsWhole(locator) {
             try keystore.rename(locator, from: [.whileUploading], to: .ended)
         }
         release([locator])

@@ -1,10 +1,11 @@
+import CivilTime
 import Contracts
 import NodeSupport
 import Ordering
 
 extension LedgerEngine {
     /// A week: a ledger may be idle that long, and a larger gap suggests a wrong clock.
-    private static let aheadMs: UInt64 = 7 * 86_400_000
+    private static let aheadMs = Duration.days(7).ms
 
     /// A time that has certainly passed, in ms since 1970. A clock far ahead of the newest block
     /// may be wrong, and deletions based on it cannot be undone.
@@ -13,7 +14,7 @@ extension LedgerEngine {
     }
 
     /// Ten years, the lifetime of a member's certificate authority; no ledger idles longer.
-    private static let restMs: UInt64 = 3_652 * 86_400_000
+    private static let restMs = Duration.days(3_652).ms
 
     /// Why this node's clock is unfit for ordering; `nil` if it is fit. Block times never decrease,
     /// so one far in the future would expire every later transaction.

@@ -124,11 +124,10 @@ package final class LedgerEngine: Sendable {
         for (transaction, result) in zip(transactions, results) {
             switch result {
             case .success(let checked):
-                if let problem = doubt(about: transaction) {
-                    fail(transaction.digest, problem)
-                } else {
+                do {
+                    if let problem = try doubt(about: transaction) { throw problem }
                     verified.append(checked)
-                }
+                } catch { fail(transaction.digest, error) }
             case .failure(let error): fail(transaction.digest, StampRefusal.error(error))
             }
         }

@@ -129,9 +129,7 @@ package struct LedgerReader: Sendable {
 
     /// The transaction at a place of a block.
     func found(_ place: TransactionPlace, in block: Block) throws -> Found? {
-        // What did not decode was left out when the block was made, and is left out here.
-        let submissions = try Batch(bytes: block.batchBytes).submissions.lazy
-            .compactMap { try? Submission(bytes: $0) }
+        let submissions = try Batch(bytes: block.batchBytes).decodedSubmissions
         return try found(place, in: block, submissions)
     }
 
@@ -185,8 +183,7 @@ package struct LedgerReader: Sendable {
                 submissions = []
                 block = try self.block(place.height)
                 if let block {
-                    submissions = try Batch(bytes: block.batchBytes).submissions
-                        .compactMap { try? Submission(bytes: $0) }
+                    submissions = Array(try Batch(bytes: block.batchBytes).decodedSubmissions)
                 }
             }
             // Older transactions came with the snapshot.

@@ -1,10 +1,11 @@
+import CivilTime
 package import Contracts
 import LedgerCore
 import NodeSupport
 
 extension LedgerEngine {
     /// The window of a node's own transaction around now, in ms.
-    private static let actBeforeMs: UInt64 = 60_000
+    private static let actBeforeMs = Duration.minutes(1).ms
     private static let actAfterMs: UInt64 = 120_000
 
     /// Submits a command signed by this node itself, and waits for the block.

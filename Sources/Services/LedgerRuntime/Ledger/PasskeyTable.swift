@@ -127,10 +127,10 @@ package final class PasskeyTable: Sendable {
 extension LedgerEngine {
     /// The error for a validly signed transaction whose passkey may be cloned. Such a key may still
     /// revoke itself.
-    func doubt(about transaction: UnverifiedTransaction) -> NodeError? {
+    func doubt(about transaction: UnverifiedTransaction) throws -> NodeError? {
         // Anybody can resubmit an accepted transaction, so that is no sign of cloning.
         guard transaction.stamps.contains(where: { $0.webauthn != nil }),
-            (try? state.store.transaction(transaction.id)) == nil
+            try state.store.transaction(transaction.id) == nil
         else { return nil }
         let doubted = transaction.stamps.filter { stamp in
             stamp.webauthn.map { !passkeys.take($0, of: stamp.key) } ?? false
@@ -148,9 +148,7 @@ extension LedgerEngine {
 
     private static func removedKey(_ intent: Intent) -> Digest? {
         guard intent.contract == Contracts.Name.people.rawValue,
-            let command = try? Wire.decode(
-                WirePeopleCommand.self, from: intent.command, what: "command",
-                limitBytes: WireLimit.intentBytes)
+            let command = WirePeopleCommand(command: intent.command)
         else { return nil }
         return Digest(command.revokeKey.key)
     }

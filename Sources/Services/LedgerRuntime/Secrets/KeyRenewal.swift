@@ -49,8 +49,10 @@ package struct KeyRenewal: Sendable {
         return UInt64(clamping: time.tv_sec) * 1_000 + UInt64(time.tv_nsec) / 1_000_000
     }
 
-    /// Whether the new key was generated.
-    var isBegun: Bool { !text.isEmpty }
+    /// Whether the new key was generated. A failed read throws, or a second key would be drawn.
+    func isBegun() throws -> Bool {
+        try isWaiting && !FileSystem.read(path, limitBytes: KeyRenewal.bytesMax).isEmpty
+    }
 
     private var text: [UInt8] {
         (try? FileSystem.read(path, limitBytes: KeyRenewal.bytesMax)) ?? []
@@ -105,9 +107,7 @@ extension KeyRenewal.Need {
 
     fileprivate init?(_ text: String) {
         guard text.hasSuffix("\n"), let bytes = Base64.decodeURL(String(text.dropLast())),
-            let command = try? Wire.decode(
-                WireMembersCommand.self, from: bytes, what: "command",
-                limitBytes: WireLimit.intentBytes)
+            let command = WireMembersCommand(command: bytes)
         else { return nil }
         switch command.command {
         case .replaceKey(let replace): self = .replace(replace)

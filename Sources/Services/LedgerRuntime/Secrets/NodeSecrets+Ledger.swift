@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import Crypto
 import FoundationEssentials
@@ -15,7 +16,7 @@ extension NodeSecrets {
     /// check its certificate.
     private static let spreadMs: UInt64 = 2_000
     /// Time for other nodes to deliver what they encrypted to an older key.
-    private static let sealedMs: UInt64 = 60 * 86_400_000
+    private static let sealedMs = Duration.days(60).ms
 
     /// What the ledger says of this node; `nil` while this node has yet to catch up so far.
     private func described() throws -> (node: WireNodeState, member: WireMemberState)? {
@@ -55,7 +56,7 @@ extension NodeSecrets {
     }
 
     func renewOnLedger(_ kind: NodeKeys.Kind, _ wish: KeyRenewal) throws {
-        if keys.next(kind) == nil, !wish.isBegun {
+        if keys.next(kind) == nil, try !wish.isBegun() {
             try drawNext(kind)
             try wish.begin()
         }
@@ -128,7 +129,12 @@ extension NodeSecrets {
     /// The error if this node's other keys differ from the ledger's, as after restoring mismatched
     /// backups; otherwise `nil`.
     package var unnamed: NodeError? {
-        guard let (node, member) = try? described() else { return nil }
+        do { return try described().flatMap { unnamed($0.node, $0.member) } } catch {
+            return NodeError(.unavailable, "cannot read this node's keys on the ledger: \(error)")
+        }
+    }
+
+    private func unnamed(_ node: WireNodeState, _ member: WireMemberState) -> NodeError? {
         let (keys, known) = (self.keys, member.description_p)
         let transport = try? SigningKey.p256(keys.transport).publicKey().wire
         let sealing = keys.sealing.publicKey.rawRepresentation

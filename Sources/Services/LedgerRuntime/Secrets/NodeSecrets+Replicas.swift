@@ -24,7 +24,7 @@ extension NodeSecrets {
 
     /// Drops a request for a rotation that would leave the member's nodes with different keys.
     func requireRotatable(_ kind: NodeKeys.Kind, _ wish: KeyRenewal) throws {
-        guard !wish.isBegun else { return }
+        guard try !wish.isBegun() else { return }
         let problem: String
         switch kind {
         case .stamp, .transport, .sealing: return

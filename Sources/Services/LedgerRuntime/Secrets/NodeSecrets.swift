@@ -1,3 +1,4 @@
+import CivilTime
 package import Crypto
 package import Identity
 import LedgerCore
@@ -37,7 +38,7 @@ package final class NodeSecrets: Sendable {
     /// Retry delay after a failure, such as a full disk.
     private static let retryMs = 5_000
     /// The reservation key's lifetime, a month, which bounds the use of a stolen one.
-    private static let claimKeyMs: UInt64 = 30 * 86_400_000
+    private static let claimKeyMs = Duration.days(30).ms
 
     package init(
         _ identity: NodeIdentity, _ directory: DataDirectory, _ ledger: LedgerState,
@@ -118,7 +119,7 @@ package final class NodeSecrets: Sendable {
     }
 
     private func renew(_ kind: NodeKeys.Kind, _ wish: KeyRenewal, _ storage: StorageMove) throws {
-        if !wish.isBegun {
+        if try !wish.isBegun() {
             try draw(kind)
             try wish.begin()
         }

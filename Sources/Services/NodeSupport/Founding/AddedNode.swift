@@ -20,10 +20,9 @@ package struct AddedNode: Sendable {
     /// Reads it; `nil` for a member's first node.
     static func read(_ directory: DataDirectory) throws -> AddedNode? {
         if FileSystem.isAbsent(directory.addedNode) { return nil }
+        let bytes = try FileSystem.read(directory.addedNode, limitBytes: bytesMax)
         let wire = try? Wire.decode(
-            WireAdmitMember.self,
-            from: try FileSystem.read(directory.addedNode, limitBytes: bytesMax), what: "node",
-            limitBytes: bytesMax)
+            WireAdmitMember.self, from: bytes, what: "node", limitBytes: bytesMax)
         guard let wire, wire.nodes.count == 2, let first = Identifier(wire.nodes[1].id) else {
             throw NodeError(
                 .damaged, "\(directory.addedNode) is damaged",

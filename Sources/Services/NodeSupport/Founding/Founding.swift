@@ -1,3 +1,4 @@
+import CivilTime
 package import Contracts
 import Crypto
 import FoundationEssentials
@@ -42,7 +43,7 @@ package enum Founding {
     /// Longest validity window of an intent: ten minutes.
     static let windowMaxMs: UInt64 = 600_000
     /// How far a block's time may be off before a node does not cosign it.
-    static let driftMaxMs: UInt64 = 60_000
+    static let driftMaxMs = Duration.minutes(1).ms
 
     /// Founds a network in `directory`. The genesis file is written last: while it is missing,
     /// nothing was founded, and the next start begins anew.

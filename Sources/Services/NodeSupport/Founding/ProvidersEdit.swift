@@ -19,12 +19,7 @@ package struct ProvidersEdit: Sendable {
     /// - Throws: `NodeError`: `conflict` for invalid settings, `unavailable` if the test fails.
     package func add(_ settings: [(name: String, value: String)]) async throws {
         var file = try read()
-        file.entries.append(
-            settings.map { setting in
-                var writer = JSONWriter()
-                writer.string(setting.value)
-                return (setting.name, writer.bytes)
-            })
+        file.entries.append(settings.map { ($0.name, $0.value.jsonValue.bytes) })
         let text = file.text
         let configuration = try ProvidersFile.configuration(directory, reading: text)
         guard let new = configuration.providers.last else { return }
@@ -97,9 +92,7 @@ package struct ProvidersEdit: Sendable {
         var entries: [Entry] = []
 
         func index(of name: String, _ directory: DataDirectory) throws -> Int {
-            var writer = JSONWriter()
-            writer.string(name)
-            let value = writer.bytes
+            let value = name.jsonValue.bytes
             let index = entries.firstIndex { entry in
                 entry.contains { $0.name == "name" && $0.value == value }
             }

@@ -123,7 +123,7 @@ struct Replay {
     private func execute(_ block: Block) async throws -> ExecutedBlock {
         guard let tip else { return try execution.genesis(identity.genesis) }
         let batch = try Batch(bytes: block.batchBytes)
-        let submissions = batch.submissions.compactMap { try? Submission(bytes: $0) }
+        let submissions = Array(batch.decodedSubmissions)
         let stamps = await CheckedStamps(submissions.flatMap(\.transactions), state: state)
         return try execution.apply(
             batch, submissions: submissions, verified: stamps.byDigest, refused: stamps.refused,

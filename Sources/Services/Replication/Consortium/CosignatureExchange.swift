@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import LedgerCore
 import LedgerRuntime
@@ -70,7 +71,7 @@ final class CosignatureExchange: Sendable {
         while ContinuousClock.now < end {
             let tip = engine.head.tip
             guard tip.log.size > max(cosigned, finality.finals.height) else {
-                let leftMs = Int((end - .now) / .milliseconds(1))
+                let leftMs = (end - .now).wholeMilliseconds
                 if await !engine.heads.wait(above: tip.height, atMostMs: leftMs) {
                     try await Task.sleep(for: CosignatureExchange.pause)
                 }

@@ -1,3 +1,4 @@
+import CivilTime
 package import LedgerCore
 package import LedgerRuntime
 package import NodeSupport
@@ -43,7 +44,7 @@ package final class Publication: Sendable {
     private static let waitMs = 2_000
     private static let pollMs = 20
     private static let pauseMsMin: UInt64 = 1_000
-    private static let pauseMsMax: UInt64 = 60_000
+    private static let pauseMsMax = Duration.minutes(1).ms
     /// A few cosignature lines, or a size.
     private static let answerBytesMax = 64 * 1_024
 

@@ -1,3 +1,4 @@
+import CivilTime
 package import Identity
 package import NodeSupport
 import Synchronization
@@ -14,7 +15,7 @@ package final class PublishedKeys: Sendable {
         let askedMs: UInt64
     }
 
-    private static let keptSecondsMax: UInt64 = 3_600
+    private static let keptSecondsMax = UInt64(Duration.hours(1).wholeSeconds)
     private static let pauseMs: UInt64 = 10_000
     private static let bytesMax = 64 * 1_024
 

@@ -1,3 +1,4 @@
+import CivilTime
 import Identity
 import LedgerCore
 package import LedgerRuntime
@@ -52,7 +53,7 @@ package final class Timestamps: Sendable {
 
     private static let lookMs = 250
     private static let pauseMsMin: UInt64 = 1_000
-    private static let pauseMsMax: UInt64 = 60_000
+    private static let pauseMsMax = Duration.minutes(1).ms
 
     package init(
         plan: TimestampPlan?, folder: String, publication: Publication, reader: LedgerReader,

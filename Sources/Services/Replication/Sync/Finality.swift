@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 package import LedgerCore
 package import LedgerRuntime
@@ -239,7 +240,7 @@ package final class Finality: Sendable {
                 return final
             }
             guard ContinuousClock.now < end else { return nil }
-            let leftMs = Int((end - .now) / .milliseconds(1)) + 1
+            let leftMs = (end - .now).wholeMilliseconds + 1
             _ = await finals.wait(above: leaf, atMostMs: isExchanged ? leftMs : Finality.pollMs)
             try Task.checkCancellation()
         }

@@ -1,3 +1,4 @@
+import CivilTime
 package import LedgerCore
 package import LedgerRuntime
 import NodeSupport
@@ -16,9 +17,9 @@ package final class Invitations: Sendable {
     private let list: Mutex<WireInvitationList>
 
     /// How long an invitation is good for.
-    package static let lifetimeMs: UInt64 = 24 * 3_600_000
+    package static let lifetimeMs = Duration.days(1).ms
     /// How long one is kept after its end, so that it can be named as expired or used.
-    private static let keptMs: UInt64 = 30 * 24 * 3_600_000
+    private static let keptMs = Duration.days(30).ms
     /// Invitations kept at once.
     private static let countMax = 1_000
     private static let fileBytesMax = 16 * 1024 * 1024
