@@ -70,7 +70,8 @@ extension Story {
     func importMessages() async throws {
         for marker in markers("an HL7 message") {
             let segments = [
-                "MSH|^~\\&|LIS|LAB|CAIRN|HOSP|20240301120000+0100||ORU^R01|\(marker.number)|P|2.5.1",
+                "MSH|^~\\&|LIS|LAB|CAIRN|HOSP|20240301120000+0100||ORU^R01|"
+                    + "\(marker.number)|P|2.5.1",
                 "PID|1||\(Self.number)^^^&1.2.3&ISO^MR||Reed^Ada^\(name)||19800203|F",
                 "OBR|1||ACC-\(marker.number)|24326-1^Electrolytes^LN|||20240301100000+0100"
                     + String(repeating: "|", count: 18) + "F",
