@@ -147,11 +147,16 @@ extension CairnHTTPClient {
                 what: "a receipt is missing or belongs to another transaction")
         }
         if let reason = receipt.refused, !isAgain || reason != "duplicate" {
+            var hint = PeopleHint.text(reason)
+            if reason == "policy-not-met" {
+                let signed = try Intent(bytes: intent.intentBytes)
+                hint = RequiredRole.hint(contract: signed.contract, command: signed.command)
+            }
             throw ClientError.refused(
                 status: 409,
                 .init(
                     code: reason, message: "the ledger refused the transaction: \(reason)",
-                    hint: PeopleHint.text(reason)))
+                    hint: hint))
         }
         return receipt
     }
@@ -172,9 +177,6 @@ extension ClientError {
 enum PeopleHint {
     static func text(_ reason: String) -> String {
         switch reason {
-        case "policy-not-met":
-            "this requires the administrator role at that member; erasures require "
-                + "privacy-officer, and sharing requires privacy-officer or practitioner"
         case "already-exists": "the entry already exists; no change is needed"
         case "unknown-subject": "`cairn person list` shows people, their roles and keys"
         case "unknown-role": "use a role that the network defines, for example practitioner"
