@@ -32,28 +32,14 @@ struct LinkCommand: AsyncParsableCommand {
         let options = server
         try await options.withClient { client, wallet in
             let address = try options.address(wallet)
-            var body = JSONWriter()
-            body.beginObject()
-            if let person { body.member("person", person) }
-            body.endObject()
-            let answer = try await client.send(
-                ClientRequest(
-                    .post, "/console/links", headers: [("content-type", "application/json")],
-                    body: .bytes(body.bytes, digest: nil)))
-            let root = try JSONDocument(parsing: answer.body).root
+            let body = JSONObject.report(["person": person]).bytes
+            let root = try await client.answer(to: .untyped(.json(.post, "/console/links", body)))
             guard let path = root["path"]?.string, let whom = root["person"]?.string,
-                let seconds = root["expiresInSeconds"]?.numberText.flatMap({ Int($0) })
+                let seconds = root["expiresInSeconds"]?.integer
             else { throw ClientError.unexpected(what: "it contains no link") }
             let link = "\(address)\(path)"
             guard asJSON else { return Output.line(link) }
-            var writer = JSONWriter()
-            writer.beginObject()
-            writer.member("link", link)
-            writer.member("person", whom)
-            writer.key("expiresInSeconds")
-            writer.integer(seconds)
-            writer.endObject()
-            Output.json(writer.bytes)
+            Output.report(["link": link, "person": whom, "expiresInSeconds": seconds])
         }
     }
 }

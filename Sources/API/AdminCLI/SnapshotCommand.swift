@@ -166,16 +166,9 @@ enum SnapshotOutput {
             for (name, value) in numbers { Output.line("\(name) \(value)") }
             return Output.line("the snapshot is valid")
         }
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key("holds")
-        writer.boolean(true)
-        for (name, value) in texts { writer.member(name, value) }
-        for (name, value) in numbers {
-            writer.key(name)
-            writer.integer(Int(clamping: value))
-        }
-        writer.endObject()
-        Output.json(writer.bytes)
+        var report = JSONObject(["holds": true])
+        report.add(contentsOf: .report(pairs: texts))
+        report.add(contentsOf: .report(pairs: numbers))
+        Output.json(report.bytes)
     }
 }

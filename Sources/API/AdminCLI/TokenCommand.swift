@@ -29,13 +29,7 @@ struct TokenCommand: AsyncParsableCommand {
         try await server.withClient { client, _ in
             let (token, seconds) = try await client.token()
             guard asJSON else { return Output.line(token) }
-            var writer = JSONWriter()
-            writer.beginObject()
-            writer.member("token", token)
-            writer.key("expiresInSeconds")
-            writer.integer(seconds)
-            writer.endObject()
-            Output.json(writer.bytes)
+            Output.report(["token": token, "expiresInSeconds": seconds])
         }
     }
 }

@@ -88,16 +88,9 @@ package struct CommandFailure: Error, Sendable, Hashable {
             let error = "error: \(TerminalText.escaped(message))\n"
             return hint.isEmpty ? error : error + "hint: \(TerminalText.escaped(hint))\n"
         }
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key("error")
-        writer.beginObject()
-        writer.member("code", code)
-        writer.member("message", message)
-        writer.member("hint", hint)
-        writer.endObject()
-        writer.endObject()
-        return String(decoding: TerminalText.json(writer.bytes), as: UTF8.self) + "\n"
+        let error = JSONObject.report(["code": code, "message": message, "hint": hint])
+        let bytes = JSONObject(["error": error]).bytes
+        return String(decoding: TerminalText.json(bytes), as: UTF8.self) + "\n"
     }
 }
 

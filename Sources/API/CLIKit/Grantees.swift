@@ -17,17 +17,16 @@ package struct Grantee: Sendable {
 
     /// `nil` where the resource is not as the directory writes it.
     init?(_ resource: JSONView) {
-        let type = resource["resourceType"]?.string
+        let type = resource.resourceType
         let organization =
-            resource["organization"]
-            ?? resource["managingOrganization"]?.elements.first { _ in true }
-        let reference = organization?["reference"]?.string?.split(separator: "/").last
+            resource.reference("organization") ?? resource.reference("managingOrganization")
+        let reference = organization?.literal?.split(separator: "/").last
         guard let id = resource["id"]?.string.flatMap({ Identifier(hex: $0) }),
             let member = type == "Organization"
                 ? id : reference.flatMap({ Identifier(hex: String($0)) })
         else { return nil }
         (self.id, self.member) = (id, member)
-        let place = organization?["display"]?.string ?? "\(member)"
+        let place = organization?.display ?? "\(member)"
         switch type {
         case "Organization":
             name = resource["name"]?.string ?? ""
@@ -37,15 +36,12 @@ package struct Grantee: Sendable {
             name = resource["practitioner"]?["display"]?.string ?? "no name here"
             text = "person:\(id)@\(place)"
             words = ["code", "specialty"].flatMap { element in
-                (resource[element]?.elements.map { $0 } ?? []).compactMap { concept in
-                    concept["text"]?.string
-                        ?? concept["coding"]?.elements.first { _ in true }?["code"]?.string
-                }
+                resource.items(element).compactMap { $0["text"]?.string ?? $0.code }
             }
         case "CareTeam":
             name = resource["name"]?.string ?? "no name"
             text = "team:\(id)@\(place)"
-            words = ["team of \(resource["participant"]?.elements.count { _ in true } ?? 0)"]
+            words = ["team of \(resource.items("participant").count)"]
         default: return nil
         }
     }

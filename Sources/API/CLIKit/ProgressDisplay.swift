@@ -59,7 +59,8 @@ package final class ProgressDisplay: Sendable {
     static func duration(_ seconds: Double) -> String {
         let whole = Int(min(seconds, 1e9).rounded(.up))
         if whole < 60 { return "\(whole) s" }
-        if whole < 3600 { return "\(whole / 60) min \(whole % 60) s" }
-        return "\(whole / 3600) h \(whole % 3600 / 60) min"
+        let minutes = whole / 60
+        if minutes < 60 { return "\(minutes) min \(whole % 60) s" }
+        return "\(minutes / 60) h \(minutes % 60) min"
     }
 }

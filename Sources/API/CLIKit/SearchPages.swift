@@ -5,7 +5,7 @@ package import FHIR
 package struct SearchPages {
     let isBundle: Bool
     private var total: String?
-    private var entries: [[UInt8]] = []
+    private var entries: [JSONValue] = []
     /// Matches, without included resources.
     private var shown = 0
     /// The URLs of included resources, which several pages may repeat.
@@ -13,31 +13,31 @@ package struct SearchPages {
     /// What the server says of the search itself.
     private var warnings: [String] = []
     /// The first page's links.
-    private var links: [[UInt8]]?
+    private var links: [JSONValue]?
     /// The same links without `next`.
-    private var ownLinks: [[UInt8]] = []
+    private var ownLinks: [JSONValue] = []
     private var hasNext = false
 
     package init(isBundle: Bool) { self.isBundle = isBundle }
 
     package mutating func add(_ bundle: JSONView) {
         total = bundle["total"]?.numberText ?? total
-        let found = bundle["link"]?.elements.map { $0 } ?? []
+        let found = bundle.items("link")
         let own = found.filter { !($0["relation"]?.isString("next") ?? false) }
         hasNext = own.count < found.count
         if links == nil {
-            links = found.map { Array($0.rawBytes) }
-            ownLinks = own.map { Array($0.rawBytes) }
+            links = found.map(\.jsonValue)
+            ownLinks = own.map(\.jsonValue)
         }
-        for entry in bundle["entry"]?.elementsOrSelf.map({ $0 }) ?? [] {
+        for entry in bundle.items("entry") {
             let isIncluded = entry["search"]?["mode"]?.isString("include") == true
             if isIncluded, let url = entry["fullUrl"]?.string, !included.insert(url).inserted {
                 continue
             }
             if isBundle {
-                entries.append(Array(entry.rawBytes))
+                entries.append(entry.jsonValue)
             } else if entry["search"]?["mode"]?.isString("outcome") == true {
-                let issues = entry["resource"]?["issue"]?.elements.map { $0 } ?? []
+                let issues = entry["resource"]?.items("issue") ?? []
                 for text in issues.compactMap({ $0["diagnostics"]?.string })
                 where !warnings.contains(text) { warnings.append(text) }
             } else if let resource = entry["resource"] {
@@ -61,19 +61,12 @@ package struct SearchPages {
             }
             return
         }
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("resourceType", "Bundle")
-        writer.member("type", "searchset")
-        if let total {
-            writer.key("total")
-            writer.raw(total.utf8)
-        }
-        // A bundle of all pages has no `next` link.
-        array("link", isWhole ? ownLinks : links ?? [], &writer)
-        array("entry", entries, &writer)
-        writer.endObject()
-        Output.json(writer.bytes)
+        let bundle = JSONObject([
+            "resourceType": "Bundle", "type": "searchset", "total": total.map(JSONValue.number),
+            // A bundle of all pages has no `next` link.
+            "link": isWhole ? ownLinks : links, "entry": entries,
+        ])
+        Output.json(bundle.bytes)
     }
 
     /// The note that more results exist; `nil` if all were shown.
@@ -83,18 +76,10 @@ package struct SearchPages {
             ?? "\(shown) shown; --all shows the rest"
     }
 
-    private func array(_ name: String, _ values: [[UInt8]], _ writer: inout JSONWriter) {
-        guard !values.isEmpty else { return }
-        writer.key(name)
-        writer.beginArray()
-        for value in values { writer.raw(value) }
-        writer.endArray()
-    }
-
     /// The path of the next page. Only path and query are taken from the link: whatever host it
     /// names, requests go to the server that was asked.
     package static func next(_ bundle: JSONView, prefix: String) -> String? {
-        let links = bundle["link"]?.elements.map { $0 } ?? []
+        let links = bundle.items("link")
         guard let link = links.first(where: { $0["relation"]?.isString("next") ?? false }),
             var url = link["url"]?.string
         else { return nil }
@@ -113,51 +98,26 @@ enum ResourceLine {
     static let textMax = 80
 
     static func text(_ resource: JSONView) -> String {
-        let type = resource["resourceType"]?.string ?? "?"
+        let type = resource.resourceType ?? "?"
         let id = resource["id"]?.string ?? "?"
         return ["\(type)/\(id)", date(resource), words(resource)].compactMap { $0 }
             .filter { !$0.isEmpty }.joined(separator: "  ")
     }
 
     private static func date(_ resource: JSONView) -> String? {
-        let names = [
-            "effectiveDateTime", "performedDateTime", "onsetDateTime", "occurrenceDateTime",
-            "authoredOn", "date", "issued", "recordedDate", "created", "birthDate",
-        ]
-        for name in names {
-            if let date = resource[name]?.string { return String(date.prefix(10)) }
-        }
-        for name in ["period", "effectivePeriod", "performedPeriod", "billablePeriod"] {
-            if let date = resource[name]?["start"]?.string { return String(date.prefix(10)) }
+        if let date = resource.clinicalDate?.text ?? resource["birthDate"]?.string {
+            return String(date.prefix(10))
         }
         // `_elements` may have omitted the date, and `lastUpdated` would be mistaken for it.
         let isSubset = resource["meta"]?["tag"]?.elements.contains {
             $0["code"]?.string == "SUBSETTED"
         }
-        guard isSubset != true || resource["resourceType"]?.string == "Binary" else { return nil }
+        guard isSubset != true || resource.resourceType == "Binary" else { return nil }
         return resource["meta"]?["lastUpdated"]?.string.map { String($0.prefix(10)) }
     }
 
     private static func words(_ resource: JSONView) -> String? {
-        var text = resource["name"].flatMap(name)
-        for key in ["code", "vaccineCode", "medicationCodeableConcept", "type", "category"]
-        where text == nil {
-            text = resource[key]?.elementsOrSelf.first { _ in true }.flatMap(concept)
-        }
-        text = text ?? resource["description"]?.string
+        let text = resource.displayName ?? resource["description"]?.string
         return text.map { $0.count > textMax ? $0.prefix(textMax) + "…" : $0 }
-    }
-
-    private static func name(_ view: JSONView) -> String? {
-        if let text = view.string { return text }
-        guard let first = view.elementsOrSelf.first(where: { _ in true }) else { return nil }
-        if let text = first["text"]?.string { return text }
-        let given = first["given"]?.elements.compactMap(\.string) ?? []
-        return (given + [first["family"]?.string].compactMap { $0 }).joined(separator: " ")
-    }
-
-    private static func concept(_ view: JSONView) -> String? {
-        let coding = view["coding"]?.elements.first { _ in true }
-        return view["text"]?.string ?? coding?["display"]?.string ?? coding?["code"]?.string
     }
 }

@@ -67,41 +67,20 @@ enum DataChecking {
     }
 
     private static func json(_ report: VerificationReport) -> [UInt8] {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key("holds")
-        writer.boolean(report.isSound)
-        writer.member("network", report.network)
-        writer.member("head", report.head)
-        for (name, value) in [
-            ("blocks", report.blocks), ("transactions", report.transactions),
-            ("records", report.records), ("versions", report.versions),
-            ("erased", report.erased), ("orphans", report.orphans),
-        ] {
-            writer.key(name)
-            writer.integer(value)
+        let beginning = report.beginning.map {
+            JSONObject.report(["stateHeight": $0.stateHeight, "firstBody": $0.firstBody])
         }
-        if let beginning = report.beginning {
-            writer.key("beginning")
-            writer.beginObject()
-            writer.key("stateHeight")
-            writer.integer(Int(clamping: beginning.stateHeight))
-            writer.key("firstBody")
-            writer.integer(Int(clamping: beginning.firstBody))
-            writer.endObject()
+        let findings = report.findings.map {
+            JSONObject.report([
+                "severity": $0.severity.rawValue, "part": $0.part, "place": $0.place,
+                "reason": $0.reason,
+            ])
         }
-        writer.key("findings")
-        writer.beginArray()
-        for finding in report.findings {
-            writer.beginObject()
-            writer.member("severity", finding.severity.rawValue)
-            writer.member("part", finding.part)
-            writer.member("place", finding.place)
-            writer.member("reason", finding.reason)
-            writer.endObject()
-        }
-        writer.endArray()
-        writer.endObject()
-        return writer.bytes
+        return JSONObject.report([
+            "holds": report.isSound, "network": report.network, "head": report.head,
+            "blocks": report.blocks, "transactions": report.transactions, "records": report.records,
+            "versions": report.versions, "erased": report.erased, "orphans": report.orphans,
+            "beginning": beginning, "findings": findings,
+        ]).bytes
     }
 }

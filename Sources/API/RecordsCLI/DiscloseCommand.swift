@@ -69,17 +69,9 @@ struct DiscloseCommand: AsyncParsableCommand {
                     "\(out): \(made.shown) elements shown, \(made.hidden) hidden, "
                         + "\(made.file.count) bytes")
             }
-            var writer = JSONWriter()
-            writer.beginObject()
-            writer.member("file", out)
-            for (name, value) in [
-                ("shown", made.shown), ("hidden", made.hidden), ("bytes", made.file.count),
-            ] {
-                writer.key(name)
-                writer.integer(value)
-            }
-            writer.endObject()
-            Output.json(writer.bytes)
+            Output.report([
+                "file": out, "shown": made.shown, "hidden": made.hidden, "bytes": made.file.count,
+            ])
         }
     }
 

@@ -44,19 +44,10 @@ enum DisclosureChecking {
     }
 
     static func json(_ report: DisclosureReport) -> [UInt8] {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key("holds")
-        writer.boolean(true)
-        writer.key("elementsShown")
-        writer.integer(report.shown)
-        writer.key("elementsMax")
-        writer.integer(report.leaves)
-        writer.key("resource")
-        writer.raw(report.resource)
-        writer.key("proof")
-        writer.raw(ProofChecking.json(report.proof))
-        writer.endObject()
-        return writer.bytes
+        JSONObject.report([
+            "holds": true, "elementsShown": report.shown, "elementsMax": report.leaves,
+            "resource": JSONValue.raw(report.resource[...]),
+            "proof": JSONValue.raw(ProofChecking.json(report.proof)[...]),
+        ]).bytes
     }
 }

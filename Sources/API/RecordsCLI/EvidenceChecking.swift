@@ -54,18 +54,10 @@ enum EvidenceChecking {
                     + "(\(finding.memberName)) signed \(finding.words)")
             return
         }
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key("holds")
-        writer.boolean(true)
-        writer.member("node", "\(finding.node)")
-        writer.member("member", "\(finding.member)")
-        writer.member("memberName", finding.memberName)
-        writer.key("height")
-        writer.integer(Int(clamping: finding.height))
-        writer.member("shows", finding.words)
-        writer.endObject()
-        Output.json(writer.bytes)
+        Output.report([
+            "holds": true, "node": "\(finding.node)", "member": "\(finding.member)",
+            "memberName": finding.memberName, "height": finding.height, "shows": finding.words,
+        ])
     }
 
     /// Verifies the evidence, and returns who signed which contradiction.

@@ -83,11 +83,7 @@ struct FHIRPathCommand: ParsableCommand {
     }
 
     private static func array(_ values: [FHIRPathValue]) -> [UInt8] {
-        var writer = JSONWriter()
-        writer.beginArray()
-        for value in values { writer.raw(compact(value).utf8) }
-        writer.endArray()
-        return writer.bytes
+        JSONValue.array(values.map { .raw(ArraySlice(compact($0).utf8)) }).bytes
     }
 
     /// The item's JSON on one line. Line breaks occur only between tokens.

@@ -77,19 +77,12 @@ struct FileImports: Sendable {
         let whole = try OpenFile(file.path).readAll(max: Loader.jsonBytesMax)
         let bundle = try JSONDocument(input: whole).root
         guard bundle["type"]?.string == "document",
-            let first = bundle["entry"]?.elements.first(where: { _ in true })?["resource"]
+            let first = bundle.items("entry").first?["resource"]
         else { return nil }
-        var outline = JSONWriter()
-        outline.beginObject()
-        for (name, value) in [
-            ("first", first["resourceType"]), ("type", first["type"]), ("meta", first["meta"]),
-            ("bundle", bundle["meta"]),
-        ] {
-            guard let value else { continue }
-            outline.key(name)
-            outline.raw(value.rawBytes)
-        }
-        outline.endObject()
+        let outline = JSONObject([
+            "first": first["resourceType"], "type": first["type"], "meta": first["meta"],
+            "bundle": bundle["meta"],
+        ])
         return Array(outline.bytes.prefix(headBytes))
     }
 

@@ -67,12 +67,8 @@ struct FindCommand: AsyncParsableCommand {
 
     /// A collection of the resources, as they are.
     private static func bundle(_ found: PatientFinder.Found) -> [UInt8] {
-        var bytes = Array(#"{"resourceType":"Bundle","type":"collection","entry":["#.utf8)
-        for (index, resource) in found.resources.enumerated() {
-            bytes += Array((index == 0 ? "" : ",").utf8) + Array(#"{"resource":"#.utf8)
-            bytes += resource.json
-            bytes += Array("}".utf8)
-        }
-        return bytes + Array("]}".utf8)
+        let entries = found.resources.map { JSONObject(["resource": JSONValue.raw($0.json[...])]) }
+        return JSONObject.report(["resourceType": "Bundle", "type": "collection", "entry": entries])
+            .bytes
     }
 }

@@ -54,22 +54,9 @@ struct LabelSetCommand: AsyncParsableCommand {
     func validate() throws { _ = try choice() }
 
     func run() async throws {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("record", record)
-        writer.key("classes")
-        writer.beginArray()
-        for code in try choice().codes { writer.string(code) }
-        writer.endArray()
-        writer.endObject()
-        let (body, asJSON) = (writer.bytes, output.json)
-        try await server.withClient { client, _ in
-            let answer = try await client.relabel(body)
-            guard !asJSON else { return Output.json(answer.body) }
-            let lines = try Relabelling.lines(JSONDocument(parsing: answer.body).root)
-            for line in lines { Output.line(line) }
-            if lines.isEmpty { Output.error("the record already has that label\n") }
-        }
+        let call = Relabelling.call(.report(["record": record, "classes": try choice().codes]))
+        try await server.show(
+            call, output, nothing: "the record already has that label", Relabelling.lines)
     }
 
     private func choice() throws -> Choice<Sensitivity> {
@@ -125,46 +112,31 @@ struct LabelRenewCommand: AsyncParsableCommand {
         try await server.withClient { client, _ in
             var (last, count) = ("", 0)
             repeat {
-                var writer = JSONWriter()
-                writer.beginObject()
-                writer.member("after", last)
-                writer.endObject()
-                let answer = try await client.relabel(writer.bytes)
-                let root = try JSONDocument(parsing: answer.body).root
+                let root = try await client.answer(to: Relabelling.call(.report(["after": last])))
                 let lines = Relabelling.lines(root)
                 if !asJSON { for line in lines { Output.line(line) } }
                 count += lines.count
                 last = root["last"]?.string ?? ""
             } while !last.isEmpty
             guard asJSON else { return Output.error("\(count) relabelled\n") }
-            var writer = JSONWriter()
-            writer.beginObject()
-            writer.key("relabelled")
-            writer.integer(count)
-            writer.endObject()
-            Output.json(writer.bytes)
+            Output.report(["relabelled": count])
         }
     }
 }
 
 private enum Relabelling {
+    static func call(_ body: JSONObject) -> APICall<JSONView> {
+        .untyped(.json(.post, "/api/v1/labels", body.bytes))
+    }
+
     /// What changed, a line for each record.
     static func lines(_ answer: JSONView) -> [String] {
-        (answer["relabelled"]?.elements.map { $0 } ?? []).map { one in
+        answer.items("relabelled").map { one in
             let words = ["from", "to"].map { name in
-                let codes = one[name]?.elements.compactMap(\.string) ?? []
+                let codes = one.strings(name)
                 return codes.isEmpty ? "none" : codes.joined(separator: ",")
             }
             return "\(one["record"]?.string ?? ""): \(words[0]) -> \(words[1])"
         }
-    }
-}
-
-extension CairnHTTPClient {
-    fileprivate func relabel(_ body: [UInt8]) async throws -> ClientResponse {
-        try await send(
-            ClientRequest(
-                .post, "/api/v1/labels", headers: [("Content-Type", "application/json")],
-                body: .bytes(body, digest: nil)))
     }
 }

@@ -1,3 +1,4 @@
+import CivilTime
 import ArgumentParser
 import CLIKit
 import CairnClient
@@ -81,7 +82,13 @@ struct LoadCommand: AsyncParsableCommand {
                 client: client, options: importing, patient: patient, isSilent: output.json)
             let files = asDocument ? [] : try await imports.recognise(plan)
             let rest = rest(of: plan, without: Set(files.map(\.path)))
-            let contracts = try? await client.contracts(channel: network.channel)
+            let contracts: ContractsStatus?
+            do {
+                contracts = try await client.contracts(channel: network.channel)
+            } catch ClientError.notFound, ClientError.refused {
+                // An earlier release has no such route; a refusal is reported for each file.
+                contracts = nil
+            }
             var loader = Loader(
                 client: client,
                 stamps: StampBuilder(
@@ -96,7 +103,7 @@ struct LoadCommand: AsyncParsableCommand {
             // Imports go last, because they may refer to patients of the same load.
             if report.loaded.stopped == nil { report.imported = try await imports.send(files) }
             report.skipped = plan.fileCount - files.count - rest.fileCount
-            report.seconds = (ContinuousClock.now - start) / .seconds(1)
+            report.seconds = (ContinuousClock.now - start).totalSeconds
             return report
         }
         try report.end(asJSON: output.json)

@@ -57,44 +57,22 @@ struct LoadReport: Sendable {
     }
 
     private var json: [UInt8] {
-        var writer = JSONWriter()
-        writer.beginObject()
-        for (name, value) in [
-            ("created", created), ("updated", updated), ("existing", existing), ("failed", failed),
-            ("documents", loaded.documents), ("imported", imported.stored),
-            ("patientsCreated", imported.patients), ("queued", imported.queued),
-        ] {
-            writer.key(name)
-            writer.integer(value)
-        }
-        writer.key("dryRun")
-        writer.boolean(isDryRun)
-        writer.key("seconds")
-        writer.raw(Self.tenths(seconds).utf8)
-        writer.key("perSecond")
-        writer.raw(Self.tenths(perSecond).utf8)
         let failures = loaded.failures.map {
             FileImports.Remark(place: $0.place.description, key: $0.code, message: $0.message)
         }
-        Self.write("failures", failures + imported.failures, key: "code", to: &writer)
-        Self.write("waiting", imported.waiting, key: "id", to: &writer)
-        writer.endObject()
-        return writer.bytes
+        return JSONObject.report([
+            "created": created, "updated": updated, "existing": existing, "failed": failed,
+            "documents": loaded.documents, "imported": imported.stored,
+            "patientsCreated": imported.patients, "queued": imported.queued, "dryRun": isDryRun,
+            "seconds": JSONValue.number(Self.tenths(seconds)),
+            "perSecond": JSONValue.number(Self.tenths(perSecond)),
+            "failures": Self.json(failures + imported.failures, key: "code"),
+            "waiting": Self.json(imported.waiting, key: "id"),
+        ]).bytes
     }
 
-    private static func write(
-        _ name: String, _ remarks: [FileImports.Remark], key: String, to writer: inout JSONWriter
-    ) {
-        writer.key(name)
-        writer.beginArray()
-        for remark in remarks {
-            writer.beginObject()
-            writer.member("place", remark.place)
-            writer.member(key, remark.key)
-            writer.member("message", remark.message)
-            writer.endObject()
-        }
-        writer.endArray()
+    private static func json(_ remarks: [FileImports.Remark], key: String) -> [JSONObject] {
+        remarks.map { .report(["place": $0.place, key: $0.key, "message": $0.message]) }
     }
 
     /// One digit behind the point, in JSON's form.

@@ -133,13 +133,7 @@ struct ProofCommand: AsyncParsableCommand {
             }
             try FileWriting.write(answer.body, to: out, isPrivate: withContent)
             guard asJSON else { return Output.line("\(out): \(answer.body.count) bytes") }
-            var writer = JSONWriter()
-            writer.beginObject()
-            writer.member("file", out)
-            writer.key("bytes")
-            writer.integer(answer.body.count)
-            writer.endObject()
-            Output.json(writer.bytes)
+            Output.report(["file": out, "bytes": answer.body.count])
         }
     }
 }

@@ -78,13 +78,10 @@ struct PutCommand: AsyncParsableCommand {
             throw ClientError.unexpected(what: "the Location header of the stored file is missing")
         }
         guard asJSON else { return Output.line("\(parts[1])/\(parts[2]), version \(parts[4])") }
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("resource", "\(parts[1])/\(parts[2])")
-        writer.member("version", parts[4])
-        writer.member("transaction", answer.header("cairn-transaction") ?? "")
-        writer.endObject()
-        Output.json(writer.bytes)
+        Output.report([
+            "resource": "\(parts[1])/\(parts[2])", "version": parts[4],
+            "transaction": answer.header("cairn-transaction") ?? "",
+        ])
     }
 }
 

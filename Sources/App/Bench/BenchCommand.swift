@@ -272,29 +272,14 @@ struct BenchResult: Sendable {
     }
 
     var json: [UInt8] {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("name", name)
-        number("value", value, &writer)
-        writer.member("unit", unit)
-        number("bound", bound, &writer)
-        writer.member("bound_name", boundName)
-        number("ratio", ratio, &writer)
-        number("p50_ms", p50Ms, &writer)
-        number("p99_ms", p99Ms, &writer)
-        number("fsync_p99_ms", fsyncP99Ms, &writer)
-        number("seconds", seconds, &writer)
-        for detail in details { number(detail.name, detail.value, &writer) }
-        writer.key("sample")
-        writer.integer(sample)
-        writer.member("machine", Machine.description)
-        writer.endObject()
-        return writer.bytes
-    }
-
-    private func number(_ name: String, _ value: Double, _ writer: inout JSONWriter) {
-        writer.key(name)
-        writer.raw(BenchResult.round(value, 3).utf8)
+        func number(_ value: Double) -> JSONValue { .number(BenchResult.round(value, 3)) }
+        var object = JSONObject.report([
+            "name": name, "value": number(value), "unit": unit, "bound": number(bound),
+            "bound_name": boundName, "ratio": number(ratio), "p50_ms": number(p50Ms),
+            "p99_ms": number(p99Ms), "fsync_p99_ms": number(fsyncP99Ms), "seconds": number(seconds),
+        ])
+        for detail in details { object.add(detail.name, number(detail.value)) }
+        return object.adding(["sample": sample, "machine": Machine.description]).bytes
     }
 
     /// Decimal text with so many digits after the point.
@@ -328,12 +313,5 @@ struct Latencies: Sendable {
         let sorted = milliseconds.sorted()
         guard !sorted.isEmpty else { return 0 }
         return sorted[min(sorted.count - 1, Int(Double(sorted.count) * part))]
-    }
-}
-
-extension Duration {
-    /// As a number of seconds.
-    var inSeconds: Double {
-        Double(components.seconds) + Double(components.attoseconds) / 1e18
     }
 }

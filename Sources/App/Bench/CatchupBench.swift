@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import CairnClient
 import CairnServer
@@ -29,7 +30,7 @@ enum CatchupBench {
                 node: first)
             _ = await LedgerLoad.submit(prepared, to: first, inFlight: LedgerBench.inFlight)
         }
-        await LedgerLoad.settle(first)
+        try await LedgerLoad.settle(first)
         let goal = first.engine.head.tip
         let second = try await CairnNode.open(
             NodeConfiguration(directory: joined), clock: WallClock.nowMs)
@@ -40,7 +41,7 @@ enum CatchupBench {
         while second.engine.head.tip.height < goal.height, second.engine.halted == nil {
             try await Task.sleep(for: .milliseconds(10))
         }
-        let elapsed = (clock.now - start).inSeconds
+        let elapsed = (clock.now - start).totalSeconds
         guard second.engine.head.tip.hash == goal.hash else {
             throw CommandFailure(
                 .checkFailed, "not-caught-up",

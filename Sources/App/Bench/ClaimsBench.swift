@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import CairnClient
 import FHIR
@@ -147,39 +148,36 @@ enum ClaimsBench {
     private static func post(_ client: CairnHTTPClient, _ target: String, _ body: String)
         async throws -> JSONView
     {
-        let request = ClientRequest(
-            .post, target, headers: [("Content-Type", "application/json")],
-            body: .bytes(Array(body.utf8), digest: nil))
-        return try JSONDocument(parsing: try await client.send(request).body).root
+        try await client.answer(to: .untyped(.json(.post, target, Array(body.utf8))))
     }
 
     private static func patients(of guardian: Identifier) -> String {
-        let entries = (0..<policies).flatMap { number in
-            let patient = #"{"reference":"Patient/p\#(number)"}"#
+        let role = JSONObject.concept("http://terminology.hl7.org/CodeSystem/v3-RoleCode", "GUARD")
+        let entries = (0..<policies).flatMap { number -> [JSONObject] in
+            let (id, subject) = ("p\(number)", JSONObject.reference("Patient/p\(number)"))
+            let patient = JSONObject([
+                "name": [JSONObject(["family": "Patient \(number)"])], "birthDate": "1900-01-01",
+            ])
+            let encounter = JSONObject([
+                "status": "in-progress", "class": JSONObject(["code": "AMB"]), "subject": subject,
+                "period": JSONObject(["start": "1900-01-01"]),
+            ])
+            let related = JSONObject([
+                "identifier": [JSONObject.identifier("urn:cairn:person", "\(guardian)")],
+                "patient": subject, "period": JSONObject(["end": "2999-01-01"]),
+                "relationship": [role],
+            ])
             return [
-                "Patient": #""name":[{"family":"Patient \#(number)"}],"birthDate":"1900-01-01""#,
-                "Encounter": """
-                "status":"in-progress","class":{"code":"AMB"},"subject":\(patient),\
-                "period":{"start":"1900-01-01"}
-                """,
-                "RelatedPerson": """
-                "identifier":[{"system":"urn:cairn:person","value":"\(guardian)"}],\
-                "patient":\(patient),"period":{"end":"2999-01-01"},"relationship":[{"coding":[{\
-                "system":"http://terminology.hl7.org/CodeSystem/v3-RoleCode","code":"GUARD"}]}]
-                """,
-            ].map { type, members in
-                #"{"resource":{"resourceType":"\#(type)","id":"p\#(number)",\#(members)},"#
-                    + #""request":{"method":"PUT","url":"\#(type)/p\#(number)"}}"#
-            }
+                .putting("Patient", id: id, patient), .putting("Encounter", id: id, encounter),
+                .putting("RelatedPerson", id: id, related),
+            ]
         }
-        return #"{"resourceType":"Bundle","type":"transaction","entry":["#
-            + entries.joined(separator: ",") + "]}"
+        return String(decoding: JSONObject.transaction(entries).bytes, as: UTF8.self)
     }
 
     /// Each round over all patients is for another day.
     private static func claim(_ number: Int, to insurer: String) -> String {
-        let (patient, day) = (number % policies, Int64(number / policies))
-        let date = Instant.format(day * 86_400_000).prefix(10)
+        let (patient, date) = (number % policies, CivilDate(dayNumber: number / policies))
         let items = [("99213", "125.00"), ("85025", "31.50")].enumerated().map { place, item in
             """
             {"sequence":\(place + 1),"productOrService":{"coding":[{"system":\
@@ -221,6 +219,6 @@ enum ClaimsBench {
                 measured.latencies.add(answer.took)
             }
         }
-        return Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
+        return Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
     }
 }

@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import CairnClient
 import Contracts
@@ -32,12 +33,12 @@ enum CohortBench {
         let patients = patients == 0 ? patientsUsual : patients
         let server = try ServerProcess(data: folder.path + "/data")
         defer { server.stop() }
-        try await load(patients, try await requests(server))
+        try await load(patients, try await server.requests())
         let bound = try await ReadBench.get(
             ["/fhir/" + diabetes.replacing("|", with: "%7C") + "&_summary=count"], on: 1,
-            for: .seconds(1), try await requests(server))
+            for: .seconds(1), try await server.requests())
         try await approveStudy(server)
-        let requests = try await requests(server)
+        let requests = try await server.requests()
         let first = try await measure("Patient", by: "", seconds: 0, requests)
         var (results, medians) = ([Measured](), [BenchResult.Detail]())
         for (name, words, criterion, by) in queries {
@@ -73,16 +74,6 @@ enum CohortBench {
             ] + medians)
     }
 
-    /// With a new token, since a long load may outlast one.
-    private static func requests(_ server: ServerProcess) async throws -> PreparedRequests {
-        let token = try await CairnHTTPClient.with(
-            server: try server.address(), credentials: .wallet(try server.administrator())
-        ) { try await $0.token().token }
-        return PreparedRequests(
-            server: try server.address(),
-            headers: [("Authorization", "Bearer \(token)"), ("Content-Type", "application/json")])
-    }
-
     /// The administrator becomes the researcher, in a network whose patients opt out.
     private static func approveStudy(_ server: ServerProcess) async throws {
         let wallet = try server.administrator()
@@ -108,24 +99,26 @@ enum CohortBench {
         }
     }
 
-    private static func entries(of number: Int) -> [String] {
-        func entry(_ type: String, _ members: String) -> String {
-            #"{"resource":{"resourceType":"\#(type)","id":"p\#(number)",\#(members)},"#
-                + #""request":{"method":"PUT","url":"\#(type)/p\#(number)"}}"#
+    private static func entries(of number: Int) -> [JSONObject] {
+        let id = "p\(number)"
+        func about(_ system: String, _ code: String) -> JSONObject {
+            JSONObject([
+                "subject": JSONObject.reference("Patient/\(id)"),
+                "code": JSONObject.concept(system, code),
+            ])
         }
-        func about(_ system: String, _ code: String) -> String {
-            #""subject":{"reference":"Patient/p\#(number)"},"#
-                + #""code":{"coding":[{"system":"\#(system)","code":"\#(code)"}]}"#
-        }
-        let gender = number % 3 == 0 ? "male" : "female"
-        let weighed =
-            #","status":"final","effectiveDateTime":"2024-05-17","valueQuantity":{"value":"#
-            + #"\#(50 + number % 50),"system":"http://unitsofmeasure.org","code":"kg"}"#
-        let diagnosis = entry("Condition", about("http://snomed.info/sct", "44054006"))
-        return [
-            entry("Patient", #""gender":"\#(gender)","birthDate":"\#(1930 + number % 89)-05-17""#),
-            entry("Observation", about("http://loinc.org", "29463-7") + weighed),
-        ] + (number % 10 == 0 ? [diagnosis] : [])
+        let patient = JSONObject([
+            "gender": number % 3 == 0 ? "male" : "female",
+            "birthDate": "\(1930 + number % 89)-05-17",
+        ])
+        let weight = JSONObject([
+            "value": 50 + number % 50, "system": "http://unitsofmeasure.org", "code": "kg",
+        ])
+        let weighed = about("http://loinc.org", "29463-7")
+            .adding(["status": "final", "effectiveDateTime": "2024-05-17", "valueQuantity": weight])
+        let diagnosis = about("http://snomed.info/sct", "44054006")
+        return [.putting("Patient", id: id, patient), .putting("Observation", id: id, weighed)]
+            + (number % 10 == 0 ? [.putting("Condition", id: id, diagnosis)] : [])
     }
 
     private static func load(_ patients: Int, _ requests: PreparedRequests) async throws {
@@ -134,10 +127,7 @@ enum CohortBench {
             let first = next.add(bundlePatients, ordering: .relaxed).oldValue
             guard first < patients else { return nil }
             let all = (first..<min(first + bundlePatients, patients)).flatMap(entries)
-            let bundle =
-                #"{"resourceType":"Bundle","type":"transaction","entry":["#
-                + all.joined(separator: ",") + "]}"
-            return .init("/fhir", body: Array(bundle.utf8))
+            return .init("/fhir", body: JSONObject.transaction(all).bytes)
         } take: { _, answer in
             try require(answer.status == 200, "loading returned status \(answer.status)")
         }
@@ -167,7 +157,7 @@ enum CohortBench {
                 measured.latencies.add(answer.took)
             }
         }
-        return Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
+        return Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
     }
 
     private static func require(_ holds: Bool, _ problem: String) throws {

@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import CairnClient
 import FHIR
@@ -143,7 +144,7 @@ enum DICOMBench {
             results.measured.withLock { $0.latencies.add(answer.took) }
         }
         results.measured.withLock { $0.done = series.slices }
-        return Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
+        return Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
     }
 
     private static func failure(_ message: String) -> CommandFailure {

@@ -1,3 +1,4 @@
+import CivilTime
 import AccessPolicy
 import CLIKit
 import CairnClient
@@ -160,7 +161,7 @@ enum DecisionBench {
             for _ in 0..<round { try check(decide()) }
             measured.done += round
         }
-        measured.seconds = (clock.now - start).inSeconds
+        measured.seconds = (clock.now - start).totalSeconds
         return measured
     }
 

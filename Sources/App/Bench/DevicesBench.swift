@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import CairnClient
 import Devices
@@ -15,7 +16,7 @@ enum DevicesBench {
     private static let samples = 120
     private static let stepMs: UInt64 = 250
     /// The devices catch up on so much, so that no time lies ahead.
-    private static let backlogMs: UInt64 = 30 * 86_400_000
+    private static let backlogMs = Duration.days(30).ms
     private static let policy = """
         {"default":"summarise","rules":[{"name":"heart-rate","below":40,"above":130},\
         {"name":"spo2","below":90}]}
@@ -53,7 +54,7 @@ enum DevicesBench {
                 measured.latencies.add(answer.took)
             }
         }
-        let packs = Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
+        let packs = Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
         return BenchResult(
             name: "devices", value: packs.perSecond * Double(2 * samples), unit: "readings/s",
             bound: try bound(keys[0], atMs: firstMs),
@@ -69,23 +70,15 @@ enum DevicesBench {
         try await CairnHTTPClient.with(
             server: try server.address(), credentials: .wallet(try server.administrator())
         ) { client in
-            func send(_ method: ClientRequest.Method, _ path: String, _ body: JSONObject)
-                async throws
-            {
-                _ = try await client.send(
-                    ClientRequest(
-                        method, path, headers: [("Content-Type", "application/json")],
-                        body: .bytes(body.bytes, digest: nil)))
-            }
             for (number, key) in keys.enumerated() {
                 let id = "wearer-\(number)"
-                try await send(
-                    .put, "/fhir/Patient/\(id)", JSONObject(["resourceType": "Patient", "id": id]))
+                let patient = JSONObject(["resourceType": "Patient", "id": id])
+                _ = try await client.send(.json(.put, "/fhir/Patient/\(id)", patient.bytes))
                 let device = JSONObject([
                     "name": "Monitor", "patient": id, "policy": policy,
                     "public_key": DeviceKey.pem(publicHalfOf: key),
                 ])
-                try await send(.post, "/api/v1/devices", device)
+                _ = try await client.send(.json(.post, "/api/v1/devices", device.bytes))
             }
         }
         return keys
@@ -110,6 +103,6 @@ enum DevicesBench {
         {
             count += try SenMLPack(pack, nowMs: Int64(WallClock.nowMs())).readings.count
         }
-        return Double(count) / (ContinuousClock.now - start).inSeconds
+        return Double(count) / (ContinuousClock.now - start).totalSeconds
     }
 }

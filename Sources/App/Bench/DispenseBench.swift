@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import CairnClient
 import FHIR
@@ -66,22 +67,22 @@ enum DispenseBench {
     }
 
     private static func prescribe(_ requests: PreparedRequests) async throws -> [String] {
-        @Sendable func entry(_ type: String, _ number: Int, _ members: String) -> String {
-            #"{"resource":{"resourceType":"\#(type)","id":"p\#(number)",\#(members)},"#
-                + #""request":{"method":"PUT","url":"\#(type)/p\#(number)"}}"#
-        }
         _ = try await each(requests) { number in
-            let order =
-                #""status":"active","intent":"order",\#(about(number)),"#
-                + #""reasonCode":[{"text":"Otitis media"}],"#
-                + #""dosageInstruction":[{"text":"One capsule every 8 hours"}],"#
-                + #""dispenseRequest":{"quantity":{"value":1000000,"unit":"capsules"}}"#
-            let patient = #""name":[{"family":"Patient \#(number)"}],"birthDate":"1980-05-17""#
-            return post(
-                "/fhir",
-                #"{"resourceType":"Bundle","type":"transaction","entry":["#
-                    + entry("Patient", number, patient) + ","
-                    + entry("MedicationRequest", number, order) + "]}")
+            let order = """
+                {"resourceType":"MedicationRequest","id":"p\(number)","status":"active",\
+                "intent":"order",\(about(number)),"reasonCode":[{"text":"Otitis media"}],\
+                "dosageInstruction":[{"text":"One capsule every 8 hours"}],\
+                "dispenseRequest":{"quantity":{"value":1000000,"unit":"capsules"}}}
+                """
+            let name = JSONObject(["family": "Patient \(number)"])
+            let bundle = JSONObject.transaction([
+                .putting(
+                    "Patient", id: "p\(number)",
+                    JSONObject(["name": [name], "birthDate": "1980-05-17"])),
+                .updating(
+                    "MedicationRequest/p\(number)", with: JSONValue.raw(ArraySlice(order.utf8))),
+            ])
+            return .init("/fhir", body: bundle.bytes)
         }
         return try await each(requests) {
             post("/api/v1/prescriptions/token", #"{"prescription":"MedicationRequest/p\#($0)"}"#)
@@ -120,7 +121,7 @@ enum DispenseBench {
                 measured.latencies.add(answer.took)
             }
         }
-        return Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
+        return Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
     }
 
     private static func require(_ status: Int, _ answer: PreparedRequests.Answer) throws {

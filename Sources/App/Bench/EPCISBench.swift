@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import CairnClient
 import FHIR
@@ -28,7 +29,7 @@ enum EPCISBench {
         }
         let bound = try await capture(min(packs, boundPacks), of: otherGTIN, server)
         let captured = try await capture(packs, of: gtin, server)
-        let verified = try await verify(among: packs, seconds, try await requests(server))
+        let verified = try await verify(among: packs, seconds, try await server.requests())
         return BenchResult(
             name: "epcis", value: captured.perSecond, unit: "serials/s", bound: bound.perSecond,
             boundName: "capture without the contract", p50Ms: captured.latencies.percentile(0.5),
@@ -46,16 +47,6 @@ enum EPCISBench {
                     name: "verify_p99_ms", words: "verification, p99:",
                     value: verified.latencies.percentile(0.99), unit: "ms"),
             ])
-    }
-
-    /// With a new token, since a long load may outlast one.
-    private static func requests(_ server: ServerProcess) async throws -> PreparedRequests {
-        let token = try await CairnHTTPClient.with(
-            server: try server.address(), credentials: .wallet(try server.administrator())
-        ) { try await $0.token().token }
-        return PreparedRequests(
-            server: try server.address(),
-            headers: [("Authorization", "Bearer \(token)"), ("Content-Type", "application/json")])
     }
 
     /// In no order, as the serial numbers of medicines must be.
@@ -82,7 +73,7 @@ enum EPCISBench {
     {
         let next = Atomic(0)
         let results = Results()
-        let requests = try await requests(server)
+        let requests = try await server.requests()
         let start = ContinuousClock.now
         try await requests.send(connections: 4) { _ in
             let first = next.add(lotSize, ordering: .relaxed).oldValue
@@ -96,7 +87,7 @@ enum EPCISBench {
             results.measured.withLock { $0.latencies.add(answer.took) }
         }
         results.measured.withLock { $0.done = packs }
-        return Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
+        return Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
     }
 
     private static func verify(among packs: Int, _ seconds: Int, _ requests: PreparedRequests)
@@ -117,7 +108,7 @@ enum EPCISBench {
                 measured.latencies.add(answer.took)
             }
         }
-        return Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
+        return Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
     }
 
     private static func failure(_ message: String) -> CommandFailure {

@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import CairnClient
 import Synchronization
@@ -88,7 +89,7 @@ struct FinalLoad: Sendable {
             let tally = Tally()
             try await load(senders, tally)
             var outcome = tally.outcome.withLock { $0 }
-            outcome.final.seconds = (ContinuousClock.now - tally.start).inSeconds
+            outcome.final.seconds = (ContinuousClock.now - tally.start).totalSeconds
             for sender in senders { await sender.client.shutdown() }
             return outcome
         } catch {

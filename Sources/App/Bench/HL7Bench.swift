@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import CairnClient
 import HL7v2
@@ -69,7 +70,7 @@ enum HL7Bench {
                 }
             }
         }
-        return Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
+        return Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
     }
 
     /// The same resources without matching, original and Provenance, on as many connections.
@@ -96,7 +97,7 @@ enum HL7Bench {
             }
             results.add(answer.took)
         }
-        return Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
+        return Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
     }
 
     private static func bundle(_ number: Int, _ tables: MappingTables) throws -> [UInt8] {

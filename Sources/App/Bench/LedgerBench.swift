@@ -35,7 +35,7 @@ enum LedgerBench {
             let measured = await LedgerLoad.submit(
                 prepared, to: node, inFlight: inFlight, seconds: seconds)
             let used = (Machine.processorSeconds - before) / Double(max(measured.done, 1))
-            await LedgerLoad.settle(node)
+            try await LedgerLoad.settle(node)
             return (measured, used)
         }
         let (measured, used) = try await full()

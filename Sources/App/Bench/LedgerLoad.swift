@@ -1,3 +1,4 @@
+import CivilTime
 import CairnClient
 import Contracts
 import Crypto
@@ -44,7 +45,7 @@ enum LedgerLoad {
         let now = WallClock.nowMs()
         return Intent(
             network: node.identity.genesis.digest, channel: CairnNode.channel, author: author,
-            notBeforeMs: now - 60_000, notAfterMs: now + 500_000,
+            notBeforeMs: now - Duration.minutes(1).ms, notAfterMs: now + 500_000,
             nonce: Identifier(using: &random), contract: contract.rawValue,
             contractVersion: ContractRegistry.standard.versions(of: contract)?.upperBound
                 ?? Contracts.version, command: command
@@ -95,7 +96,7 @@ enum LedgerLoad {
     ) async -> Measured {
         let clock = ContinuousClock()
         let start = clock.now
-        let deadline = start + .seconds(min(seconds, 86_400))
+        let deadline = start + .seconds(min(seconds, Duration.days(1).wholeSeconds))
         return await withTaskGroup(of: Measured.self) { group in
             for worker in 0..<inFlight {
                 group.addTask {
@@ -116,14 +117,14 @@ enum LedgerLoad {
                 all.done += part.done
                 all.latencies.add(part.latencies)
             }
-            all.seconds = (clock.now - start).inSeconds
+            all.seconds = (clock.now - start).totalSeconds
             return all
         }
     }
 
     /// Waits until everything is under a state root that is out, so that what is measured next does
     /// not pay for what was before.
-    static func settle(_ node: CairnNode) async {
-        while !node.engine.head.tip.isSealed { try? await Task.sleep(for: .milliseconds(50)) }
+    static func settle(_ node: CairnNode) async throws {
+        while !node.engine.head.tip.isSealed { try await Task.sleep(for: .milliseconds(50)) }
     }
 }

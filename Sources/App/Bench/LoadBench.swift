@@ -1,3 +1,4 @@
+import CivilTime
 import CairnClient
 import FHIR
 import Foundation
@@ -60,7 +61,7 @@ enum LoadBench {
                 total.resources += part.resources
                 total.latencies.add(part.latencies)
             }
-            total.seconds = (clock.now - start).inSeconds
+            total.seconds = (clock.now - start).totalSeconds
             return total
         }
     }
@@ -103,7 +104,7 @@ enum LoadBench {
             }
             return try await group.reduce(0, +)
         }
-        return Double(count) / (clock.now - start).inSeconds
+        return Double(count) / (clock.now - start).totalSeconds
     }
 }
 
@@ -113,19 +114,16 @@ struct BenchBundle: Sendable {
 
     init(_ number: Int) {
         let patient = "urn:uuid:00000000-0000-4000-8000-\(String(100_000_000_000 + number))"
-        var entries = [
-            """
-            {"fullUrl":"\(patient)","resource":{"resourceType":"Patient","identifier":[{"system":\
-            "urn:bench","value":"\(number)"}],"name":[{"family":"Bench\(number)","given":["Ada"]}],\
-            "gender":"female","birthDate":"19\(50 + number % 50)-03-07"},\
-            "request":{"method":"POST","url":"Patient"}}
-            """
-        ]
+        let name = JSONObject(["family": "Bench\(number)", "given": ["Ada"]])
+        let person = JSONObject([
+            "identifier": [JSONObject.identifier("urn:bench", "\(number)")], "name": [name],
+            "gender": "female", "birthDate": "19\(50 + number % 50)-03-07",
+        ])
+        var entries = [JSONObject.creating("Patient", person, fullURL: patient)]
         for index in 1..<200 {
             let minute = String(index % 60 + 100).dropFirst()
-            entries.append(
-                """
-                {"resource":{"resourceType":"Observation","status":"final","category":[{"coding":\
+            let text = """
+                {"resourceType":"Observation","status":"final","category":[{"coding":\
                 [{"system":"http://terminology.hl7.org/CodeSystem/observation-category","code":\
                 "vital-signs","display":"Vital signs"}]}],"code":{"coding":[{"system":\
                 "http://loinc.org","code":"8867-4","display":"Heart rate"}],"text":"Heart rate"},\
@@ -133,13 +131,11 @@ struct BenchBundle: Sendable {
                 "2025-04-\(10 + index % 18)T08:\(minute):00+00:00","issued":\
                 "2025-04-\(10 + index % 18)T08:\(minute):30.000+00:00","valueQuantity":{"value":\
                 \(60 + (index * 7 + number) % 60).\(index % 10),"unit":"/min","system":\
-                "http://unitsofmeasure.org","code":"/min"}},\
-                "request":{"method":"POST","url":"Observation"}}
-                """)
+                "http://unitsofmeasure.org","code":"/min"}}
+                """
+            entries.append(
+                .entry("POST", "Observation", resource: JSONValue.raw(ArraySlice(text.utf8))))
         }
-        let text =
-            #"{"resourceType":"Bundle","type":"transaction","entry":["#
-            + entries.joined(separator: ",") + "]}"
-        bytes = Array(text.utf8)
+        bytes = JSONObject.transaction(entries).bytes
     }
 }

@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import CairnClient
 import FHIR
@@ -17,9 +18,9 @@ enum MatchBench {
         let server = try ServerProcess(data: folder.path + "/data")
         defer { server.stop() }
         let people = SampleRegistrations(seed: 1)
-        try await load(patients, of: people, try await requests(server))
+        try await load(patients, of: people, try await server.requests("application/fhir+json"))
         let asked = stride(from: 0, to: patients, by: max(1, patients / questions))
-        let requests = try await requests(server)
+        let requests = try await server.requests("application/fhir+json")
         let searches = asked.compactMap(people.nationalNumber).map {
             "/fhir/Patient?identifier=\(SampleRegistrations.nationalSystem)%7C\($0)"
         }
@@ -47,18 +48,6 @@ enum MatchBench {
             ])
     }
 
-    /// With a new token, since a long load may outlast one.
-    private static func requests(_ server: ServerProcess) async throws -> PreparedRequests {
-        let token = try await CairnHTTPClient.with(
-            server: try server.address(), credentials: .wallet(try server.administrator())
-        ) { try await $0.token().token }
-        return PreparedRequests(
-            server: try server.address(),
-            headers: [
-                ("Authorization", "Bearer \(token)"), ("Content-Type", "application/fhir+json"),
-            ])
-    }
-
     private static func load(
         _ patients: Int, of people: SampleRegistrations, _ requests: PreparedRequests
     ) async throws {
@@ -67,14 +56,10 @@ enum MatchBench {
             let first = next.add(bundleEntries, ordering: .relaxed).oldValue
             guard first < patients else { return nil }
             let entries = (first..<min(first + bundleEntries, patients)).map { index in
-                let rest = String(decoding: people.first(index).dropFirst(), as: UTF8.self)
-                return #"{"resource":{"id":"p\#(index)",\#(rest),"#
-                    + #""request":{"method":"PUT","url":"Patient/p\#(index)"}}"#
+                let resource = Array(#"{"id":"p\#(index)","#.utf8) + people.first(index).dropFirst()
+                return JSONObject.updating("Patient/p\(index)", with: JSONValue.raw(resource[...]))
             }
-            let bundle =
-                #"{"resourceType":"Bundle","type":"transaction","entry":["#
-                + entries.joined(separator: ",") + "]}"
-            return .init("/fhir", body: Array(bundle.utf8))
+            return .init("/fhir", body: JSONObject.transaction(entries).bytes)
         } take: { _, answer in
             try requireSuccess(answer)
         }
@@ -106,7 +91,7 @@ enum MatchBench {
                 measured.latencies.add(answer.took)
             }
         }
-        let elapsed = (ContinuousClock.now - start).inSeconds
+        let elapsed = (ContinuousClock.now - start).totalSeconds
         return (Results.sum([results], seconds: elapsed), found.withLock { $0 })
     }
 

@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import FeatureKit
 import Foundation
@@ -21,7 +22,7 @@ enum Prefill {
                 min(step, missing), writes: writes, author: author, node: node)
             _ = await LedgerLoad.submit(prepared, to: node, inFlight: LedgerBench.inFlight)
         }
-        await LedgerLoad.settle(node)
+        try await LedgerLoad.settle(node)
     }
 
     /// Bytes on disk and on the wire, and of an inclusion proof.
@@ -58,7 +59,7 @@ enum Prefill {
         return [
             .init(
                 name: "start_ms", words: "startup time:",
-                value: ready.inSeconds * 1_000, unit: "ms"),
+                value: ready.totalSeconds * 1_000, unit: "ms"),
             .init(
                 name: "memory_mb", words: "resident memory after startup:",
                 value: Double(server.residentKilobytes()) / 1_024, unit: "MB"),

@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import CairnClient
 import FHIR
@@ -139,6 +140,6 @@ enum ReadBench {
                 measured.latencies.add(answer.took)
             }
         }
-        return Results.sum(results, seconds: (clock.now - start).inSeconds)
+        return Results.sum(results, seconds: (clock.now - start).totalSeconds)
     }
 }

@@ -1,3 +1,4 @@
+import CivilTime
 import AccessAudit
 import AccessPolicy
 import CLIKit
@@ -100,7 +101,7 @@ enum ReceiptCost {
                 var measured = try await ReadBench.get(targets, for: slice, requests)
                 // What is left to be taken over into the map is a part of the cost.
                 _ = try node.access.log.receipts(of: node.identity.node, newest: 0)
-                measured.seconds = (clock.now - start).inSeconds
+                measured.seconds = (clock.now - start).totalSeconds
                 all.add(measured, isKept)
                 keeping.commits.withLock { $0 = Latencies() }
                 alone.add(

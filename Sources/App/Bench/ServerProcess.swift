@@ -46,6 +46,16 @@ final class ServerProcess {
         try WalletFile.read(wallet).unlock(passphrase: nil)
     }
 
+    /// Requests with a new token of the administrator; a long load may outlast an earlier one.
+    func requests(_ mediaType: String = "application/json") async throws -> PreparedRequests {
+        let token = try await CairnHTTPClient.with(
+            server: try address(), credentials: .wallet(try administrator())
+        ) { try await $0.token().token }
+        return PreparedRequests(
+            server: try address(),
+            headers: [("Authorization", "Bearer \(token)"), ("Content-Type", mediaType)])
+    }
+
     /// Its resident memory now.
     func residentKilobytes() -> Int {
         ProcessUsage.residentKilobytes(Int(process.processIdentifier))

@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import CairnClient
 import Contracts
@@ -94,7 +95,8 @@ enum SubmitBench {
         let now = WallClock.nowMs()
         let intent = Intent(
             network: wallet.network, channel: "main", author: wallet.person,
-            notBeforeMs: now - 60_000, notAfterMs: now + 500_000, nonce: identifier(),
+            notBeforeMs: now - Duration.minutes(1).ms, notAfterMs: now + 500_000,
+            nonce: identifier(),
             contract: Contracts.Name.records.rawValue,
             contractVersion: RecordsCommand.elementsVersion,
             command: RecordsCommand.bytes([write])
@@ -139,7 +141,7 @@ enum SubmitBench {
                 measured.latencies.add(answer.took)
             }
         }
-        return Results.sum(results, seconds: (clock.now - start).inSeconds)
+        return Results.sum(results, seconds: (clock.now - start).totalSeconds)
     }
 
     private static func check(_ answer: PreparedRequests.Answer, of size: Int) throws {

@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import CairnClient
 import FHIR
@@ -44,7 +45,7 @@ enum TimingBench {
             boundName: "random guessing", p50Ms: absences.percentile(0.5),
             p99Ms: absences.percentile(0.99),
             fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 4 << 10),
-            sample: guess.read.sample, seconds: (clock.now - start).inSeconds,
+            sample: guess.read.sample, seconds: (clock.now - start).totalSeconds,
             details: details("read", "reads of hidden records:", guess.read)
                 + details("search", "searches for hidden records:", guess.search) + [
                     percent("seen", "reads of visible records:", guess.seen.right),
@@ -86,17 +87,10 @@ enum TimingBench {
     }
 
     private static func load(_ ids: [String], _ client: CairnHTTPClient) async throws {
-        let resources = ids.map { ("Patient", $0) } + [("Organization", "bench")]
-        let entries = resources.map { type, id in
-            let more = type == "Organization" ? #","name":"Bench""# : ""
-            return #"{"resource":{"resourceType":"\#(type)","id":"\#(id)"\#(more)},"#
-                + #""request":{"method":"PUT","url":"\#(type)/\#(id)"}}"#
-        }.joined(separator: ",")
-        let bundle = #"{"resourceType":"Bundle","type":"transaction","entry":[\#(entries)]}"#
-        _ = try await client.send(
-            ClientRequest(
-                .post, "/fhir", headers: [("Content-Type", "application/fhir+json")],
-                body: .bytes(Array(bundle.utf8), digest: nil)))
+        let entries: [JSONObject] =
+            ids.map { .putting("Patient", id: $0, JSONObject()) }
+            + [.putting("Organization", id: "bench", JSONObject(["name": "Bench"]))]
+        _ = try await client.send(.json(.post, "/fhir", JSONObject.transaction(entries).bytes))
     }
 
     /// Has staff see whom they treat, and nobody else.

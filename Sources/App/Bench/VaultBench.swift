@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import CairnClient
 import Crypto
@@ -173,7 +174,7 @@ extension Measured {
     /// One more thing that was done alone.
     mutating func add(_ took: Duration) {
         done += 1
-        seconds += took.inSeconds
+        seconds += took.totalSeconds
         latencies.add(took)
     }
 }

@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import Crypto
 import Foundation
@@ -96,7 +97,7 @@ enum VaultBound {
             }
             try await group.waitForAll()
         }
-        return (clock.now - start).inSeconds
+        return (clock.now - start).totalSeconds
     }
 
     private static let pack = [UInt8](repeating: 0x5a, count: packBytes)

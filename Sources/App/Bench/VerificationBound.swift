@@ -1,3 +1,4 @@
+import CivilTime
 import LedgerCore
 
 /// What bounds anything that carries a stamp of its own.
@@ -26,7 +27,7 @@ struct VerificationBound: Sendable {
         }
         let count = Double(each * Machine.cores)
         return VerificationBound(
-            rate: count / (clock.now - start).inSeconds,
+            rate: count / (clock.now - start).totalSeconds,
             processorSeconds: (Machine.processorSeconds - before) / count)
     }
 }

@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import FHIR
 import FHIRPath
@@ -72,7 +73,7 @@ enum ViewsBench {
             try pass()
             count += resources
         } while ContinuousClock.now < start + duration
-        return (count, (ContinuousClock.now - start).inSeconds)
+        return (count, (ContinuousClock.now - start).totalSeconds)
     }
 
     /// Gives the file's size.

@@ -1,3 +1,4 @@
+import CivilTime
 import Synchronization
 
 /// What workers measured side by side.
@@ -59,7 +60,7 @@ enum Workers {
                 total.done += part.done
                 total.latencies.add(part.latencies)
             }
-            total.seconds = (clock.now - start).inSeconds
+            total.seconds = (clock.now - start).totalSeconds
             return total
         }
     }

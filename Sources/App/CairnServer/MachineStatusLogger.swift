@@ -17,13 +17,13 @@ struct MachineStatusLogger {
     init(logger: Logger) { self.logger = logger }
 
     /// Looks at the node and says what is new.
-    mutating func tell(_ node: CairnNode) {
+    mutating func tell(_ node: CairnNode) throws {
         guard lookAt <= .now else { return }
         lookAt = .now + MachineStatusLogger.pause
         let left = node.spaceLeft
         if left != space { tell(left) }
         space = left
-        let aheadMs = try? node.finality.aheadMs
+        let aheadMs = try node.finality.aheadMs
         if let aheadMs, !isBehind {
             logger.error(
                 "the newest block is dated ahead of this machine's clock: cosigning is paused",

@@ -37,7 +37,9 @@ struct NodeService: Service {
                 "records are lost and missing from searches; cairn verify lists them",
                 metadata: ["versions": "\(node.lostVersions)"])
         }
-        if (try? node.records.index.hasAllMarks) == false {
+        var unreadable = Set<String>()
+        reading("the search index", &unreadable) {
+            guard try !node.records.index.hasAllMarks else { return }
             logger.warning(
                 """
                 the search index is from an earlier version: encounters grant other members no \
@@ -102,6 +104,7 @@ struct NodeService: Service {
         var keysDue = ContinuousClock.now
         var unshared: String?
         var waited = false
+        var unreadable = Set<String>()
         var telling = OutsideStatusLogger(logger: logger)
         var machine = MachineStatusLogger(logger: logger)
         var providers = BackendStatusLogger(logger: logger)
@@ -129,12 +132,12 @@ struct NodeService: Service {
                     logger.warning("record sharing is delayed", metadata: ["why": "\(unshared)"])
                 }
             }
-            telling.tell(node)
-            machine.tell(node)
+            reading("timestamps", &unreadable) { try telling.tell(node) }
+            reading("the ledger's time", &unreadable) { try machine.tell(node) }
             providers.tell(node)
             scrub.tell(node)
             mail.tell(node)
-            reindex.tell(node)
+            reading("reindexing", &unreadable) { try reindex.tell(node) }
             retries.tell()
             if !isHalted, let halted = node.engine.halted, halted.code == .halted {
                 isHalted = true
@@ -145,6 +148,15 @@ struct NodeService: Service {
             try? await Task.sleep(for: .milliseconds(200))
         }
         tellOrphans(&collected, &problem)
+    }
+
+    /// Runs a status check. Its failure does not stop the node, and is logged once.
+    private func reading(_ what: String, _ logged: inout Set<String>, _ check: () throws -> Void) {
+        do { try check() } catch {
+            guard logged.insert(what).inserted else { return }
+            let why = (error as? any LoggableError)?.message ?? "\(type(of: error))"
+            logger.warning("cannot read the status of \(what)", metadata: ["why": "\(why)"])
+        }
     }
 
     private func logKeyProblem(_ before: inout String?) {

@@ -14,12 +14,12 @@ struct OutsideStatusLogger {
     init(logger: Logger) { self.logger = logger }
 
     /// Looks at the node and says what is new.
-    mutating func tell(_ node: CairnNode) {
+    mutating func tell(_ node: CairnNode) throws {
         for hold in node.holds { tell(hold) }
         for state in node.publication.states {
             tell("witness \(state.name)", state.problem, "has cosigned \(state.size) leaves")
         }
-        guard let status = try? node.timestamps.status() else { return }
+        guard let status = try node.timestamps.status() else { return }
         tell("timestamp authority", status.problem, "has timestamped \(status.size) leaves")
         guard status.isLate != isLate else { return }
         isLate = status.isLate

@@ -12,10 +12,9 @@ struct ReindexStatusLogger {
     init(logger: Logger) { self.logger = logger }
 
     /// Looks at the node and says what is new.
-    mutating func tell(_ node: CairnNode) {
-        guard isRunning || !node.records.index.reindexing.state.jobs.isEmpty,
-            let status = try? node.reindexStatus
-        else { return }
+    mutating func tell(_ node: CairnNode) throws {
+        guard isRunning || !node.records.index.reindexing.state.jobs.isEmpty else { return }
+        let status = try node.reindexStatus
         guard let percent = status.percent else {
             logger.log(
                 level: status.lostRecords > 0 ? .warning : .notice, "reindexing finished",

@@ -1,3 +1,4 @@
+import CivilTime
 package import ArgumentParser
 package import CLIKit
 import CairnClient
@@ -355,7 +356,7 @@ package struct ServeCommand: AsyncParsableCommand {
         }
         if let size = settings.fileGiB { configuration.files.bytesMax = UInt64(size) << 30 }
         if let hours = settings.uploadHours {
-            configuration.files.uploadSeconds = UInt64(hours) * 3_600
+            configuration.files.uploadSeconds = UInt64(Duration.hours(hours).wholeSeconds)
         }
         do {
             return try await CairnNode.open(configuration, clock: WallClock.nowMs)

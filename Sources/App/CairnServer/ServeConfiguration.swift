@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import CairnClient
 import Contracts
@@ -297,7 +298,7 @@ extension ServeConfiguration {
         let parameters = genesis.body.parameters
         let model = PolicyEnvironment.Model(rawValue: parameters.sharing) ?? .relationship
         // Where it says nothing, it is an hour.
-        let silenceMs = parameters.silenceMaxMs > 0 ? parameters.silenceMaxMs : 3_600_000
+        let silenceMs = parameters.silenceMaxMs > 0 ? parameters.silenceMaxMs : Duration.hours(1).ms
         let wantedMs = silenceSeconds.map { UInt64($0) * 1_000 } ?? silenceMs
         return ((sharing ?? model) == model ? [] : ["sharing"])
             + (wantedMs == silenceMs ? [] : ["silenceSeconds"])

@@ -36,7 +36,7 @@ struct DemoClient: Sendable {
 
     /// The elements of one array in the response.
     func list(_ name: String, at target: String) async throws -> [JSONView] {
-        try await get(target)?[name].map { Array($0.elements) } ?? []
+        try await get(target)?.items(name) ?? []
     }
 
     @discardableResult

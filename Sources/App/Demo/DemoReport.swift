@@ -95,52 +95,22 @@ struct DemoReport {
 
     /// For a script: one object on one line.
     var json: [UInt8] {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key("members")
-        writer.beginArray()
-        for (member, id, arguments) in members {
-            writer.beginObject()
-            writer.member("name", member.name)
-            writer.member("kind", member.kind)
-            writer.member("url", layout.url(member))
-            writer.member("wallet", layout.wallet(member))
-            writer.key("pid")
-            writer.integer(id)
-            writer.key("arguments")
-            writer.beginArray()
-            for argument in arguments { writer.string(argument) }
-            writer.endArray()
-            writer.endObject()
+        let members = members.map { member, id, arguments in
+            JSONObject.report([
+                "name": member.name, "kind": member.kind, "url": layout.url(member),
+                "wallet": layout.wallet(member), "pid": id, "arguments": arguments,
+            ])
         }
-        writer.endArray()
-        writer.key("people")
-        writer.beginArray()
-        for person in people {
-            writer.beginObject()
-            writer.member("name", person.user.name)
-            writer.member("role", person.user.role)
-            writer.member("member", person.user.member.name)
-            writer.member("url", layout.url(person.user.member))
-            writer.member("wallet", layout.wallet(person.user))
-            writer.member("link", person.link)
-            if let patient = person.patient { writer.member("patient", patient) }
-            writer.endObject()
+        let people = people.map {
+            JSONObject.report([
+                "name": $0.user.name, "role": $0.user.role, "member": $0.user.member.name,
+                "url": layout.url($0.user.member), "wallet": layout.wallet($0.user),
+                "link": $0.link, "patient": $0.patient,
+            ])
         }
-        writer.endArray()
-        if layout.usesEtcd {
-            writer.key("etcd")
-            writer.beginArray()
-            for server in etcd {
-                writer.beginObject()
-                writer.member("url", server.url)
-                writer.key("pid")
-                writer.integer(server.id)
-                writer.endObject()
-            }
-            writer.endArray()
-        }
-        writer.endObject()
-        return writer.bytes
+        let servers = etcd.map { JSONObject.report(["url": $0.url, "pid": $0.id]) }
+        return JSONObject.report([
+            "members": members, "people": people, "etcd": layout.usesEtcd ? servers : nil,
+        ]).bytes
     }
 }

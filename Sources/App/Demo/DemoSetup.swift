@@ -1,3 +1,4 @@
+import CivilTime
 import CLIKit
 import CairnClient
 import FHIR
@@ -47,14 +48,13 @@ extension DemoSetup {
     }
 
     /// A FHIR dateTime, relative to the start.
-    func time(hours: Int) -> String { (start + Double(hours * 3_600)).ISO8601Format() }
+    func time(hours: Int) -> String { (start + Duration.hours(hours).totalSeconds).ISO8601Format() }
 
     /// A FHIR date, relative to the start.
     func day(_ days: Int) -> String { String(time(hours: days * 24).prefix(10)) }
 
+    /// Unlike `JSONObject.concept`, the text is not claimed to be the code's official display.
     static func concept(_ system: String, _ code: String, _ text: String? = nil) -> JSONObject {
-        JSONObject(["coding": [JSONObject(["system": system, "code": code])], "text": text])
+        JSONObject(["coding": [JSONObject.coding(system, code)], "text": text])
     }
-
-    static func reference(_ target: String) -> JSONObject { JSONObject(["reference": target]) }
 }

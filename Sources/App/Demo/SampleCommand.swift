@@ -92,18 +92,10 @@ package struct SampleCommand: AsyncParsableCommand {
                     + "\(Counted.text(resources, "resource")), "
                     + "\(Counted.text(folder.fileCount, "file"))")
         }
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("folder", out)
-        for (name, value) in [
-            ("patients", patients), ("resources", resources), ("files", folder.fileCount),
-            ("bytes", folder.sizeBytes),
-        ] {
-            writer.key(name)
-            writer.integer(value)
-        }
-        writer.endObject()
-        Output.json(writer.bytes)
+        Output.report([
+            "folder": out, "patients": patients, "resources": resources, "files": folder.fileCount,
+            "bytes": folder.sizeBytes,
+        ])
     }
 }
 

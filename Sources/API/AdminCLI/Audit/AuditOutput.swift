@@ -49,76 +49,31 @@ enum AuditOutput {
     }
 
     private static func json(_ report: AuditReport) -> [UInt8] {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key("consistent")
-        writer.boolean(true)
-        writer.member("network", "\(report.network)")
-        writer.member("channel", report.channel)
-        write(report.from, "from", to: &writer)
-        write(report.to, "to", to: &writer)
-        for (name, value) in [
-            ("blocks", Int(clamping: report.blocks)), ("accepted", report.accepted),
-            ("refused", report.refused), ("firstMs", Int(clamping: report.firstMs)),
-            ("lastMs", Int(clamping: report.lastMs)),
-        ] {
-            writer.key(name)
-            writer.integer(value)
+        let counts = report.lines.map { line in
+            JSONObject.report([
+                "contract": line.contract, "member": line.member?.description ?? "",
+                "name": line.member.flatMap { report.names[$0] } ?? "",
+                "accepted": line.accepted, "writes": line.writes,
+                "refused": JSONObject.report(pairs: line.refused.sorted { $0.key < $1.key }),
+            ])
         }
-        writer.key("counts")
-        writer.beginArray()
-        for line in report.lines {
-            writer.beginObject()
-            writer.member("contract", line.contract)
-            writer.member("member", line.member.map { "\($0)" } ?? "")
-            writer.member("name", line.member.flatMap { report.names[$0] } ?? "")
-            writer.key("accepted")
-            writer.integer(line.accepted)
-            writer.key("writes")
-            writer.integer(line.writes)
-            writer.key("refused")
-            writer.beginObject()
-            for (reason, count) in line.refused.sorted(by: { $0.key < $1.key }) {
-                writer.key(reason)
-                writer.integer(count)
-            }
-            writer.endObject()
-            writer.endObject()
+        let events = report.events.map {
+            JSONObject.report([
+                "kind": $0.kind, "height": $0.height, "subject": $0.subject, "name": $0.name,
+            ])
         }
-        writer.endArray()
-        writer.key("events")
-        writer.beginArray()
-        for event in report.events {
-            writer.beginObject()
-            writer.member("kind", event.kind)
-            writer.key("height")
-            writer.integer(Int(clamping: event.height))
-            writer.member("subject", event.subject)
-            writer.member("name", event.name)
-            writer.endObject()
-        }
-        writer.endArray()
-        writer.key("basis")
-        writer.beginArray()
-        for line in AuditReport.basis { writer.string(line) }
-        writer.endArray()
-        writer.endObject()
-        return writer.bytes
+        return JSONObject.report([
+            "consistent": true, "network": "\(report.network)", "channel": report.channel,
+            "from": json(report.from), "to": json(report.to), "blocks": report.blocks,
+            "accepted": report.accepted, "refused": report.refused, "firstMs": report.firstMs,
+            "lastMs": report.lastMs, "counts": counts, "events": events, "basis": AuditReport.basis,
+        ]).bytes
     }
 
-    private static func write(
-        _ state: AuditReport.State, _ name: String, to writer: inout JSONWriter
-    ) {
-        writer.key(name)
-        writer.beginObject()
-        writer.key("height")
-        writer.integer(Int(clamping: state.height))
-        writer.key("size")
-        writer.integer(Int(clamping: state.size))
-        writer.member("root", "\(state.root)")
-        writer.key("timeMs")
-        writer.integer(Int(clamping: state.timeMs))
-        writer.member("signatures", state.signatures)
-        writer.endObject()
+    private static func json(_ state: AuditReport.State) -> JSONObject {
+        .report([
+            "height": state.height, "size": state.size, "root": "\(state.root)",
+            "timeMs": state.timeMs, "signatures": state.signatures,
+        ])
     }
 }

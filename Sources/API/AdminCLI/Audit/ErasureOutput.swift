@@ -66,53 +66,25 @@ enum ErasureOutput {
         _ erasure: ProvenErasure, _ findings: [HolderFinding]
     ) -> [UInt8] {
         let state = erasure.state
-        var writer = JSONWriter()
-        func number(_ name: String, _ value: UInt64) {
-            writer.key(name)
-            writer.integer(Int(clamping: value))
-        }
-        writer.beginObject()
-        writer.member("erasure", "\(erasure.id)")
-        writer.member("network", erasure.proof.network)
-        writer.member("ground", state.ground)
-        writer.member("reason", state.reason)
-        writer.member("asker", Hex.encode(state.asker))
-        writer.member("officer", Hex.encode(state.officer))
-        number("askedMs", state.askedMs)
-        number("decidedMs", state.decidedMs)
-        if let stampedMs = erasure.stampedMs { number("stampedMs", stampedMs) }
-        writer.key("records")
-        writer.beginArray()
-        for record in state.records { writer.string(Hex.encode(record)) }
-        writer.endArray()
-        writer.key("holders")
-        writer.beginArray()
-        for holder in erasure.holders {
-            writer.beginObject()
-            writer.member("member", "\(holder.member)")
-            writer.member("node", "\(holder.node)")
-            number("versions", UInt64(holder.receipt.versions.count))
-            number("keysDestroyedMs", holder.receipt.keysDestroyedMs)
-            number("finishedMs", holder.receipt.finishedMs)
-            if !holder.unasked.isEmpty {
-                writer.key("unasked")
-                writer.beginArray()
-                for (provider, leftMs) in holder.unasked {
-                    writer.beginObject()
-                    writer.member("provider", provider)
-                    number("leftMs", leftMs)
-                    writer.endObject()
-                }
-                writer.endArray()
+        let holders = erasure.holders.map { holder in
+            let finding = findings.first { $0.node == holder.node }
+            let unasked = holder.unasked.map { provider, leftMs in
+                JSONObject.report(["provider": provider, "leftMs": leftMs])
             }
-            if let finding = findings.first(where: { $0.node == holder.node }) {
-                writer.member("today", finding.standing.rawValue)
-                writer.member("says", finding.words)
-            }
-            writer.endObject()
+            return JSONObject.report([
+                "member": "\(holder.member)", "node": "\(holder.node)",
+                "versions": holder.receipt.versions.count,
+                "keysDestroyedMs": holder.receipt.keysDestroyedMs,
+                "finishedMs": holder.receipt.finishedMs, "unasked": unasked.isEmpty ? nil : unasked,
+                "today": finding?.standing.rawValue, "says": finding?.words,
+            ])
         }
-        writer.endArray()
-        writer.endObject()
-        return writer.bytes
+        return JSONObject.report([
+            "erasure": "\(erasure.id)", "network": erasure.proof.network, "ground": state.ground,
+            "reason": state.reason, "asker": Hex.encode(state.asker),
+            "officer": Hex.encode(state.officer), "askedMs": state.askedMs,
+            "decidedMs": state.decidedMs, "stampedMs": erasure.stampedMs,
+            "records": state.records.map { Hex.encode($0) }, "holders": holders,
+        ]).bytes
     }
 }

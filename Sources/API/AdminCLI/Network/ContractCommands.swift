@@ -55,30 +55,16 @@ struct NetworkContractsCommand: AsyncParsableCommand {
     }
 
     private static func json(_ status: ContractsStatus) -> [UInt8] {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key("height")
-        writer.integer(Int(clamping: status.height))
-        writer.key("contracts")
-        writer.beginArray()
-        for row in status.contracts {
-            writer.beginObject()
-            writer.member("name", row.name)
-            writer.key("oldest")
-            writer.integer(Int(row.oldest))
-            writer.key("newest")
-            writer.integer(Int(row.newest))
-            writer.key("paused")
-            writer.boolean(row.isPaused)
-            writer.endObject()
+        let contracts = status.contracts.map {
+            JSONObject.report([
+                "name": $0.name, "oldest": Int($0.oldest), "newest": Int($0.newest),
+                "paused": $0.isPaused,
+            ])
         }
-        writer.endArray()
-        if let pending = status.pending {
-            writer.key("pendingHeight")
-            writer.integer(Int(clamping: pending.height))
-        }
-        writer.endObject()
-        return writer.bytes
+        return JSONObject.report([
+            "height": status.height, "contracts": contracts,
+            "pendingHeight": status.pending?.height,
+        ]).bytes
     }
 }
 

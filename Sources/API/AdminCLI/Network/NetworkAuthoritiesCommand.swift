@@ -84,18 +84,9 @@ struct NetworkAuthoritiesCommand: AsyncParsableCommand {
             }
             return
         }
-        var writer = JSONWriter()
-        writer.beginArray()
-        for (attribute, members) in status.authorities {
-            writer.beginObject()
-            writer.member("attribute", attribute)
-            writer.key("members")
-            writer.beginArray()
-            for member in members { writer.string("\(member)") }
-            writer.endArray()
-            writer.endObject()
-        }
-        writer.endArray()
-        Output.json(writer.bytes)
+        Output.report(
+            list: status.authorities.map { attribute, members in
+                JSONObject.report(["attribute": attribute, "members": members.map(\.description)])
+            })
     }
 }

@@ -72,13 +72,7 @@ struct NetworkInviteCommand: AsyncParsableCommand {
         try await acting.server.withClient { client, wallet in
             let (url, invitation, expiresMs) = try await client.invite()
             if acting.output.json {
-                var writer = JSONWriter()
-                writer.beginObject()
-                writer.member("link", "\(url)#\(invitation.text)")
-                writer.key("expiresMs")
-                writer.integer(expiresMs)
-                writer.endObject()
-                Output.json(writer.bytes)
+                Output.report(["link": "\(url)#\(invitation.text)", "expiresMs": expiresMs])
             } else {
                 Output.line("\(url)#\(invitation.text)")
             }
@@ -114,17 +108,13 @@ struct NetworkRequestsCommand: AsyncParsableCommand {
                 for request in requests { Output.line(Admission.words(request)) }
                 return
             }
-            var writer = JSONWriter()
-            writer.beginArray()
-            for request in requests {
-                writer.beginObject()
-                writer.member("member", "\(request.member)")
-                writer.member("name", request.name)
-                writer.member("authorityFingerprint", request.authorityFingerprint)
-                writer.endObject()
-            }
-            writer.endArray()
-            Output.json(writer.bytes)
+            Output.report(
+                list: requests.map {
+                    JSONObject.report([
+                        "member": "\($0.member)", "name": $0.name,
+                        "authorityFingerprint": $0.authorityFingerprint,
+                    ])
+                })
         }
     }
 }

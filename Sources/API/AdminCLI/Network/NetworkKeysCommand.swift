@@ -41,11 +41,7 @@ struct NetworkKeysCommand: AsyncParsableCommand {
                 for key in keys { Output.line(key) }
                 return await Self.printQuorum(client)
             }
-            var writer = JSONWriter()
-            writer.beginArray()
-            for key in keys { writer.string(key) }
-            writer.endArray()
-            Output.json(writer.bytes)
+            Output.report(list: keys)
         }
     }
 

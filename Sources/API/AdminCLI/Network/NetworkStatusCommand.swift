@@ -34,12 +34,12 @@ struct NetworkStatusCommand: AsyncParsableCommand {
         for name in ["ordering", "finality"] {
             guard let part = report[name] else { continue }
             Output.line(part.text("summary"))
-            for problem in part.list("problems") { Output.line("  \(problem.string ?? "")") }
+            for problem in part.items("problems") { Output.line("  \(problem.string ?? "")") }
         }
         let heading = [
             "member", "node", "state", "release", "height", "lag", "cpu", "memory", "used", "free",
         ]
-        let rows = report.list("nodes").map(NetworkStatusCommand.row)
+        let rows = report.items("nodes").map(NetworkStatusCommand.row)
         ([""] + TextTable.lines([heading] + rows, figuresFrom: 4)).forEach(Output.line)
     }
 

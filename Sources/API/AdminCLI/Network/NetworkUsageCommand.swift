@@ -78,11 +78,11 @@ struct NetworkUsageCommand: AsyncParsableCommand {
 /// A usage report for people and for spreadsheets.
 enum UsageOutput {
     static func table(_ report: JSONView) -> [String] {
-        let months = report.list("months")
+        let months = report.items("months")
         let through = "through block \(report.figure("throughBlock") ?? 0)"
         guard !months.isEmpty else { return ["no transactions in these months, \(through)"] }
         let isOneMonth = Set(months.map { $0.text("month") }).count == 1
-        let rows = (months + (isOneMonth ? [] : report.list("totals"))).map { row in
+        let rows = (months + (isOneMonth ? [] : report.items("totals"))).map { row in
             [
                 row["month"]?.string ?? "total", row.text("name"), row.text("transactions"),
                 percent(row.text("transactionsPercent")), row.size("ledgerBytes"),
@@ -105,7 +105,7 @@ enum UsageOutput {
             "member", "month", "transactions", "transactionsPercent", "ledgerBytes",
             "ledgerBytesPercent", "recordBytes",
         ]
-        let rows = report.list("months").map { row in
+        let rows = report.items("months").map { row in
             [textCell(row.text("name"))] + columns.map { row.text($0) }
         }
         return ([["name"] + columns] + rows).map { $0.joined(separator: ",") }
@@ -121,8 +121,6 @@ enum UsageOutput {
 
 /// Members of the network's reports, as table cells.
 extension JSONView {
-    func list(_ name: String) -> [JSONView] { self[name].map { Array($0.elements) } ?? [] }
-
     func figure(_ name: String) -> UInt64? { self[name]?.numberText.flatMap { UInt64($0) } }
 
     /// A string or a number; a dash where it is missing.

@@ -49,22 +49,11 @@ struct OrderingShowCommand: AsyncParsableCommand {
     }
 
     private static func json(_ rules: OrderingRules) -> [UInt8] {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("ordering", rules.endpoints.isEmpty ? "local" : "etcd")
-        writer.key("since")
-        writer.integer(Int(clamping: rules.since))
-        writer.key("endpoints")
-        writer.beginArray()
-        for endpoint in rules.endpoints { writer.string(endpoint) }
-        writer.endArray()
-        writer.member("quorum", rules.quorum.name)
-        writer.key("required")
-        writer.integer(rules.quorum.required(of: rules.members))
-        writer.key("members")
-        writer.integer(rules.members)
-        writer.endObject()
-        return writer.bytes
+        JSONObject.report([
+            "ordering": rules.endpoints.isEmpty ? "local" : "etcd", "since": rules.since,
+            "endpoints": rules.endpoints, "quorum": rules.quorum.name,
+            "required": rules.quorum.required(of: rules.members), "members": rules.members,
+        ]).bytes
     }
 }
 

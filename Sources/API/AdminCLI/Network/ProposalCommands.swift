@@ -27,17 +27,13 @@ struct NetworkProposalsCommand: AsyncParsableCommand {
                 for proposal in proposals { Output.line(Self.words(proposal, labels)) }
                 return
             }
-            var writer = JSONWriter()
-            writer.beginArray()
-            for proposal in proposals {
-                writer.beginObject()
-                writer.member("id", "\(proposal.id)")
-                writer.member("standing", proposal.standing)
-                if let intent = proposal.intent { writer.member("does", ActWords.text(intent)) }
-                writer.endObject()
-            }
-            writer.endArray()
-            Output.json(writer.bytes)
+            Output.report(
+                list: proposals.map {
+                    JSONObject.report([
+                        "id": "\($0.id)", "standing": $0.standing,
+                        "does": $0.intent.map { ActWords.text($0) },
+                    ])
+                })
         }
     }
 
@@ -137,13 +133,7 @@ struct NetworkStampCommand: AsyncParsableCommand {
         guard output.json else {
             return Output.line("\(act.stamps.count) signatures, id \(act.id)")
         }
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("id", "\(act.id)")
-        writer.key("stamps")
-        writer.integer(act.stamps.count)
-        writer.endObject()
-        Output.json(writer.bytes)
+        Output.report(["id": "\(act.id)", "stamps": act.stamps.count])
     }
 }
 

@@ -79,9 +79,11 @@ struct ReplicaDraft {
 
     /// A node learns its own address only from etcd.
     private func requirePublishedAddress() throws {
-        let bytes = try? FileSystem.read(
-            source.peer + "/addresses", limitBytes: ReplicaDraft.addressBytesMax)
-        let lines = String(decoding: bytes ?? [], as: UTF8.self).split(separator: "\n")
+        let path = source.peer + "/addresses"
+        let bytes =
+            FileSystem.isAbsent(path)
+            ? [] : try FileSystem.read(path, limitBytes: ReplicaDraft.addressBytesMax)
+        let lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
         guard !lines.contains(where: { $0.hasPrefix("\(identity.node) ") }) else { return }
         throw NodeError(
             .conflict, "the node in \(source.path) has not published a peer address in etcd",

@@ -1,3 +1,4 @@
+import CivilTime
 import ArgumentParser
 import CLIKit
 import CairnClient
@@ -76,7 +77,7 @@ struct PersonPlanRecoveryCommand: AsyncParsableCommand {
         let members = try members()
         let count = trustees.count + members.count
         let needed = needed ?? UInt32(count)
-        let delayMs = count == 0 ? 0 : days * 86_400_000
+        let delayMs = count == 0 ? 0 : Duration.days(days).ms
         try await change.server.withClient { client, wallet in
             let command = PeopleCommand.planRecovery(
                 person: wallet.person, trustees: trustees, members: members, needed: needed,
@@ -129,7 +130,7 @@ struct PersonRecoverCommand: AsyncParsableCommand {
 
 extension PeopleChange {
     /// How long the others have to approve.
-    private static let proposalLastsMs: UInt64 = 7 * 86_400_000
+    private static let proposalLastsMs = Duration.days(7).ms
 
     /// Submits a command as a proposal for others to sign.
     func propose(

@@ -63,25 +63,12 @@ struct SecretsStatusCommand: AsyncParsableCommand {
             }
             return
         }
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("protection", protection.name)
-        writer.key("keys")
-        writer.beginArray()
-        for (kind, renewal) in renewals {
-            writer.beginObject()
-            writer.member("kind", kind.rawValue)
-            if let ms = renewal.doneMs {
-                writer.key("replacedMs")
-                writer.integer(Int(clamping: ms))
-            }
-            writer.key("waits")
-            writer.boolean(renewal.isWaiting)
-            writer.endObject()
+        let keys = renewals.map { kind, renewal in
+            JSONObject.report([
+                "kind": kind.rawValue, "replacedMs": renewal.doneMs, "waits": renewal.isWaiting,
+            ])
         }
-        writer.endArray()
-        writer.endObject()
-        Output.json(writer.bytes)
+        Output.report(["protection": protection.name, "keys": keys])
     }
 
     private static func time(_ ms: UInt64) -> String {

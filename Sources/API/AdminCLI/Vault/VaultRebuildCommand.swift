@@ -53,17 +53,8 @@ struct VaultRebuildCommand: AsyncParsableCommand {
     }
 
     private static func json(_ outcome: LostCatalogue.Outcome) -> [UInt8] {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key("packs")
-        writer.integer(outcome.packs)
-        for (key, problems) in [("lost", outcome.lost), ("unlisted", outcome.unlisted)] {
-            writer.key(key)
-            writer.beginArray()
-            for problem in problems { writer.string(problem) }
-            writer.endArray()
-        }
-        writer.endObject()
-        return writer.bytes
+        JSONObject.report([
+            "packs": outcome.packs, "lost": outcome.lost, "unlisted": outcome.unlisted,
+        ]).bytes
     }
 }

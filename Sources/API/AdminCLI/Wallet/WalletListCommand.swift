@@ -27,13 +27,12 @@ struct WalletListCommand: ParsableCommand {
             throw CommandFailure.usage(
                 "cannot list \(folder)", hint: "specify the folder that contains the wallets")
         }
-        var writer = JSONWriter()
-        writer.beginArray()
+        var wallets = [JSONObject]()
         for name in names.sorted() where name.hasSuffix(".wallet") {
             let path = folder.hasSuffix("/") ? folder + name : "\(folder)/\(name)"
             do throws(KeyFileError) {
                 let file = try WalletFile.read(path)
-                WalletPrinting.write(file, path: path, to: &writer)
+                wallets.append(WalletPrinting.json(file, path: path))
                 if !output.json {
                     let lock = file.isLocked ? "  locked" : ""
                     Output.line("\(path)  \(file.person)  \(file.label)\(lock)")
@@ -43,7 +42,6 @@ struct WalletListCommand: ParsableCommand {
                 Output.error(CommandFailure(error).text(asJSON: output.json))
             }
         }
-        writer.endArray()
-        if output.json { Output.json(writer.bytes) }
+        if output.json { Output.report(list: wallets) }
     }
 }

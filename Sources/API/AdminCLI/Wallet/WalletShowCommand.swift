@@ -28,9 +28,7 @@ struct WalletShowCommand: ParsableCommand {
 enum WalletPrinting {
     static func show(_ file: WalletFile, path: String, asJSON: Bool) {
         if asJSON {
-            var writer = JSONWriter()
-            write(file, path: path, to: &writer)
-            return Output.json(writer.bytes)
+            return Output.json(json(file, path: path).bytes)
         }
         Output.line("wallet \(path)")
         Output.line("label \(file.label)")
@@ -45,27 +43,17 @@ enum WalletPrinting {
         }
     }
 
-    static func write(_ file: WalletFile, path: String, to writer: inout JSONWriter) {
-        writer.beginObject()
-        writer.member("file", path)
-        writer.member("label", file.label)
-        writer.member("network", file.network.description)
-        writer.member("person", file.person.description)
-        if let member = file.member { writer.member("member", member.description) }
-        if let server = file.server { writer.member("server", server) }
-        writer.key("locked")
-        writer.boolean(file.isLocked)
-        writer.key("keys")
-        writer.beginArray()
-        for key in file.publicKeys {
-            writer.beginObject()
-            writer.member("id", key.id.description)
-            writer.member("key", KeyText.text(key))
-            if let did = KeyText.did(key) { writer.member("did", did) }
-            writer.endObject()
+    static func json(_ file: WalletFile, path: String) -> JSONObject {
+        let keys = file.publicKeys.map {
+            JSONObject.report([
+                "id": $0.id.description, "key": KeyText.text($0), "did": KeyText.did($0),
+            ])
         }
-        writer.endArray()
-        writer.endObject()
+        return .report([
+            "file": path, "label": file.label, "network": file.network.description,
+            "person": file.person.description, "member": file.member?.description,
+            "server": file.server, "locked": file.isLocked, "keys": keys,
+        ])
     }
 }
 

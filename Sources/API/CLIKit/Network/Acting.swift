@@ -1,3 +1,4 @@
+import CivilTime
 package import ArgumentParser
 package import CairnClient
 package import Contracts
@@ -77,7 +78,7 @@ package struct Acting: ParsableArguments {
             return output.tell("\(what), transaction \(id)", about + [("transaction", "\(id)")])
         }
         try requireProposals(status)
-        let proposed = intent(contract.name, contract.version, command, days * 86_400_000)
+        let proposed = intent(contract.name, contract.version, command, Duration.days(days).ms)
         let asked = try PolicyOption.read(policy, status, sinceMs: proposed.notBeforeMs, nowMs: now)
         _ = try await handIn(
             intent(
@@ -123,7 +124,7 @@ package enum PolicyOption {
         """
 
     /// The minimum time that others must have to sign, in ms.
-    private static let leastMs: UInt64 = 60_000
+    private static let leastMs = Duration.minutes(1).ms
 
     /// Parses a policy; a syntax error gives its position.
     ///
@@ -157,11 +158,7 @@ extension OutputOptions {
     /// A line for a person, or an object for a program.
     package func tell(_ line: String, _ members: [(String, String)] = []) {
         guard json else { return Output.line(line) }
-        var writer = JSONWriter()
-        writer.beginObject()
-        for (name, value) in members { writer.member(name, value) }
-        writer.endObject()
-        Output.json(writer.bytes)
+        Output.json(JSONObject.report(pairs: members).bytes)
     }
 
     /// Where a proposal stands.

@@ -67,7 +67,7 @@ final class PeerListening: Sendable {
     func address() async -> String? {
         guard let listen else { return nil }
         let end = ContinuousClock.now + .milliseconds(PeerListening.waitMs)
-        while ContinuousClock.now < end {
+        while ContinuousClock.now < end, !Task.isCancelled {
             if let port = port.withLock({ $0 }) {
                 return url?.description ?? "https://\(listen.localHost):\(port)"
             }

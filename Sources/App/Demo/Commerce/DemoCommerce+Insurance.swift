@@ -115,7 +115,7 @@ extension DemoCommerce {
     /// Records the visit, and returns the claim's id once the insurer has answered.
     private func submit(_ claim: DemoClaim) async throws -> String {
         let doctor = try layout.client(try .named("doctor"))
-        let (date, patient) = (day(-claim.daysAgo), Self.reference(claim.patient))
+        let (date, patient) = (day(-claim.daysAgo), JSONObject.reference(claim.patient))
         let visit = claim.id == DemoClaim.duplicate.id ? DemoClaim.paid.id : claim.id
         if visit == claim.id, claim.citesVisit {
             let encounter = JSONObject([
@@ -135,7 +135,7 @@ extension DemoCommerce {
                 "sequence": place + 1,
                 "productOrService": Self.concept(Self.snomed, service.code, service.name),
                 "servicedDate": date, "net": money(service.dollars),
-                "encounter": claim.citesVisit ? [Self.reference("Encounter/\(visit)")] : nil,
+                "encounter": claim.citesVisit ? [JSONObject.reference("Encounter/\(visit)")] : nil,
             ])
         }
         let insurer = JSONObject(["display": claim.officer.member.name])
@@ -162,7 +162,7 @@ extension DemoCommerce {
         let found = try await client.list("entry", at: "/fhir/Coverage?patient=\(claim.patient)")
             .compactMap { $0["resource"] }
             .first { $0.items("payor").first?["display"]?.string == claim.officer.member.name }
-        return found?["id"]?.string.map { Self.reference("Coverage/\($0)") }
+        return found?["id"]?.string.map { JSONObject.reference("Coverage/\($0)") }
     }
 
     /// The insurer pays, and the hospital confirms it.

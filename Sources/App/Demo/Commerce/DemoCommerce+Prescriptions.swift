@@ -45,7 +45,7 @@ extension DemoCommerce {
         let request = JSONObject([
             "status": "active", "intent": "order",
             "medicationCodeableConcept": Self.concept("http://www.whocc.no/atc", product.atc, name),
-            "subject": Self.reference(Self.maren), "authoredOn": time(hours: 0),
+            "subject": JSONObject.reference(Self.maren), "authoredOn": time(hours: 0),
             "requester": JSONObject(["identifier": doctor.identifier, "display": doctor.name]),
             "dosageInstruction": [JSONObject(["text": dosage])],
             "dispenseRequest": JSONObject([

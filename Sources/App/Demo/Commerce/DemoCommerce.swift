@@ -49,14 +49,13 @@ struct DemoCommerce: DemoSetup {
 
 extension DemoUser {
     /// The FHIR Identifier of their account.
-    var identifier: JSONObject { JSONObject(["system": "urn:cairn:person", "value": person]) }
+    var identifier: JSONObject { .identifier("urn:cairn:person", person) }
 }
 
 extension DemoClient {
     /// Writes a resource with a fixed id.
     func put(_ type: String, _ id: String, _ members: JSONObject) async throws {
-        var resource = JSONObject(["resourceType": type, "id": id])
-        resource.add(contentsOf: members)
+        let resource = JSONObject.resource(type, id: id, members)
         try await send(.put, "/fhir/\(type)/\(id)", resource.bytes, as: "application/fhir+json")
     }
 

@@ -33,25 +33,33 @@ extension DemoResearch {
             "https://profiles.ihe.net/ITI/MHD", "urn:uuid:6f1c0a52-7d3e-4b89-9c41-00000000000"
         )
         let subject = #""subject":{"reference":"Patient/\#(patient)"},"status":"current""#
-        return """
-            {"resourceType":"Bundle","type":"transaction","entry":[
-            {"request":{"method":"POST","url":"List"},"resource":{"resourceType":"List",
-              \(subject),"mode":"working","entry":[{"item":{"reference":"\(uuid)1"}}],
+        let list = """
+            {"resourceType":"List",\(subject),"mode":"working",
+              "entry":[{"item":{"reference":"\(uuid)1"}}],
               "identifier":[{"use":"usual","value":"urn:oid:2.999.7.3.1"}],
               "code":{"coding":[{"system":"\(mhd)/CodeSystem/MHDlistTypes",
                 "code":"submissionset"}]},
               "extension":[{"url":"\(mhd)/StructureDefinition/ihe-sourceId",
-                "valueIdentifier":{"value":"urn:oid:2.999.7"}}]}},
-            {"fullUrl":"\(uuid)1","request":{"method":"POST","url":"DocumentReference"},
-              "resource":{"resourceType":"DocumentReference",\(subject),
+                "valueIdentifier":{"value":"urn:oid:2.999.7"}}]}
+            """
+        let document = """
+            {"resourceType":"DocumentReference",\(subject),
               "masterIdentifier":{"system":"urn:ietf:rfc:3986","value":"urn:oid:2.999.7.1.20533"},
               "description":"Follow-up letter","custodian":{"display":"Lakeside Hospital"},
               "content":[{"attachment":{"contentType":"application/cda+xml","url":"\(uuid)2",
-                "title":"Follow-up letter","creation":"\(day(-30))"}}]}},
-            {"fullUrl":"\(uuid)2","request":{"method":"POST","url":"Binary"},
-              "resource":{"resourceType":"Binary","contentType":"application/cda+xml",
-              "data":"\(Base64.encode(Array(letter.utf8)))"}}]}
+                "title":"Follow-up letter","creation":"\(day(-30))"}}]}
             """
+        let binary = JSONObject([
+            "contentType": "application/cda+xml", "data": Base64.encode(Array(letter.utf8)),
+        ])
+        let bundle = JSONObject.transaction([
+            .entry("POST", "List", resource: JSONValue.raw(ArraySlice(list.utf8))),
+            .entry(
+                "POST", "DocumentReference", resource: JSONValue.raw(ArraySlice(document.utf8)),
+                fullURL: "\(uuid)1"),
+            .creating("Binary", binary, fullURL: "\(uuid)2"),
+        ])
+        return String(decoding: bundle.bytes, as: UTF8.self)
     }
 
     private func header(born: String) -> String {

@@ -31,10 +31,10 @@ extension DemoResearch {
             ])
             let report = JSONObject([
                 "status": "final", "code": Self.concept("http://loinc.org", "24627-2", "CT chest"),
-                "subject": Self.reference(patient), "effectiveDateTime": day(-2),
+                "subject": JSONObject.reference(patient), "effectiveDateTime": day(-2),
                 "issued": time(hours: -24),
                 "imagingStudy": studies.compactMap { $0["resource"]?["id"]?.string }
-                    .map { Self.reference("ImagingStudy/\($0)") },
+                    .map { JSONObject.reference("ImagingStudy/\($0)") },
                 "conclusion": "14 mm solid nodule in the right lung (image 12). PET-CT is advised.",
                 "presentedForm": [form],
             ])

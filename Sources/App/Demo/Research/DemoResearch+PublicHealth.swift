@@ -67,16 +67,14 @@ extension DemoResearch {
         func add(_ illness: Illness, patient: Int, daysAgo: Int) {
             let id = "demo-illness-\(entries.count)"
             let condition = JSONObject([
-                "resourceType": "Condition", "id": id,
                 "clinicalStatus": Self.concept(
                     "http://terminology.hl7.org/CodeSystem/condition-clinical",
                     daysAgo > 7 ? "resolved" : "active"),
                 "code": Self.concept(Self.snomed, illness.code, illness.name),
-                "subject": Self.reference("Patient/\(ids[patient % ids.count])"),
+                "subject": JSONObject.reference("Patient/\(ids[patient % ids.count])"),
                 "onsetDateTime": day(-daysAgo),
             ])
-            let request = JSONObject(["method": "PUT", "url": "Condition/\(id)"])
-            entries.append(JSONObject(["resource": condition, "request": request]))
+            entries.append(.putting("Condition", id: id, condition))
         }
         for (number, daysAgo) in stride(from: member == .hospital ? 40 : 39, to: 2, by: -2)
             .enumerated()
@@ -89,11 +87,8 @@ extension DemoResearch {
         add(("302231008", "Salmonella infection"), patient: 0, daysAgo: 1)
         if member == .hospital { add(("27836007", "Pertussis"), patient: 7, daysAgo: 4) }
         let moves = patients.prefix(Self.patientsEach).compactMap(Self.namingDistrict)
-        let bundle =
-            #"{"resourceType":"Bundle","type":"transaction","entry":["#
-            + (moves + entries.map { String(decoding: $0.bytes, as: UTF8.self) })
-            .joined(separator: ",") + "]}"
-        try await client.send(.post, "/fhir", bundle.utf8, as: "application/fhir+json")
+        let bundle = JSONObject.transaction(moves + entries)
+        try await client.send(.post, "/fhir", bundle.bytes, as: "application/fhir+json")
     }
 
     /// Tells a member's own living patients who have no part in the story.
@@ -107,10 +102,10 @@ extension DemoResearch {
     }
 
     /// The entry that adds the district to a Patient's address; `nil` if it has one.
-    private static func namingDistrict(of patient: JSONView) -> String? {
+    private static func namingDistrict(of patient: JSONView) -> JSONObject? {
         let json = String(decoding: patient.rawBytes, as: UTF8.self)
         guard let id = patient["id"]?.string, !json.contains(#""district""#) else { return nil }
         let moved = json.replacing(#""city""#, with: #""district":"\#(district)","city""#)
-        return #"{"resource":\#(moved),"request":{"method":"PUT","url":"Patient/\#(id)"}}"#
+        return .updating("Patient/\(id)", with: JSONValue.raw(ArraySlice(moved.utf8)))
     }
 }

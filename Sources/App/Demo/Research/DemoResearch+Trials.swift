@@ -105,7 +105,7 @@ extension DemoResearch {
             "Condition", "\(peer.label)-diabetes",
             JSONObject([
                 "code": Self.concept("http://snomed.info/sct", Self.diabetes, "Type 2 diabetes"),
-                "subject": Self.reference("Patient/\(peer.label)"),
+                "subject": JSONObject.reference("Patient/\(peer.label)"),
             ]))
     }
 

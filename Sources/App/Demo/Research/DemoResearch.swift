@@ -99,9 +99,7 @@ struct DemoResearch: DemoSetup {
         let (client, batch) = (try layout.client(.institute), 200)
         for first in stride(from: 0, to: DemoVolunteer.count, by: batch) {
             let entries = (first..<first + batch).flatMap { DemoVolunteer($0, self).entries }
-            let bundle = JSONObject([
-                "resourceType": "Bundle", "type": "transaction", "entry": entries,
-            ])
+            let bundle = JSONObject.transaction(entries)
             try await client.send(.post, "/fhir", bundle.bytes, as: "application/fhir+json")
         }
     }

@@ -75,7 +75,7 @@ struct DemoVolunteer {
             ])
     }
 
-    private var subject: JSONObject { DemoResearch.reference("Patient/\(id)") }
+    private var subject: JSONObject { JSONObject.reference("Patient/\(id)") }
 
     private func observation(_ code: String, _ name: String, _ value: Double, _ unit: String)
         -> JSONObject
@@ -115,10 +115,6 @@ struct DemoVolunteer {
     private func entry(
         _ type: String, _ id: String, _ members: KeyValuePairs<String, (any JSONWritable)?>
     ) -> JSONObject {
-        var resource = JSONObject(["resourceType": type, "id": id])
-        resource.add(contentsOf: JSONObject(members))
-        return JSONObject([
-            "resource": resource, "request": JSONObject(["method": "PUT", "url": "\(type)/\(id)"]),
-        ])
+        .putting(type, id: id, JSONObject(members))
     }
 }
