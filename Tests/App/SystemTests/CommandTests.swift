@@ -102,7 +102,7 @@ struct CommandTests {
 
     /// A command that is new is in this list, too.
     @Test func everyCommandIsListed() async throws {
-        let help = try await CairnBinary.run(["--help"])
+        let help = try await CairnBinary.run(["help"])
         let listed = help.stdout.components(separatedBy: "SUBCOMMANDS:\n").dropFirst()
             .flatMap { $0.split(separator: "\n") }
             .filter { $0.hasPrefix("  ") && !$0.hasPrefix("   ") && !$0.hasPrefix("  See") }

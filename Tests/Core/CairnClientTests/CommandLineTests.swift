@@ -267,4 +267,13 @@ extension String {
         ).root
         #expect(ResourceLine.text(view) == "Observation/1  2020-01-02  Weight")
     }
+
+    @Test func anInstantIsTheDateAndNotTheUpload() throws {
+        let text = """
+            {"resourceType":"Observation","id":"1","meta":{"lastUpdated":"2026-05-06T00:00:00Z"},
+            "effectiveInstant":"2020-01-02T03:04:05.000Z","issued":"2021-01-01T00:00:00Z"}
+            """
+        #expect(
+            ResourceLine.text(try JSONDocument(parsing: text).root) == "Observation/1  2020-01-02")
+    }
 }
