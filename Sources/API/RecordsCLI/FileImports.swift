@@ -180,7 +180,7 @@ struct FileImports: Sendable {
             ("Content-Type", "application/octet-stream"), ("Idempotency-Key", "\(digest)"),
         ]
         let request = ClientRequest(.post, target, headers: common + headers, body: body)
-        return try JSONDocument(parsing: try await client.send(request).body).root
+        return try await client.answer(to: .untyped(request))
     }
 
     private func add(_ report: JSONView, of path: String, to summary: inout Summary) {

@@ -52,7 +52,7 @@ struct DemoClient: Sendable {
     }
 
     private func send(_ request: ClientRequest) async throws -> JSONView {
-        try JSONDocument(parsing: try await with { try await $0.send(request).body }).root
+        try await with { try await $0.answer(to: .untyped(request)) }
     }
 }
 

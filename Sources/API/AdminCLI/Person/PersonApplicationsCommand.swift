@@ -49,12 +49,9 @@ struct PersonApplicationsCommand: AsyncParsableCommand {
                 _ = try await client.send(ClientRequest(.delete, "\(path)/\(end)"))
                 return output.tell("ended \(end)", [("application", end)])
             }
-            let answer = try await client.send(ClientRequest(.get, path))
-            guard !output.json else { return Output.json(answer.body) }
-            let all = try JSONDocument(parsing: answer.body).root["applications"]?.elements
-            let lines = all?.map(PersonApplicationsCommand.line) ?? []
-            for line in lines { Output.line(line) }
-            if lines.isEmpty { Output.error("none\n") }
+            try await client.show(.untyped(ClientRequest(.get, path)), output, nothing: "none") {
+                $0.items("applications").map(PersonApplicationsCommand.line)
+            }
         }
     }
 
