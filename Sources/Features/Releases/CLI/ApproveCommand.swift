@@ -1,7 +1,6 @@
 import ArgumentParser
 import CLIKit
 import CairnClient
-import FHIR
 import LedgerCore
 
 /// `cairn approve`
@@ -31,11 +30,9 @@ struct ApproveCommand: AsyncParsableCommand {
             """)
     var refuse: String?
 
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         _ = try ReleaseID.read(id)
@@ -46,22 +43,22 @@ struct ApproveCommand: AsyncParsableCommand {
 
     func run() async throws {
         let (id, refusal) = (try ReleaseID.read(id), refuse)
-        let (channel, output) = (channel.channel, output)
         try await server.withClient { client, wallet in
             let known = try await ApproveCommand.find(id, client)
             let verb = refusal == nil ? "approving" : "refusing"
             Output.error(
-                TerminalText.escaped("\(verb): \(known["text"]?.string ?? "")") + "\n")
+                TerminalText.escaped("\(verb): \(known.text)") + "\n")
             _ = try await ReleaseAct.answer(
                 id, agrees: refusal == nil, reason: refusal ?? "agreed"
-            ).submit(client, wallet, channel)
-            let standing = try await ApproveCommand.find(id, client)["standing"]?.string ?? ""
+            ).submit(client, wallet, channel.channel)
+            let standing = try await ApproveCommand.find(id, client).standing.rawValue
             output.tell(
                 "release \(id): \(standing)", [("release", "\(id)"), ("standing", standing)])
         }
     }
 
-    private static func find(_ id: Digest, _ client: CairnHTTPClient) async throws -> JSONView {
+    private static func find(_ id: Digest, _ client: CairnHTTPClient) async throws -> ListedRelease
+    {
         guard let found = try await ReleaseID.find(id, client) else {
             throw CommandFailure(
                 .refused, "unknown-release", "no release request \(id) is addressed to you",

@@ -1,10 +1,11 @@
 import ArgumentParser
 import CLIKit
 import CairnClient
+import CivilTime
 import Contracts
-import FHIR
 import Identity
 import LedgerCore
+import NodeSupport
 
 /// `cairn release`
 struct ReleaseCommand: ParsableCommand {
@@ -51,12 +52,10 @@ struct ReleaseAskCommand: AsyncParsableCommand {
     @Option(help: "Days that approvers have to respond, 1 to 30.")
     var days: UInt64 = 7
 
-    @OptionGroup package var holder: HolderOptions
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var holder: HolderOptions
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard (1...30).contains(days) else { throw ValidationError("--days must be 1 to 30") }
@@ -66,16 +65,14 @@ struct ReleaseAskCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (record, purpose, holder) = (record, purpose, holder)
-        let (channel, output) = (channel.channel, output)
-        let untilMs = WallClock.nowMs() + days * 86_400_000
+        let untilMs = WallClock.nowMs() + Duration.days(days).ms
         try await server.withClient { client, wallet in
             let card = try SealingCard(wallet)
             let prepared = try await holder.with(client, wallet) {
                 try await $0.prepareRelease(record, for: card)
             }
             let id = try await ReleaseAct.ask(prepared, purpose: purpose, untilMs: untilMs)
-                .submit(client, wallet, channel)
+                .submit(client, wallet, channel.channel)
             output.tell("release \(id)", [("release", "\(id)")])
         }
     }
@@ -88,18 +85,16 @@ struct ReleaseListCommand: AsyncParsableCommand {
         abstract: "List release requests made by you or addressed to you.",
         discussion: CommandStatus.discussion(examples: "  cairn release list"))
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        try await server.list(
-            "releases", at: "/api/v1/releases", output,
-            nothing: "you have no release requests"
-        ) { release in
-            let awaits = release["awaitsYou"]?.bool == true ? " Awaiting your decision." : ""
-            return "\(release["id"]?.string ?? "")  \(release["text"]?.string ?? "")\(awaits)"
+        try await server.show(
+            ReleaseRoutes.list.call(), output, nothing: "you have no release requests"
+        ) { list in
+            list.releases.map {
+                "\($0.id)  \($0.text)\($0.awaitsYou ? " Awaiting your decision." : "")"
+            }
         }
     }
 }
@@ -121,16 +116,14 @@ struct ReleaseFetchCommand: AsyncParsableCommand {
     @Option(help: "The file to write; decrypt it with `cairn open`.")
     var out: String
 
-    @OptionGroup package var holder: HolderOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var holder: HolderOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws { _ = try ReleaseID.read(id) }
 
     func run() async throws {
-        let (id, out, holder, output) = (try ReleaseID.read(id), out, holder, output)
+        let id = try ReleaseID.read(id)
         try await server.withClient { client, wallet in
             // Where it cannot be written, it is not asked for.
             let file = try FileStreaming(out)
@@ -166,11 +159,9 @@ struct ReleasePolicyCommand: AsyncParsableCommand {
     @Option(help: "How many days an approved file can be fetched, 1 to 30.")
     var openDays: UInt64 = 1
 
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard (1...30).contains(openDays) else {
@@ -179,18 +170,17 @@ struct ReleasePolicyCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (text, openMs) = (policy, openDays * 86_400_000)
-        let (channel, output) = (channel.channel, output)
+        let (text, openMs) = (policy, Duration.days(openDays).ms)
         try await server.withClient { client, wallet in
             let now = WallClock.nowMs()
-            let status = try await client.contracts(channel: channel)
+            let status = try await client.contracts(channel: channel.channel)
             guard
                 let policy = try PolicyOption.read(
                     text, status, sinceMs: now, nowMs: now, as: "the policy")
             else { return }
             let id = try await ReleaseAct.policy(policy, openMs: openMs)
-                .submit(client, wallet, channel)
-            let isWaiting = try await ReleaseID.find(id, client)?["standing"]?.string == "pending"
+                .submit(client, wallet, channel.channel)
+            let isWaiting = try await ReleaseID.find(id, client)?.standing == .pending
             output.tell(
                 isWaiting
                     ? "the release policy \(text) awaits approval: cairn approve \(id)"
@@ -206,8 +196,6 @@ struct HolderOptions: ParsableArguments {
         name: .customLong("at"),
         help: "The address of the custodian's node. (default: your own member's)")
     var address: String?
-
-    init() {}
 
     /// Runs `body` with a client of that node.
     func with<Result: Sendable>(
@@ -232,11 +220,8 @@ enum ReleaseID {
     }
 
     /// One that the wallet's person asked for, or is asked about, as the node shows it.
-    static func find(_ id: Digest, _ client: CairnHTTPClient) async throws -> JSONView? {
-        let answer = try await client.send(ClientRequest(.get, "/api/v1/releases"))
-        return try JSONDocument(parsing: answer.body).root["releases"]?.elements.first {
-            $0["id"]?.string == "\(id)"
-        }
+    static func find(_ id: Digest, _ client: CairnHTTPClient) async throws -> ListedRelease? {
+        try await client.answer(to: ReleaseRoutes.list.call()).releases.first { $0.id == "\(id)" }
     }
 }
 

@@ -3,6 +3,6 @@ package import CLIKit
 
 extension ReleasesFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .privacy: [ReleaseCommand.self, ApproveCommand.self]
+        .clinicians: [ReleaseCommand.self, ApproveCommand.self]
     ]
 }

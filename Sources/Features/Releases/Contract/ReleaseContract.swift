@@ -1,3 +1,4 @@
+import CivilTime
 package import Contracts
 package import LedgerCore
 
@@ -11,7 +12,7 @@ package enum ReleaseContract: LedgerContract {
 
     /// How long a released file can be fetched where the holder's policy does not say, in ms: a
     /// day.
-    static let opensMs: UInt64 = 86_400_000
+    static let opensMs = Duration.days(1).ms
     /// Longest time for all answers, and for fetching, in ms.
     static let longestMs = Approvals.windowMaxMs
 

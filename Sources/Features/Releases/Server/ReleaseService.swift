@@ -38,7 +38,7 @@ package final class ReleaseService: Sendable {
     }
 
     /// How far a release has come.
-    package enum Standing: String, Sendable, CaseIterable {
+    package enum Standing: String, Codable, Sendable, CaseIterable {
         case pending, approved, refused, expired, given
     }
 

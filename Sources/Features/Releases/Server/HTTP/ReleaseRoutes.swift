@@ -1,99 +1,69 @@
-import AccessPolicy
-import FHIR
-import FeatureKit
 import HTTPKit
-import HTTPTypes
-import Hummingbird
-import Identity
 import LedgerCore
 import NodeSupport
 import ReleasesContract
 
-/// Files that several people must agree to hand out, and what concerns the caller.
-extension Handlers {
-    /// POST /api/v1/releases: which record is wanted stands in the body, for addresses are logged.
-    func askRelease(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let caller = try call.requireCaller()
-        let (record, card) = try await call.body.collect(
-            limitBytes: GatewayLimits.releaseBodyBytesMax
-        ) { body in
-            guard let root = try? JSONDocument(input: body).root,
-                let record = root["record"]?.string, let card = root["card"]?.string
-            else {
-                throw NodeError(
-                    .badRequest, "the body must specify a record and a card",
-                    hint: #"send {"record": "Type/id", "card": "-----BEGIN CAIRN CARD-----…"}"#)
-            }
-            return (record, Array(card.utf8))
-        }
-        try node.access.requireRoom(forQuestionOf: caller)
-        let terms = try node.access.releases.prepare(record, card: card, by: caller.person)
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("terms", "\(terms)")
-        writer.member("holder", "\(node.identity.member)")
-        writer.endObject()
-        return Response.json(writer.bytes, status: .created, isFHIR: false)
+/// The JSON routes. The endpoints, their OpenAPI entries and the commands are made from these.
+enum ReleaseRoutes {
+    static let list = Route<NoBody, ReleaseList>(.get, "/api/v1/releases")
+    static let prepare = Route<WantedFile, StoredTerms>(.post, "/api/v1/releases")
+}
+
+/// The record is named in the body, because URLs are logged.
+struct WantedFile: Codable, APIDescribed {
+    static let fieldDescriptions = [
+        "record": "Type/id.", "card": "The requester's card, from `cairn wallet card`.",
+    ]
+
+    let record, card: String
+}
+
+struct StoredTerms: Codable {
+    /// The digest that the request's transaction names.
+    let terms: String
+    /// This member's id.
+    let holder: String
+}
+
+struct ReleaseList: Codable {
+    let releases: [ListedRelease]
+}
+
+/// A request as one person sees it.
+struct ListedRelease: Codable, APIDescribed {
+    struct Answer: Codable {
+        enum Word: String, Codable, CaseIterable { case yes, no }
+
+        let person: String
+        let says: Word
+        let reason: String?
     }
 
-    /// POST /api/v1/releases/{id}: the file, once.
-    func openRelease(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        try call.body.requireNone()
-        guard let id = Digest(hex: call.argument(0)) else {
-            throw NodeError(.notFound, "invalid release id", hint: "expected 64 hexadecimal digits")
-        }
-        let file = try await node.access.releases.open(id, by: try reader(call).request)
-        return Response.file(
-            mediaType: Envelope.mediaType, status: .ok, headers: [:],
-            body: transfer(Response.stream(file, lengthBytes: file.lengthBytes), call))
-    }
+    static let fieldDescriptions = [
+        "text": "The request and its state in sentences.",
+        "file": "Type/id/_history/version; shown only to approvers.",
+        "untilMs": "The deadline for answers or, once approved, for fetching the file.",
+    ]
 
-    /// GET /api/v1/releases: what the caller asked for, and what they are asked about.
-    func releases(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        var writer = JSONWriter(capacityBytes: 4_096)
-        writer.beginObject()
-        writer.key("releases")
-        writer.beginArray()
-        let person = try call.requireCaller().person
-        for asked in try await reader(call).releases() {
-            write(try await request(asked, for: person), to: &writer)
-        }
-        writer.endArray()
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
-    }
+    let id, text, person, member, holder, purpose: String
+    let standing: ReleaseService.Standing
+    let awaitsYou: Bool
+    let file: String?
+    let sinceMs, untilMs: UInt64
+    let answers: [Answer]
 
-    private func write(_ request: FileRequest, to writer: inout JSONWriter) {
+    init(_ request: FileRequest) {
         let (asked, entry) = (request.asked, request.asked.entry)
-        writer.beginObject()
-        writer.member("text", "\(request.question) \(request.standing)")
-        writer.member("id", "\(asked.id)")
-        writer.member("standing", asked.standing.rawValue)
-        writer.key("awaitsYou")
-        writer.boolean(asked.awaitsYou)
-        if let file = asked.file { writer.member("file", file) }
-        writer.member("person", Hex.encode(entry.person))
-        writer.member("member", Hex.encode(entry.member))
-        writer.member("holder", Hex.encode(entry.asked.holder))
-        writer.member("purpose", entry.asked.purpose)
-        writer.key("sinceMs")
-        writer.integer(Int(clamping: entry.sinceMs))
-        writer.key("untilMs")
-        writer.integer(
-            Int(clamping: asked.standing == .approved ? entry.openUntilMs : entry.asked.untilMs))
-        writer.key("answers")
-        writer.beginArray()
-        for stamp in entry.stamps {
-            writer.beginObject()
-            writer.member("person", Hex.encode(stamp.person))
-            writer.member("says", stamp.refusal.isEmpty ? "yes" : "no")
-            if !stamp.refusal.isEmpty { writer.member("reason", stamp.refusal) }
-            writer.endObject()
+        (id, text) = ("\(asked.id)", "\(request.question) \(request.standing)")
+        (person, member) = (Hex.encode(entry.person), Hex.encode(entry.member))
+        (holder, purpose) = (Hex.encode(entry.asked.holder), entry.asked.purpose)
+        (standing, awaitsYou, file) = (asked.standing, asked.awaitsYou, asked.file)
+        sinceMs = entry.sinceMs
+        untilMs = asked.standing == .approved ? entry.openUntilMs : entry.asked.untilMs
+        answers = entry.stamps.map {
+            Answer(
+                person: Hex.encode($0.person), says: $0.refusal.isEmpty ? .yes : .no,
+                reason: $0.refusal.isEmpty ? nil : $0.refusal)
         }
-        writer.endArray()
-        writer.endObject()
     }
 }

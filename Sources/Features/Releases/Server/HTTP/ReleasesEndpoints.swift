@@ -4,26 +4,36 @@ package import HTTPKit
 import HTTPTypes
 import Hummingbird
 import LedgerCore
+import NodeSupport
 
 extension ReleasesFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = [
-        Endpoint(
-            .get, "/releases", name: "askedFiles", permission: .roles(Set(Role.allCases)),
-            traits: [.page, .onRecords], documentation: .askedFiles
-        ) { try await $0.askedFiles($1) },
-        // People of other members ask, too; who is asked and who gets the file, the ledger says.
-        Endpoint(
-            .get, "/api/v1/releases", name: "releases", permission: .everyone, traits: [.onRecords],
-            documentation: .releases
-        ) { try await $0.releases($1) },
-        Endpoint(
-            .post, "/api/v1/releases", name: "askRelease", permission: .everyoneByOwnKey,
-            traits: [.onRecords], documentation: .askRelease
-        ) { try await $0.askRelease($1) },
+        .page(
+            "/releases", name: "askedFiles", permission: .roles(Set(Role.allCases)),
+            summary: "File release requests, which several people must approve.",
+            problems: [429, 503, 507]
+        ) { try await ReleaseHandler($0).requestsPage() },
+        // Other members' people make requests too. The ledger says who may answer or fetch.
+        .json(
+            ReleaseRoutes.list, name: "releases", permission: .everyone, traits: [.onRecords],
+            summary: "Release requests made by the caller or addressed to them."
+        ) { try await ReleaseHandler($0).list() },
+        .json(
+            ReleaseRoutes.prepare, name: "askRelease", permission: .everyoneByOwnKey,
+            traits: [.onRecords],
+            summary: "Stores the terms of a release request. Submit the request as a transaction "
+                + "of the release contract that references `terms` (docs/guides/releases.md).",
+            status: .created, problems: [429, 503, 507],
+            bodyBytesMax: GatewayLimits.releaseBodyBytesMax, ignoring: .unknownFields
+        ) { try ReleaseHandler($0).prepare($1) },
         Endpoint(
             .post, "/api/v1/releases/{id}", name: "openRelease", permission: .everyoneByOwnKey,
-            traits: [.onRecords], documentation: .openRelease
-        ) { try await $0.openRelease($1) },
+            traits: [.onRecords],
+            documentation: .one(
+                "The approved file, encrypted to the requester. It can be fetched once.",
+                "application/vnd.cairn.sealed", APISchema.binary,
+                problems: [404, 409, 410, 413, 429, 503, 507])
+        ) { try await ReleaseHandler($0).file() },
     ]
 }
 

@@ -1,60 +1,8 @@
 import ConsoleKit
 import Contracts
 import FHIR
-import FeatureKit
-import HTTPKit
-import Hummingbird
 import LedgerCore
-import LedgerRuntime
 import ReleasesContract
-
-/// GET /releases: files that several people must agree to hand out. Those come first that await an
-/// answer of whoever looks.
-extension Handlers {
-    func askedFiles(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let person = try ledgerPerson(call)
-        let stamping = try Stamping(person, node)
-        var requests = [FileRequest]()
-        for asked in try await reader(call).releases() {
-            requests.append(try await request(asked, for: person.id))
-        }
-        let sorted = requests.filter(\.asked.awaitsYou) + requests.filter { !$0.asked.awaitsYou }
-        let page = await page(call, title: "Release requests", kind: "releases")
-        return Response.page(
-            page.html { html in
-                html.element("h1", "File release requests")
-                html.element(
-                    "p", [("class", "lead")],
-                    sorted.isEmpty
-                        ? "You have no release requests. Requests that need your approval appear "
-                            + "here."
-                        : "A file is released once enough of the member's approvers agree. One "
-                            + "refusal ends the request."
-                )
-                html.element("ul", [("id", "asked"), ("class", "people")]) { html in
-                    for request in sorted { request.write(to: &html) }
-                }
-                html.element("p", [("role", "status"), ("id", "state")], "")
-                stamping.write(&html)
-                html.element("script", [("type", "module"), ("src", "/assets/releases.js")], "")
-            })
-    }
-
-    /// With the names of people and members.
-    func request(
-        _ asked: ReleaseService.Asked, for person: Identifier
-    ) async throws -> FileRequest {
-        var request = FileRequest(asked: asked, isOwn: Identifier(asked.entry.person) == person)
-        let members = try node.peers.members()
-        for bytes in [asked.entry.person] + asked.entry.stamps.map(\.person) {
-            guard let id = Identifier(bytes) else { continue }
-            request.names[id] = await name(of: id, isOwn: id == person)
-        }
-        request.member = members.first { $0.id == Identifier(asked.entry.member) }?.name
-        return request
-    }
-}
 
 /// A file that somebody asks for, in words.
 struct FileRequest {

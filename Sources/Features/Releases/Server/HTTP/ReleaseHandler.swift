@@ -1,0 +1,81 @@
+import AccessPolicy
+import ConsoleKit
+import FeatureKit
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import ReleasesContract
+
+/// Answers one request about releases.
+struct ReleaseHandler: RouteHandler {
+    let context: RouteContext
+
+    func list() async throws -> ReleaseList {
+        ReleaseList(releases: try await requests().map(ListedRelease.init))
+    }
+
+    /// Stores the terms of a request that the caller is about to sign.
+    func prepare(_ wanted: WantedFile) throws -> StoredTerms {
+        try node.access.requireRoom(forQuestionOf: caller)
+        let terms = try node.access.releases.prepare(
+            wanted.record, card: Array(wanted.card.utf8), by: caller.person)
+        return StoredTerms(terms: "\(terms)", holder: "\(node.identity.member)")
+    }
+
+    /// The approved file. It is sent only once.
+    func file() async throws -> Response {
+        try requireNoQuery()
+        try call.body.requireNone()
+        guard let id = Digest(hex: call.argument(0)) else {
+            throw NodeError(.notFound, "invalid release id", hint: "expected 64 hexadecimal digits")
+        }
+        let file = try await node.access.releases.open(id, by: reader.request)
+        return Response.file(
+            mediaType: Envelope.mediaType, status: .ok, headers: [:],
+            body: handlers.transfer(Response.stream(file, lengthBytes: file.lengthBytes), call))
+    }
+
+    /// The console's page. Requests that await the caller's answer come first.
+    func requestsPage() async throws -> Response {
+        try requireNoQuery()
+        let stamping = try Stamping(handlers.ledgerPerson(call), node)
+        let requests = try await requests()
+        let sorted = requests.filter(\.asked.awaitsYou) + requests.filter { !$0.asked.awaitsYou }
+        let lead =
+            sorted.isEmpty
+            ? "You have no release requests. Requests that need your approval appear here."
+            : "A file is released once enough of the member's approvers agree. One refusal ends "
+                + "the request."
+        return Response.page(
+            await page(title: "Release requests", kind: "releases").html { html in
+                html.element("h1", "File release requests")
+                html.paragraph(lead, style: "lead")
+                html.element("ul", [("id", "asked"), ("class", "people")]) { html in
+                    for request in sorted { request.write(to: &html) }
+                }
+                html.element("p", [("role", "status"), ("id", "state")], "")
+                stamping.write(&html)
+                html.script("releases.js")
+            })
+    }
+
+    /// The requests that the caller made or may answer, with the names of people and members.
+    private func requests() async throws -> [FileRequest] {
+        let (person, members) = (try caller.person, try node.peers.members())
+        var requests: [FileRequest] = []
+        for asked in try await reader.releases() {
+            var request = FileRequest(asked: asked, isOwn: Identifier(asked.entry.person) == person)
+            let people = [asked.entry.person] + asked.entry.stamps.map(\.person)
+            for id in people.compactMap({ Identifier($0) }) {
+                request.names[id] = await name(of: id, isOwn: id == person)
+            }
+            request.member = members.first { $0.id == Identifier(asked.entry.member) }?.name
+            requests.append(request)
+        }
+        return requests
+    }
+}
