@@ -1,3 +1,4 @@
+import CivilTime
 import FeatureKit
 import LedgerCore
 import LedgerRuntime
@@ -12,7 +13,7 @@ struct CallPoller: PrimaryWorker {
     private let retries: RetryQueue<String>
 
     /// A new node comes with a block. This only bounds the wait for one.
-    private static let idleMs = 60_000
+    private static let idleMs = Duration.minutes(1).wholeMilliseconds
     /// The least time between two looks for new nodes, and after a failure.
     private static let retry = Duration.milliseconds(500)
     /// Between two polls of a node that calls this one itself.

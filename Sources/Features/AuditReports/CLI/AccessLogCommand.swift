@@ -41,10 +41,8 @@ struct AccessListCommand: AsyncParsableCommand {
     @Option(help: "The maximum number of audit events to list.")
     var count = 50
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard (1...500).contains(count) else {
@@ -53,39 +51,25 @@ struct AccessListCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (patient, count, asJSON) = (patient, count, output.json)
-        try await server.withClient { client, _ in
-            let answer = try await client.send(
-                ClientRequest(
-                    .get,
-                    "/fhir/AuditEvent?patient=\(RequestTarget.segment(patient))&_count=\(count)"))
-            guard !asJSON else { return Output.json(answer.body) }
-            let root = try JSONDocument(parsing: answer.body).root
-            guard let entries = root["entry"]?.elements else {
-                return Output.line("no audit events")
-            }
-            for event in entries.compactMap({ $0["resource"] }) {
-                Output.line(AccessListCommand.line(event))
-            }
+        let query = RequestTarget.query(["patient": patient, "_count": "\(count)"])
+        try await server.show(.untyped(ClientRequest(.get, "/fhir/AuditEvent" + query)), output) {
+            let lines = $0.items("entry").compactMap { $0["resource"] }.map(Self.line)
+            return lines.isEmpty ? ["no audit events"] : lines
         }
     }
 
     /// Time, who, roles, what was done, at which other member, and on what basis.
     private static func line(_ event: JSONView) -> String {
-        let agent = event["agent"]?.elements.first { _ in true }
-        let roles = agent?["role"]?.elements.compactMap {
-            $0["coding"]?.elements.first { _ in true }?["code"]?.string
-        }
-        let details = event["entity"]?.elements.first { _ in true }?["detail"]?.elements
+        let agent = event["agent"]?.first
+        let roles = agent?["role"]?.elements.compactMap(\.code)
+        let details = event["entity"]?.first?.items("detail")
         func detail(_ type: String) -> String? {
             details?.first { $0["type"]?.string == type }?["valueString"]?.string
         }
-        let who = agent?["who"]
-        let person = who?["identifier"]?["value"]?.string.map {
-            AccessText.person($0, name: who?["display"]?.string)
-        }
+        let who = agent?.reference("who")
+        let person = who?.identifier?.value.map { AccessText.person($0, name: who?.display) }
         return [
-            event["period"]?["start"]?.string ?? event["recorded"]?.string,
+            event.period("period")?.start ?? event["recorded"]?.string,
             person,
             roles?.joined(separator: ","), detail("kind"),
             detail("queries").flatMap { Int($0) }.map { "for research (queries: \($0))" },
@@ -108,13 +92,10 @@ struct AccessSaveCommand: AsyncParsableCommand {
     @Option(help: "The file to write.")
     var out: String
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let (patient, out, output) = (patient, out, output)
         try await server.withClient { client, _ in
             let answer = try await client.send(
                 ClientRequest(.get, "/patients/\(RequestTarget.segment(patient))/access/list"))
@@ -148,9 +129,7 @@ struct AccessCheckCommand: ParsableCommand {
     @Option(help: "A file of members' checkpoint keys, or the genesis file.")
     var trust: String
 
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var output: OutputOptions
 
     func run() throws {
         let verifier = AccessListVerifier(trust: try SnapshotChecking.trust(trust))
@@ -196,37 +175,22 @@ struct AccessCheckCommand: ParsableCommand {
     }
 
     private static func json(_ found: ProvenAccess) -> [UInt8] {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key("holds")
-        writer.boolean(true)
-        writer.member("node", "\(found.node)")
-        writer.key("untilMs")
-        writer.integer(Int(clamping: found.committedMs))
-        writer.key("restarts")
-        writer.integer(Int(found.restarts))
-        writer.key("reads")
-        writer.beginArray()
-        for entry in found.entries {
-            writer.beginObject()
+        let reads = found.entries.map { entry in
             switch entry {
-            case .withheld(let because): writer.member("withheld", because)
+            case .withheld(let because): JSONObject(["withheld": because])
             case .shown(let receipt):
-                writer.key("atMs")
-                writer.integer(Int(clamping: receipt.there?.place.atMs ?? receipt.atMs))
-                writer.member("person", Hex.encode(receipt.person))
-                writer.key("roles")
-                writer.beginArray()
-                for role in receipt.roles { writer.string(role) }
-                writer.endArray()
-                writer.member("kind", receipt.kind)
-                writer.member("rule", receipt.rule)
-                writer.member("member", Hex.encode(receipt.member))
+                JSONObject([
+                    "atMs": receipt.there?.place.atMs ?? receipt.atMs,
+                    "person": JSONValue.keeping(Hex.encode(receipt.person)),
+                    "roles": JSONValue.keeping(receipt.roles), "kind": receipt.kind,
+                    "rule": JSONValue.keeping(receipt.rule),
+                    "member": JSONValue.keeping(Hex.encode(receipt.member)),
+                ])
             }
-            writer.endObject()
         }
-        writer.endArray()
-        writer.endObject()
-        return writer.bytes
+        return JSONObject([
+            "holds": true, "node": "\(found.node)", "untilMs": found.committedMs,
+            "restarts": Int(found.restarts), "reads": JSONValue.keeping(reads),
+        ]).bytes
     }
 }

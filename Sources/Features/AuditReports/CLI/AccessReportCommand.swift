@@ -1,6 +1,6 @@
 import ArgumentParser
 import CLIKit
-import FHIR
+import NodeSupport
 
 /// `cairn access-log report`
 struct AccessReportCommand: AsyncParsableCommand {
@@ -16,10 +16,8 @@ struct AccessReportCommand: AsyncParsableCommand {
     @Option(help: "The number of days to cover, up to 31.")
     var days = 7
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard (1...31).contains(days) else {
@@ -28,20 +26,17 @@ struct AccessReportCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        try await server.list(
-            "reads", at: "/api/v1/access/report?days=\(days)", output,
-            nothing: "no reads to review", AccessReportCommand.line)
+        try await server.show(
+            ReadReport.route.call(query: ["days": "\(days)"]), output, nothing: "no reads to review"
+        ) { $0.reads.map(Self.line) }
     }
 
     /// The reader, the patient, the reasons, and the numbers of the audit events.
-    private static func line(_ read: JSONView) -> String {
-        let person = AccessText.person(
-            read["person"]?.string ?? "", name: read["personName"]?.string)
-        let reasons = read["reasons"]?.elements.compactMap(\.string) ?? []
-        let events = read["receipts"]?.elements.map { String(decoding: $0.rawBytes, as: UTF8.self) }
-        return [
-            person, read["patient"]?.string, reasons.joined(separator: ","),
-            events.map { "events: \($0.joined(separator: ","))" },
+    private static func line(_ read: ReadReport.Read) -> String {
+        [
+            AccessText.person(read.person, name: read.personName), read.patient,
+            read.reasons.joined(separator: ","),
+            "events: " + read.receipts.map(String.init).joined(separator: ","),
         ].compactMap { $0 }.joined(separator: "  ")
     }
 }

@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import CivilTime
 import Consent
 import Contracts
 import FHIR
@@ -111,7 +112,7 @@ private struct Care {
 
     init(_ records: Records, sinceMs: UInt64) {
         self.records = records
-        self.sinceMs = sinceMs - min(sinceMs, Care.days * InsiderReport.dayMs)
+        self.sinceMs = sinceMs - min(sinceMs, Duration.days(Care.days).ms)
     }
 
     /// - Parameter day: since 1970, in UTC.
@@ -120,8 +121,8 @@ private struct Care {
         for last in [day, day + Care.days] {
             let treatment = try records.index.treatment(
                 of: subject, by: person,
-                atMs: Int64(clamping: (last + 1) * InsiderReport.dayMs - 1),
-                afterMs: Int64(Care.days * InsiderReport.dayMs), isNamed: true)
+                atMs: Duration.days(last + 1).signedMs - 1,
+                afterMs: Duration.days(Care.days).signedMs, isNamed: true)
             if treatment != nil { return true }
         }
         let known = try authors[subject] ?? records.authors(about: subject, sinceMs: sinceMs)
@@ -159,7 +160,7 @@ extension Records {
                         ?? reader.accepted(place.transaction)?.transaction.intent.author
                 else { continue }
                 known[place.transaction] = author
-                authors[author, default: []].insert(atMs / InsiderReport.dayMs)
+                authors[author, default: []].insert(UInt64(CivilDate.dayNumber(ms: atMs)))
             }
         }
         return authors
@@ -183,8 +184,7 @@ extension Records {
             for row in replaced.prefix(Records.formerMax) {
                 // What does not open excuses nobody, and keeps no report back.
                 guard let stored = try? await open(row, isDecided: true),
-                    stored.sidecar.patient == subject, let bytes = try? stored.served(),
-                    let resource = try? JSONDocument(parsing: bytes).root
+                    stored.sidecar.patient == subject, let resource = try? stored.parsed()
                 else { continue }
                 let treating = TreatmentMark.treating(
                     by: resource, subject, writtenMs: row.lastUpdatedMs,
@@ -216,7 +216,7 @@ extension Records {
         for row in rows {
             do {
                 let stored = try await open(row, isDecided: true)
-                party.add(try JSONDocument(parsing: try stored.served()).root)
+                party.add(try stored.parsed())
             } catch let error as NodeError
                 where [.gone, .damaged, .unavailable].contains(error.code)
             {
@@ -241,18 +241,16 @@ extension InsiderReport.Party {
 
     /// Takes over what a Patient or a Practitioner says of itself.
     fileprivate mutating func add(_ resource: JSONView) {
-        func all(_ name: String) -> [JSONView] { resource[name]?.elements.map { $0 } ?? [] }
-        families.formUnion(all("name").compactMap { $0["family"]?.string?.lowercased() })
-        for address in all("address") {
-            let line = address["line"]?.elements.map { $0 }.first?.string
+        families.formUnion(resource.names.compactMap { $0.family?.lowercased() })
+        for address in resource.items("address") {
+            let line = address["line"]?.first?.string
             guard let line, let code = address["postalCode"]?.string else { continue }
             addresses.insert("\(line), \(code)".lowercased())
         }
         let labels = resource["meta"]?["security"]?.elements.map { $0["code"]?.string } ?? []
         if labels.contains(Self.publicCode) { isPublic = true }
-        for identifier in all("identifier")
-        where person == nil && identifier["system"]?.string == Records.personSystem {
-            person = identifier["value"]?.string.flatMap { Identifier(hex: $0) }
+        for identifier in resource.identifiers where person == nil {
+            person = identifier.person
         }
     }
 }

@@ -1,4 +1,5 @@
 import AccessAudit
+import CivilTime
 import Contracts
 package import LedgerCore
 
@@ -62,7 +63,6 @@ package struct InsiderReport: Sendable {
     /// Patients that are named for one reader, and receipts for each of them.
     static let namedMax = 20
     static let receiptsMax = 64
-    static let dayMs: UInt64 = 86_400_000
 
     /// What the rules of the receipts do not explain.
     private var reads: [Pair: Reads] = [:]
@@ -81,7 +81,7 @@ package struct InsiderReport: Sendable {
         guard let pair = Pair(receipt), let kind = AccessNote.Kind(rawValue: receipt.kind),
             ![.refusal, .erasure].contains(kind), receipt.rule != AccessStep.own.rawValue
         else { return }
-        let day = receipt.atMs / InsiderReport.dayMs
+        let day = UInt64(CivilDate.dayNumber(ms: receipt.atMs))
         guard kind != .listing else {
             return listed.add(pair, receipt.number, on: day)
         }

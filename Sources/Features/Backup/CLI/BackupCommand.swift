@@ -43,10 +43,8 @@ struct BackupCommand: AsyncParsableCommand {
     @Flag(help: "Instead of --keys: send the current keys to the escrow holders.")
     var escrow = false
 
-    @OptionGroup package var node: KeyOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var node: KeyOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard (keys == nil) == escrow else {
@@ -77,19 +75,12 @@ struct BackupCommand: AsyncParsableCommand {
                 "store data and keys separately, and keep the "
                     + (offlineKey == nil ? "passphrase" : "offline key"))
         }
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("generation", "\(summary.generation)")
-        for (name, value) in [
-            ("createdMs", Int(clamping: summary.createdMs)), ("files", summary.files),
-            ("bytes", Int(clamping: summary.bytes)),
-            ("copiedBytes", Int(clamping: summary.copiedBytes)), ("keyRows", summary.keyRows),
-        ] {
-            writer.key(name)
-            writer.integer(value)
-        }
-        writer.endObject()
-        Output.json(writer.bytes)
+        let result = JSONObject([
+            "generation": "\(summary.generation)", "createdMs": summary.createdMs,
+            "files": summary.files, "bytes": summary.bytes, "copiedBytes": summary.copiedBytes,
+            "keyRows": summary.keyRows,
+        ])
+        Output.json(result.bytes)
     }
 
     private func make() throws -> BackupWriter.Summary {
@@ -140,9 +131,7 @@ struct RestoreCommand: AsyncParsableCommand {
     @Option(help: "The data directory to create; it must be absent or empty.")
     var data: String
 
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let restore = Restore(
@@ -160,17 +149,10 @@ struct RestoreCommand: AsyncParsableCommand {
                     + "network \(summary.network)")
             return Output.line("start it with cairn serve --data \(data)")
         }
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("network", "\(summary.network)")
-        for (name, value) in [
-            ("createdMs", Int(clamping: summary.createdMs)), ("files", summary.files),
-            ("bytes", Int(clamping: summary.bytes)),
-        ] {
-            writer.key(name)
-            writer.integer(value)
-        }
-        writer.endObject()
-        Output.json(writer.bytes)
+        let result = JSONObject([
+            "network": "\(summary.network)", "createdMs": summary.createdMs, "files": summary.files,
+            "bytes": summary.bytes,
+        ])
+        Output.json(result.bytes)
     }
 }

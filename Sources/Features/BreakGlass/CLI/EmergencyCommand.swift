@@ -3,6 +3,7 @@ import CLIKit
 import CairnClient
 import FHIR
 import LedgerCore
+import NodeSupport
 
 /// `cairn emergency`
 struct EmergencyCommand: ParsableCommand {
@@ -54,14 +55,11 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
         help: "The name or id of another member whose records you need.")
     var member: String?
 
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let (member, channel, output) = (member, channel.channel, output)
         let parts = identifier.split(
             separator: "|", maxSplits: 1, omittingEmptySubsequences: false
         ).map(String.init)
@@ -72,37 +70,35 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
         try await server.withClient { client, _ in
             var fields = fields
             if let member {
-                let found = try await MemberLookup.find(member, client, channel)
+                let found = try await MemberLookup.find(member, client, channel.channel)
                 fields.append(("custodian", "\(found.id)"))
             }
             let body = fields.map { "\($0.0)=\(RequestTarget.segment($0.1))" }
                 .joined(separator: "&")
-            let answer = try await client.send(
-                ClientRequest(
-                    .post, "/api/v1/emergencies",
-                    headers: [("Content-Type", "application/x-www-form-urlencoded")],
-                    body: .bytes(Array(body.utf8), digest: nil)))
-            guard !output.json else { return Output.json(answer.body) }
-            let root = try JSONDocument(parsing: answer.body).root
-            let patients = root["patients"]?.elements.compactMap(\.string) ?? []
-            if patients.isEmpty { Output.line("no patient with this identifier is available yet") }
-            for patient in patients { Output.line(patient) }
-            if let set = root["emergencySet"] {
-                let asOf = set["asOfMs"]?.numberText.flatMap { Int64($0) } ?? 0
-                let all = (set["manifest"]?.elements).map { lines in
-                    lines.map { "\($0["count"]?.numberText ?? "") \($0["type"]?.string ?? "")" }
-                }
-                Output.line(
-                    "that member's node is not responding: using its emergency set, as of "
-                        + FHIRTime.minute(asOf))
-                Output.line(
-                    TerminalText.escaped("the custodian had \((all ?? []).joined(separator: ", "))")
-                )
+            var call = try GrantedAccess.route.call()
+            call.request.headers.append(("Content-Type", "application/x-www-form-urlencoded"))
+            call.request.body = .bytes(Array(body.utf8), digest: nil)
+            var note: String?
+            try await client.show(call, output) { granted in
+                note = "emergency \(granted.id)" + (granted.problem.map { ": \($0)" } ?? "")
+                return granted.lines
             }
-            let problem = root["problem"]?.string.map { ": \($0)" } ?? ""
-            Output.error(
-                TerminalText.escaped("emergency \(root["id"]?.string ?? "")\(problem)") + "\n")
+            if let note { Output.error(TerminalText.escaped(note) + "\n") }
         }
+    }
+}
+
+extension GrantedAccess {
+    fileprivate var lines: [String] {
+        let found =
+            patients.isEmpty ? ["no patient with this identifier is available yet"] : patients
+        guard let set = emergencySet else { return found }
+        return found + [
+            "that member's node is not responding: using its emergency set, as of "
+                + FHIRTime.minute(Int64(clamping: set.asOfMs)),
+            "the custodian had "
+                + set.manifest.map { "\($0.count) \($0.type)" }.joined(separator: ", "),
+        ]
     }
 }
 
@@ -113,13 +109,11 @@ struct EmergencyListCommand: AsyncParsableCommand {
         abstract: "List break-glass accesses by this member or to its records, with yearly counts.",
         discussion: CommandStatus.discussion(examples: "  cairn emergency list"))
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        try await server.show("/api/v1/emergencies", output)
+        try await server.show(EmergencyList.route.call(), output)
     }
 }
 
@@ -143,11 +137,9 @@ struct EmergencyReviewCommand: AsyncParsableCommand {
     @Option(help: "justified or not-justified.")
     var finding: String
 
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard Digest(hex: id) != nil else {

@@ -1,3 +1,4 @@
+import CivilTime
 package import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -48,7 +49,7 @@ extension BreakGlassService {
                 try records.reader.leaf(of: id) != nil
             }
             guard isOrdered, let leaf = try records.reader.leaf(of: id) else { return false }
-            let leftMs = Int(ContinuousClock.now.duration(to: end) / .milliseconds(1))
+            let leftMs = (end - .now).wholeMilliseconds
             return try await finality.wait(covering: leaf, atMostMs: leftMs) != nil
         }
         let isFinal = try await waits(BreakGlassService.cutOffFor)
@@ -110,7 +111,7 @@ extension BreakGlassService {
             // Read first: what comes while this looks is not slept through.
             let height = signal.height
             if try isTrue() { return true }
-            let leftMs = Int(ContinuousClock.now.duration(to: end) / .milliseconds(1))
+            let leftMs = (end - .now).wholeMilliseconds
             guard leftMs > 0, await signal.wait(above: height, atMostMs: leftMs) else {
                 try Task.checkCancellation()
                 return try isTrue()

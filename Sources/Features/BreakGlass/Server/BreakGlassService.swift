@@ -1,9 +1,10 @@
 package import AccessAudit
 import AccessPolicy
 import ChainStore
+import CivilTime
 package import Contracts
-import FeatureKit
 import FHIR
+import FeatureKit
 import Identity
 package import LedgerCore
 import LedgerRuntime
@@ -65,7 +66,7 @@ package final class BreakGlassService: Sendable {
     package let arrivals = HeadSignal(height: 0)
 
     /// By then somebody must have looked at it.
-    package static let reviewMs: UInt64 = 3 * 86_400_000
+    package static let reviewMs = Duration.days(3).ms
     /// By then somebody above them is told that nobody has.
     package static let escalationMs: UInt64 = 2 * reviewMs
     /// Patients with one identifier.

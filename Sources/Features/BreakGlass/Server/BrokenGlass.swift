@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import Crypto
 import FoundationEssentials
@@ -24,7 +25,7 @@ package struct BrokenGlass: Sendable {
     private(set) var tier: UInt32 = 0
 
     /// Blocks may have times that lie so far behind this node's clock.
-    private static let beforeMs: UInt64 = 60_000
+    private static let beforeMs = Duration.minutes(1).ms
     /// Terms, and what a node says of an event.
     static let bytesMax = 4_096
 

@@ -38,13 +38,11 @@ struct ConsentGiveCommand: AsyncParsableCommand {
         discussion: CommandStatus.discussion(
             examples: "  cairn consent give 41 --for role:practitioner@Clinic"))
 
-    @OptionGroup package var consent: ConsentOptions
-    @OptionGroup package var witness: WitnessOptions
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var consent: ConsentOptions
+    @OptionGroup var witness: WitnessOptions
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws { _ = try consent.draft(forbids: false) }
 
@@ -66,13 +64,11 @@ struct ConsentRefuseCommand: AsyncParsableCommand {
 
             """ + CommandStatus.discussion(examples: "  cairn consent refuse 41 --for role:nurse"))
 
-    @OptionGroup package var consent: ConsentOptions
-    @OptionGroup package var witness: WitnessOptions
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var consent: ConsentOptions
+    @OptionGroup var witness: WitnessOptions
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws { _ = try consent.draft(forbids: true) }
 
@@ -92,10 +88,8 @@ struct ConsentListCommand: AsyncParsableCommand {
     @Argument(help: "The patient's id.")
     var subject: String
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         try await server.show("/api/v1/consents?subject=\(RequestTarget.segment(subject))", output)
@@ -122,11 +116,9 @@ struct ConsentEndCommand: AsyncParsableCommand {
     @Option(help: "The witness's wallet, when staff act for the patient.")
     var witness: String?
 
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws { _ = try ConsentAct.ending(id, reason) }
 
@@ -144,8 +136,6 @@ struct ConsentEndCommand: AsyncParsableCommand {
 struct WitnessOptions: ParsableArguments {
     @Option(help: "The witness's wallet, when staff record the patient's decision.")
     var witness: String?
-
-    init() {}
 }
 
 extension ConsentAct {

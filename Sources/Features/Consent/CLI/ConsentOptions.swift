@@ -61,8 +61,6 @@ struct ConsentOptions: ParsableArguments {
     @Option(help: "The last day, such as 2027-06-30 (UTC). (default: no end date)")
     var until: String?
 
-    init() {}
-
     /// What is asked for, and the name of the member that it is about.
     func draft(forbids: Bool) throws -> (draft: ConsentDraft, member: String?) {
         var draft = ConsentDraft()

@@ -3,6 +3,7 @@ import CLIKit
 import CairnClient
 import Contracts
 import LedgerCore
+import NodeSupport
 
 /// `cairn duty`
 struct DutyCommand: ParsableCommand {
@@ -35,12 +36,10 @@ struct DutyOpenCommand: AsyncParsableCommand {
     @Option(help: "The statute's code: lower-case letters, digits, hyphens.")
     var statute: String
 
-    @OptionGroup package var terms: ConsentOptions
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var terms: ConsentOptions
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard Name.isValid(statute) else {
@@ -62,13 +61,11 @@ struct DutyListCommand: AsyncParsableCommand {
         abstract: "List the legal duties that apply to this member's records.",
         discussion: CommandStatus.discussion(examples: "  cairn duty list"))
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        try await server.show("/api/v1/duties", output)
+        try await server.show(DutyList.route.call(), output)
     }
 }
 
@@ -85,11 +82,9 @@ struct DutyEndCommand: AsyncParsableCommand {
     @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
     var reason = "met"
 
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws { _ = try ConsentAct.ending(id, reason) }
 

@@ -27,7 +27,7 @@ package enum ConsentDocument {
 
     static let codes = "http://terminology.hl7.org/CodeSystem/"
 
-    /// Writes it.
+    /// The Consent as JSON text.
     ///
     /// - Parameters:
     ///   - subject: `Patient/id`.
@@ -36,45 +36,38 @@ package enum ConsentDocument {
     package static func json(
         _ draft: ConsentDraft, subject: String, stamped: (id: Digest, basis: WireBasisState)? = nil
     ) -> [UInt8] {
-        var writer = JSONWriter(capacityBytes: 1_024)
-        writer.beginObject()
-        writer.member("resourceType", "Consent")
-        if let stamped {
-            writer.member("id", "\(stamped.id)")
-            writer.key("meta")
-            writer.beginObject()
-            writer.member("lastUpdated", Instant.format(Int64(clamping: stamped.basis.sinceMs)))
-            writer.endObject()
-            write(capacity: stamped.basis.opened.capacity, legal: draft.legal, to: &writer)
-        }
-        if !draft.untouched.isEmpty {
-            writer.key("modifierExtension")
-            writer.beginArray()
-            for code in draft.untouched {
-                writer.beginObject()
-                writer.member("url", "urn:cairn:untouched")
-                writer.member("valueCode", code)
-                writer.endObject()
-            }
-            writer.endArray()
-        }
-        writer.member("status", stamped == nil ? "proposed" : "active")
-        writer.key("scope")
-        concept(codes + "consentscope", "patient-privacy", to: &writer)
-        writer.key("category")
-        writer.beginArray()
-        concept("http://loinc.org", "59284-0", to: &writer)
-        writer.endArray()
-        writer.key("patient")
-        reference(subject, to: &writer)
-        state(draft.stated, subject, stamped, to: &writer)
-        writer.key("provision")
-        write(draft, to: &writer)
-        writer.endObject()
-        return writer.bytes
+        resource(draft, subject: subject, stamped: stamped).bytes
     }
 
-    private static func write(_ draft: ConsentDraft, to writer: inout JSONWriter) {
+    static func resource(
+        _ draft: ConsentDraft, subject: String, stamped: (id: Digest, basis: WireBasisState)?
+    ) -> JSONObject {
+        var consent = JSONObject(["resourceType": "Consent"])
+        if let (id, basis) = stamped {
+            consent = consent.adding([
+                "id": "\(id)",
+                "meta": JSONObject(["lastUpdated": Instant.format(Int64(clamping: basis.sinceMs))]),
+                // In which capacity it was signed, and by which law somebody is a guardian.
+                "extension": extensions("urn:cairn:capacity", [basis.opened.capacity])
+                    + extensions("urn:cairn:legal", [draft.legal.uppercased()]),
+            ])
+        }
+        consent = consent.adding([
+            "modifierExtension": extensions("urn:cairn:untouched", draft.untouched),
+            "status": stamped == nil ? "proposed" : "active",
+            "scope": JSONObject.concept(codes + "consentscope", "patient-privacy"),
+            "category": [JSONObject.concept("http://loinc.org", "59284-0")],
+            "patient": JSONObject.reference(subject),
+        ])
+        consent.add(contentsOf: statements(draft.stated, subject, stamped))
+        return consent.adding(["provision": provision(draft)])
+    }
+
+    private static func extensions(_ url: String, _ codes: [String]) -> [JSONObject] {
+        codes.filter { !$0.isEmpty }.map { JSONObject(["url": url, "valueCode": $0]) }
+    }
+
+    private static func provision(_ draft: ConsentDraft) -> JSONObject {
         var outer = draft.provision
         // PCF has no action: without one, something is permitted to be read.
         if !draft.forbids {
@@ -85,59 +78,33 @@ package enum ConsentDocument {
                 default: outer.operations
                 }
         }
-        writer.beginObject()
-        writer.member("type", draft.forbids ? "deny" : "permit")
-        period(
-            "period", Int64(clamping: draft.fromMs), Int64(clamping: draft.untilMs), to: &writer)
-        write(outer, draft.grantee, forbids: draft.forbids, to: &writer)
-        data(draft.records, draft.contexts, to: &writer)
-        if draft.hasExceptions {
-            let type = draft.forbids ? "permit" : "deny"
-            writer.key("provision")
-            writer.beginArray()
-            for exception in draft.exceptions {
-                writer.beginObject()
-                writer.member("type", type)
-                write(exception, nil, forbids: !draft.forbids, to: &writer)
-                writer.endObject()
-            }
-            if !draft.exceptedRecords.isEmpty || !draft.exceptedContexts.isEmpty {
-                writer.beginObject()
-                writer.member("type", type)
-                data(draft.exceptedRecords, draft.exceptedContexts, to: &writer)
-                writer.endObject()
-            }
-            writer.endArray()
+        let opposite = JSONObject(["type": draft.forbids ? "permit" : "deny"])
+        var exceptions = draft.exceptions.map {
+            terms($0, nil, forbids: !draft.forbids, after: opposite)
         }
-        writer.endObject()
+        let excepted = data(draft.exceptedRecords, draft.exceptedContexts)
+        if !excepted.isEmpty { exceptions.append(opposite.adding(["data": excepted])) }
+        let head = JSONObject([
+            "type": draft.forbids ? "deny" : "permit",
+            "period": period(Int64(clamping: draft.fromMs), Int64(clamping: draft.untilMs)),
+        ])
+        return terms(outer, draft.grantee, forbids: draft.forbids, after: head)
+            .adding(["data": data(draft.records, draft.contexts), "provision": exceptions])
     }
 
-    private static func data(
-        _ records: [String], _ contexts: [String], to writer: inout JSONWriter
-    ) {
-        let all: [(meaning: String, record: String)] =
-            records.map { (meaning: instance, record: $0) }
-            + contexts.map { record in
-                // What is neither is refused when it is read. Left out, it would narrow nothing.
-                (meaning: (RecordContext(reference: record) ?? .visit).rawValue, record: record)
-            }
-        guard !all.isEmpty else { return }
-        writer.key("data")
-        writer.beginArray()
-        for (meaning, record) in all {
-            writer.beginObject()
-            writer.member("meaning", meaning)
-            writer.key("reference")
-            reference(record, to: &writer)
-            writer.endObject()
-        }
-        writer.endArray()
+    private static func data(_ records: [String], _ contexts: [String]) -> [JSONObject] {
+        // What is neither is refused when it is read. Left out, it would narrow nothing.
+        let all =
+            records.map { (instance, $0) }
+            + contexts.map { ((RecordContext(reference: $0) ?? .visit).rawValue, $0) }
+        return all.map { JSONObject(["meaning": $0, "reference": JSONObject.reference($1)]) }
     }
 
-    private static func write(
+    /// Appends who may do what, and for which purposes, to the first members of a provision.
+    private static func terms(
         _ provision: WireTermsProvision, _ member: Identifier?, forbids: Bool,
-        to writer: inout JSONWriter
-    ) {
+        after head: JSONObject
+    ) -> JSONObject {
         var actors: [(Actor, String)] = member.map { [(.member, "\($0)")] } ?? []
         switch provision.whom {
         case .person(let id): actors.append((.person, Hex.encode(id)))
@@ -147,32 +114,25 @@ package enum ConsentDocument {
         case .everyone: actors = []
         case nil: break
         }
-        if !actors.isEmpty {
-            writer.key("actor")
-            writer.beginArray()
-            for (kind, value) in actors {
-                writer.beginObject()
-                writer.key("role")
-                concept(codes + "v3-ParticipationType", "IRCP", to: &writer)
-                writer.key("reference")
-                reference(nil, kind.rawValue, value, to: &writer)
-                writer.endObject()
-            }
-            writer.endArray()
+        let recipient = JSONObject.concept(codes + "v3-ParticipationType", "IRCP")
+        let named = actors.map {
+            JSONObject(["role": recipient, "reference": reference(nil, $0.rawValue, $1)])
         }
-        list("action", provision.operations, to: &writer) { code, writer in
+        let actions = provision.operations.map { code in
             let action = operations.first { $0.operation.rawValue == code }?.code ?? code
-            concept(codes + "consentaction", action, to: &writer)
+            return JSONObject.concept(codes + "consentaction", action)
         }
-        let named = labels(of: provision.sensitivity, forbids: forbids)
-        list("securityLabel", named, to: &writer) { code, writer in
+        let labels = labels(of: provision.sensitivity, forbids: forbids).map { code in
             let system = ["N", "R"].contains(code) ? "v3-Confidentiality" : "v3-ActCode"
-            coding(codes + system, code, to: &writer)
+            return JSONObject.coding(codes + system, code)
         }
-        list("purpose", provision.purposes, to: &writer) { code, writer in
-            coding(codes + "v3-ActReason", code.uppercased(), to: &writer)
+        let purposes = provision.purposes.map {
+            JSONObject.coding(codes + "v3-ActReason", $0.uppercased())
         }
-        period("dataPeriod", provision.dataFromMs, provision.dataUntilMs, to: &writer)
+        return head.adding([
+            "actor": named, "action": actions, "securityLabel": labels, "purpose": purposes,
+            "dataPeriod": period(provision.dataFromMs, provision.dataUntilMs),
+        ])
     }
 
     /// Whatever permits something permits ordinary data. Who has restricted data of no known class
@@ -185,61 +145,16 @@ package enum ConsentDocument {
         return (forbids ? [] : ["N"]) + sensitive
     }
 
-    static func reference(_ record: String, to writer: inout JSONWriter) {
-        writer.beginObject()
-        writer.member("reference", record)
-        writer.endObject()
-    }
-
-    static func reference(
-        _ type: String?, _ system: String, _ value: String, to writer: inout JSONWriter
-    ) {
-        writer.beginObject()
-        if let type { writer.member("type", type) }
-        writer.key("identifier")
-        writer.beginObject()
-        writer.member("system", system)
-        writer.member("value", value)
-        writer.endObject()
-        writer.endObject()
-    }
-
-    private static func list(
-        _ name: String, _ codes: [String], to writer: inout JSONWriter,
-        _ write: (String, inout JSONWriter) -> Void
-    ) {
-        guard !codes.isEmpty else { return }
-        writer.key(name)
-        writer.beginArray()
-        for code in codes { write(code, &writer) }
-        writer.endArray()
-    }
-
-    private static func coding(_ system: String, _ code: String, to writer: inout JSONWriter) {
-        writer.beginObject()
-        writer.member("system", system)
-        writer.member("code", code)
-        writer.endObject()
-    }
-
-    private static func concept(_ system: String, _ code: String, to writer: inout JSONWriter) {
-        writer.beginObject()
-        writer.key("coding")
-        writer.beginArray()
-        coding(system, code, to: &writer)
-        writer.endArray()
-        writer.endObject()
+    /// A logical reference.
+    static func reference(_ type: String?, _ system: String, _ value: String) -> JSONObject {
+        JSONObject(["type": type, "identifier": JSONObject.identifier(system, value)])
     }
 
     /// 0: open.
-    private static func period(
-        _ name: String, _ fromMs: Int64, _ untilMs: Int64, to writer: inout JSONWriter
-    ) {
-        guard fromMs != 0 || untilMs != 0 else { return }
-        writer.key(name)
-        writer.beginObject()
-        if fromMs != 0 { writer.member("start", Instant.format(fromMs)) }
-        if untilMs != 0 { writer.member("end", Instant.format(untilMs)) }
-        writer.endObject()
+    private static func period(_ fromMs: Int64, _ untilMs: Int64) -> JSONObject {
+        JSONObject([
+            "start": fromMs == 0 ? nil : Instant.format(fromMs),
+            "end": untilMs == 0 ? nil : Instant.format(untilMs),
+        ])
     }
 }

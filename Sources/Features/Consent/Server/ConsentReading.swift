@@ -18,8 +18,8 @@ extension ConsentDocument {
     package static func read(
         _ consent: JSONView, named: (String) throws -> Named? = { _ in nil }
     ) throws -> (draft: ConsentDraft, subject: String) {
-        guard consent["resourceType"]?.string == "Consent",
-            let subject = consent["patient"]?["reference"]?.string,
+        guard consent.resourceType == "Consent",
+            let subject = ReferenceView(consent["patient"])?.literal,
             let provision = consent["provision"]
         else {
             throw NodeError(
@@ -158,12 +158,11 @@ extension ConsentDocument {
             if let role = actor["role"], !has(role, "IRCP") {
                 throw problem("actor", "the role must be IRCP (information recipient)")
             }
-            let reference = actor["reference"]
-            let identifier = reference?["identifier"]
-            let found = try reference?["reference"]?.string.flatMap(named)
-            let value = found?.value ?? identifier?["value"]?.string ?? ""
+            let reference = ReferenceView(actor["reference"])
+            let found = try reference?.literal.flatMap(named)
+            let value = found?.value ?? reference?.identifier?.value ?? ""
             let id = Identifier(hex: value)
-            switch (found?.kind ?? identifier?["system"]?.string.flatMap(Actor.init), id) {
+            switch (found?.kind ?? reference?.identifier?.system.flatMap(Actor.init), id) {
             case (.member, let id?) where member == nil: member = id
             case (.person, let id?) where wire.whom == nil: wire.person = id.bytes.field
             case (.team, let id?) where wire.whom == nil: wire.team = id.bytes.field
@@ -189,7 +188,7 @@ extension ConsentDocument {
         var (records, contexts): ([String], [String]) = ([], [])
         for data in try elements(provision, "data") {
             guard let meaning = data["meaning"]?.string,
-                let record = data["reference"]?["reference"]?.string
+                let record = ReferenceView(data["reference"])?.literal
             else { throw problem("data", "each entry needs a meaning and a reference") }
             if meaning == instance {
                 records.append(record)

@@ -30,7 +30,7 @@ struct EraseCommand: AsyncParsableCommand {
                           cairn audit erasure 41.cert --trust genesis.cairn
                         """))
 
-    @OptionGroup package var choice: RecordChoice
+    @OptionGroup var choice: RecordChoice
 
     @Option(help: "The ground for erasure, from the list above.")
     var ground: String
@@ -44,9 +44,7 @@ struct EraseCommand: AsyncParsableCommand {
     @Flag(help: "Only request the erasure; a privacy officer decides.")
     var ask = false
 
-    @OptionGroup package var erasing: Erasing
-
-    init() {}
+    @OptionGroup var erasing: Erasing
 
     func validate() throws {
         guard ErasureGround(rawValue: ground) != nil else {
@@ -65,7 +63,6 @@ struct EraseCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (choice, ground, out, erasing) = (choice, ground, out, erasing)
         let reason = ask ? nil : reason ?? ground
         try await erasing.server.withClient { client, wallet in
             let records = try await choice.records(

@@ -2,6 +2,7 @@ import ArgumentParser
 import CLIKit
 import CairnClient
 import LedgerCore
+import NodeSupport
 
 /// `cairn erasure`
 struct ErasureCommand: ParsableCommand {
@@ -30,13 +31,11 @@ struct ErasureListCommand: AsyncParsableCommand {
         abstract: "List open erasures, legal holds and the retention schedule.",
         discussion: CommandStatus.discussion(examples: "  cairn erasure list"))
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        try await server.show("/api/v1/erasures", output)
+        try await server.show(ErasureRoutes.list.call(), output)
     }
 }
 
@@ -48,15 +47,13 @@ struct ErasureApproveCommand: AsyncParsableCommand {
         discussion: CommandStatus.discussion(
             examples: "  cairn erasure approve 9ac1… --reason checked --out 41.cert"))
 
-    @OptionGroup package var which: ErasureChoice
-    @OptionGroup package var why: ErasureReason
+    @OptionGroup var which: ErasureChoice
+    @OptionGroup var why: ErasureReason
 
     @Option(help: "The file to write the certificate to.")
     var out: String
 
-    @OptionGroup package var erasing: Erasing
-
-    init() {}
+    @OptionGroup var erasing: Erasing
 
     func run() async throws {
         let (id, reason, out, erasing) = (try which.digest(), why.reason, out, erasing)
@@ -76,11 +73,9 @@ struct ErasureRefuseCommand: AsyncParsableCommand {
         discussion: CommandStatus.discussion(
             examples: "  cairn erasure refuse 9ac1… --reason must-be-kept"))
 
-    @OptionGroup package var which: ErasureChoice
-    @OptionGroup package var why: ErasureReason
-    @OptionGroup package var erasing: Erasing
-
-    init() {}
+    @OptionGroup var which: ErasureChoice
+    @OptionGroup var why: ErasureReason
+    @OptionGroup var erasing: Erasing
 
     func run() async throws {
         try await erasing.submit(
@@ -96,11 +91,9 @@ struct ErasureAppealCommand: AsyncParsableCommand {
         discussion: CommandStatus.discussion(
             examples: "  cairn erasure appeal 9ac1… --reason not-needed-any-more"))
 
-    @OptionGroup package var which: ErasureChoice
-    @OptionGroup package var why: ErasureReason
-    @OptionGroup package var erasing: Erasing
-
-    init() {}
+    @OptionGroup var which: ErasureChoice
+    @OptionGroup var why: ErasureReason
+    @OptionGroup var erasing: Erasing
 
     func run() async throws {
         try await erasing.submit(.appeal(which.digest(), reason: why.reason), done: "appealed")
@@ -115,14 +108,12 @@ struct ErasureCertificateCommand: AsyncParsableCommand {
         discussion: CommandStatus.discussion(
             examples: "  cairn erasure certificate 9ac1… --out 41.cert"))
 
-    @OptionGroup package var which: ErasureChoice
+    @OptionGroup var which: ErasureChoice
 
     @Option(help: "The file to write.")
     var out: String
 
-    @OptionGroup package var erasing: Erasing
-
-    init() {}
+    @OptionGroup var erasing: Erasing
 
     func run() async throws {
         let (id, out, erasing) = (try which.digest(), out, erasing)
@@ -144,7 +135,7 @@ struct ErasureCertificateCommand: AsyncParsableCommand {
         try FileWriting.write(certificate, to: out)
         let saved = "\(out): \(certificate.count) bytes"
         do {
-            var outcome = try await ErasureOutcome(fetching: id, client)
+            var outcome = try await client.answer(to: ErasureRoutes.outcome.call("\(id)"))
             try await outcome.saveFollowUps(beside: out, client)
             if !erasing.output.json { Output.line(saved) }
             try outcome.show(erasing.output)

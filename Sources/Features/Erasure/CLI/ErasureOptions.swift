@@ -6,11 +6,9 @@ import LedgerCore
 
 /// What the commands share that erase records, or keep them from it.
 struct Erasing: ParsableArguments {
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     /// Stamps a command of the contract erasure and hands it in; gives the transaction's id.
     func submit(
@@ -35,8 +33,6 @@ struct RecordChoice: ParsableArguments {
 
     @Option(help: "A patient's id; selects all their records.")
     var subject: String?
-
-    init() {}
 
     func validate() throws {
         guard (record == nil) != (subject == nil) else {
@@ -75,8 +71,6 @@ struct ErasureChoice: ParsableArguments {
     @Argument(help: "The id, from `cairn erasure list`.")
     var id: String
 
-    init() {}
-
     func validate() throws { _ = try digest() }
 
     func digest() throws -> Digest {
@@ -91,8 +85,6 @@ struct ErasureChoice: ParsableArguments {
 struct ErasureReason: ParsableArguments {
     @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
     var reason: String
-
-    init() {}
 
     func validate() throws {
         guard Name.isValid(reason) else {

@@ -1,9 +1,8 @@
 import ArgumentParser
 import CLIKit
 import CairnClient
-import FoundationEssentials
-import HTTPTypes
 import LedgerCore
+import NodeSupport
 
 /// `cairn erasure show`
 struct ErasureShowCommand: AsyncParsableCommand {
@@ -12,28 +11,16 @@ struct ErasureShowCommand: AsyncParsableCommand {
         abstract: "Show who has signed for an erasure, and what remains with whom.",
         discussion: CommandStatus.discussion(examples: "  cairn erasure show 9ac1…"))
 
-    @OptionGroup package var which: ErasureChoice
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var which: ErasureChoice
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let (id, output) = (try which.digest(), output)
-        try await server.withClient { client, _ in
-            try await ErasureOutcome(fetching: id, client).show(output)
-        }
+        try await server.show(ErasureRoutes.outcome.call("\(which.digest())"), output) { $0.lines }
     }
 }
 
 extension ErasureOutcome {
-    init(fetching id: Digest, _ client: CairnHTTPClient) async throws {
-        let answer = try await client.send(ClientRequest(.get, "/api/v1/erasures/\(id)/outcome"))
-        do { self = try JSONDecoder().decode(Self.self, from: Data(answer.body)) } catch {
-            throw ClientError.unexpected(what: "the body is not the outcome of an erasure")
-        }
-    }
-
     /// Saves the certificates of follow-ups beside the erasure's own. One that cannot be had now
     /// is noted on standard error.
     mutating func saveFollowUps(beside out: String, _ client: CairnHTTPClient) async throws {

@@ -19,11 +19,9 @@ struct ErasureHoldCommand: AsyncParsableCommand {
                           cairn erasure hold --subject 41 --reason lawsuit
                         """))
 
-    @OptionGroup package var choice: RecordChoice
-    @OptionGroup package var why: ErasureReason
-    @OptionGroup package var erasing: Erasing
-
-    init() {}
+    @OptionGroup var choice: RecordChoice
+    @OptionGroup var why: ErasureReason
+    @OptionGroup var erasing: Erasing
 
     func run() async throws {
         let (choice, reason, erasing) = (choice, why.reason, erasing)
@@ -46,11 +44,9 @@ struct ErasureLiftCommand: AsyncParsableCommand {
         discussion: CommandStatus.discussion(
             examples: "  cairn erasure lift 07be… --reason case-closed"))
 
-    @OptionGroup package var which: ErasureChoice
-    @OptionGroup package var why: ErasureReason
-    @OptionGroup package var erasing: Erasing
-
-    init() {}
+    @OptionGroup var which: ErasureChoice
+    @OptionGroup var why: ErasureReason
+    @OptionGroup var erasing: Erasing
 
     func run() async throws {
         try await erasing.submit(.lift(which.digest(), reason: why.reason), done: "lifted")
@@ -77,9 +73,7 @@ struct ErasureRetentionCommand: AsyncParsableCommand {
     @Argument(help: "The file with the rules.")
     var file: String
 
-    @OptionGroup package var erasing: Erasing
-
-    init() {}
+    @OptionGroup var erasing: Erasing
 
     func run() async throws {
         let text = String(

@@ -112,7 +112,7 @@ extension Records {
         else { return nil }
         let stored = try await open(patient)
         guard stored.sidecar.form == .fhirJSON else { return nil }
-        let day = try JSONDocument(parsing: try stored.served()).root[name]?.string
+        let day = try stored.parsed()[name]?.string
         // What is known as a year only counts from its end.
         return day.flatMap { FHIRTime.range($0)?.highMs }
     }

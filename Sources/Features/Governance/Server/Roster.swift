@@ -1,3 +1,4 @@
+import CivilTime
 import FeatureKit
 import LedgerCore
 
@@ -5,7 +6,7 @@ import LedgerCore
 final class Roster: Sendable {
     static let declaration = StoreDeclaration("roster")
     /// An invitation or a key request lasts a week, which covers a holiday.
-    static let waitingMs: UInt64 = 7 * 86_400_000
+    static let waitingMs = Duration.days(7).ms
 
     struct Entry: Codable, Equatable {
         /// For somebody without a Practitioner record, which administrators cannot write.

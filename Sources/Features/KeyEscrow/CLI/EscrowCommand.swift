@@ -62,9 +62,7 @@ struct EscrowSetCommand: AsyncParsableCommand {
     )
     var emergencySets = false
 
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         for text in holder where ServerAddress(text)?.scheme != "https" {
@@ -94,9 +92,7 @@ struct EscrowStatusCommand: AsyncParsableCommand {
     @Option(help: "The node's data directory.")
     var data = "./data"
 
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let files = EscrowFiles(.ofNode(data))
@@ -115,9 +111,7 @@ struct EscrowEndCommand: AsyncParsableCommand {
     @Option(help: "The node's data directory.")
     var data = "./data"
 
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let files = EscrowFiles(.ofNode(data))
@@ -135,27 +129,17 @@ enum EscrowOutput {
         _ state: WireEscrowState?, sets: WireSetsState? = nil, _ output: OutputOptions
     ) {
         guard output.json else { return (lines(state) + lines(sets)).forEach(Output.line) }
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key("createdMs")
-        writer.integer(Int(clamping: state?.createdMs ?? 0))
-        writer.key("threshold")
-        writer.integer(Int(state?.threshold ?? 0))
-        writer.member("problem", state?.problem ?? "")
-        writer.key("emergencySetsMs")
-        writer.integer(Int(clamping: sets?.asOfMs ?? 0))
-        writer.key("holders")
-        writer.beginArray()
-        for holder in state?.holders ?? [] {
-            writer.beginObject()
-            writer.member("url", holder.url)
-            writer.member("standing", standing(holder))
-            writer.member("problem", holder.problem)
-            writer.endObject()
+        let holders = (state?.holders ?? []).map {
+            JSONObject([
+                "url": $0.url, "standing": standing($0), "problem": JSONValue.keeping($0.problem),
+            ])
         }
-        writer.endArray()
-        writer.endObject()
-        Output.json(writer.bytes)
+        let result = JSONObject([
+            "createdMs": state?.createdMs ?? UInt64(0), "threshold": Int(state?.threshold ?? 0),
+            "problem": JSONValue.keeping(state?.problem ?? ""),
+            "emergencySetsMs": sets?.asOfMs ?? UInt64(0), "holders": JSONValue.keeping(holders),
+        ])
+        Output.json(result.bytes)
     }
 
     private static func lines(_ state: WireEscrowState?) -> [String] {

@@ -33,9 +33,7 @@ struct EscrowRecoverCommand: AsyncParsableCommand {
     @Option(help: "The https address of a holder's node that has moved; repeat for each.")
     var holder: [String] = []
 
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         for text in holder where ServerAddress(text)?.scheme != "https" {

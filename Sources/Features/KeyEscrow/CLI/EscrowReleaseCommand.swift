@@ -36,9 +36,7 @@ struct EscrowReleaseCommand: AsyncParsableCommand {
     @Flag(help: "Do not ask for confirmation that the key was compared.")
     var yes = false
 
-    @OptionGroup package var change: PeopleChange
-
-    init() {}
+    @OptionGroup var change: PeopleChange
 
     func validate() throws {
         guard Identifier(hex: member) != nil, Digest(hex: key) != nil else {
@@ -48,7 +46,6 @@ struct EscrowReleaseCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (member, key, change, withdraw) = (member, key, change, withdraw)
         guard let owner = Identifier(hex: member) else { return }
         if !withdraw, !yes {
             Output.error(

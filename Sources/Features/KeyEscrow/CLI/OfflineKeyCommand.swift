@@ -35,9 +35,7 @@ struct OfflineKeyCreateCommand: AsyncParsableCommand {
     @Option(name: .customLong("public"), help: "The file for the public key.")
     var publicFile: String
 
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let key = try OfflineKey.generate()

@@ -9,12 +9,12 @@ import Replication
 
 /// The network as this node sees it: the response of `GET /api/v1/network/status`, and the source
 /// of the page's sections.
-struct NetworkReport: Encodable, Sendable {
+struct NetworkReport: Codable, Sendable {
     let ordering: OrderingHealth
     let finality: FinalityHealth
     let nodes: [Node]
 
-    struct Node: Encodable, Sendable {
+    struct Node: Codable, Sendable {
         let node: String
         let member: String
         /// The member's.
@@ -25,7 +25,7 @@ struct NetworkReport: Encodable, Sendable {
         let status: NodeStatus?
     }
 
-    enum State: String, Encodable, Sendable { case local = "self", up, silent }
+    enum State: String, Codable, CaseIterable, Sendable { case local = "self", up, silent }
 
     init(_ node: CairnNode) throws {
         let members = try node.peers.members()
@@ -53,7 +53,7 @@ struct NetworkReport: Encodable, Sendable {
 }
 
 /// Who orders, and whether this node can write through it.
-struct OrderingHealth: Encodable, Sendable {
+struct OrderingHealth: Codable, Sendable {
     /// `local` or `etcd`.
     let kind: String
     let state: State
@@ -62,9 +62,11 @@ struct OrderingHealth: Encodable, Sendable {
     let problems: [String]
     let etcd: Cluster?
 
-    enum State: String, Encodable, Sendable { case healthy, unavailable, recovering, halted }
+    enum State: String, Codable, CaseIterable, Sendable {
+        case healthy, unavailable, recovering, halted
+    }
 
-    struct Cluster: Encodable, Sendable {
+    struct Cluster: Codable, Sendable {
         /// The one in use.
         let endpoint: String?
         let endpoints: [String]
@@ -115,7 +117,7 @@ struct OrderingHealth: Encodable, Sendable {
 }
 
 /// How many members make a block final, and how far that has come.
-struct FinalityHealth: Encodable, Sendable {
+struct FinalityHealth: Codable, Sendable {
     /// `majority` or `two-thirds`.
     let quorum: String
     let required: Int

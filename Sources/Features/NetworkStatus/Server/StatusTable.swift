@@ -1,3 +1,4 @@
+import CivilTime
 import LedgerCore
 
 /// The newest status of each other node.
@@ -39,7 +40,7 @@ struct StatusTable: Sendable {
         Set(wanted).compactMap { name in
             guard let entry = Identifier(hex: name).flatMap({ entries[$0] }), !entry.isRelayed
             else { return nil }
-            let ageMs = UInt32(clamping: Int((now - entry.heard) / .milliseconds(1)))
+            let ageMs = UInt32(clamping: (now - entry.heard).wholeMilliseconds)
             return StatusMessage.Relayed(node: name, ageMs: ageMs, status: entry.status)
         }
     }

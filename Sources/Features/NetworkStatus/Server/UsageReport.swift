@@ -3,7 +3,7 @@ import LedgerRuntime
 import NodeSupport
 
 /// The response of `GET /api/v1/network/usage`.
-struct UsageReport: Encodable, Sendable {
+struct UsageReport: Codable, Sendable {
     /// Above 0 where the node began from a snapshot and lacks the blocks before.
     let firstBlock: UInt64
     let throughBlock: UInt64
@@ -13,7 +13,7 @@ struct UsageReport: Encodable, Sendable {
     /// Over all months shown.
     let totals: [Row]
 
-    struct Row: Encodable, Sendable {
+    struct Row: Codable, Sendable {
         let month: String?
         let member: String
         let name: String

@@ -3,9 +3,9 @@ package import CLIKit
 import CairnClient
 import Contracts
 import FHIR
-import FoundationEssentials
 import Identity
 import LedgerCore
+import NodeSupport
 
 extension PortalFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
@@ -57,11 +57,9 @@ struct PortalKeyCommand: AsyncParsableCommand {
     @Flag(help: "Encrypt that wallet with a passphrase.")
     var passphrase = false
 
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         if let person { _ = try PeopleChange.person(person) }
@@ -109,14 +107,12 @@ struct PortalConnectCommand: AsyncParsableCommand {
     @Option(help: "The patient's id here, for guardians. (default: yourself, or your only ward)")
     var patient: String?
 
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     /// How long the first records may take to arrive, and how often that is checked.
     private static let patience = (total: Duration.seconds(30), step: Duration.milliseconds(100))
-
-    init() {}
 
     func run() async throws {
         try await server.withClient { client, wallet in
@@ -136,8 +132,7 @@ struct PortalConnectCommand: AsyncParsableCommand {
     }
 
     private func account(_ client: CairnHTTPClient) async throws -> AccountList.Patient {
-        let all = try await decode(AccountList.self, client, ClientRequest(.get, "/api/v1/portal"))
-            .patients
+        let all = try await client.answer(to: AccountList.route.call()).patients
         let found = all.first { one in
             patient.map { $0 == one.id } ?? (!one.isWard || all.count == 1)
         }
@@ -157,8 +152,9 @@ struct PortalConnectCommand: AsyncParsableCommand {
     ) async throws {
         let challenge = PortalCall.challenge(custodian: member, homePerson: wallet.person)
         let proof = try wallet.key(at: member).stamp(intent: challenge, purpose: .author)
-        let target = "/api/v1/portal/\(RequestTarget.segment(patient))/connections?member=\(member)"
-        let task = try await decode(SigningTask.self, client, post(Wire.encode(proof.wire), target))
+        var call = try SigningTask.connecting.call(patient, query: ["member": "\(member)"])
+        call.request = post(Wire.encode(proof.wire), call.request.target)
+        let task = try await client.answer(to: call)
         let derived = try wallet.derived(for: member, person: task.signer.person)
         for command in task.commands {
             let basis = try Wire.decode(
@@ -183,15 +179,5 @@ struct PortalConnectCommand: AsyncParsableCommand {
         ClientRequest(
             .post, target, headers: [("Content-Type", "application/x-protobuf")],
             body: .bytes(body, digest: nil))
-    }
-
-    private func decode<Answer: Decodable>(
-        _ type: Answer.Type, _ client: CairnHTTPClient, _ request: ClientRequest
-    ) async throws -> Answer {
-        let body = Data(try await client.send(request).body)
-        guard let answer = try? JSONDecoder().decode(type, from: body) else {
-            throw ClientError.unexpected(what: "it is not the expected JSON")
-        }
-        return answer
     }
 }

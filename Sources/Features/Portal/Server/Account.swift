@@ -1,10 +1,9 @@
 import AccessPolicy
 import Consent
-import ConsoleKit
 import Contracts
+import Directory
 import FHIR
 import FeatureKit
-import HTTPKit
 import Identity
 import LedgerCore
 import LedgerRuntime
@@ -34,9 +33,14 @@ struct Connection: Sendable {
     let person: Identifier
 }
 
-extension Handlers {
+/// Finds accounts, and what belongs to them, for the home member's pages and for the custodian.
+struct Accounts {
+    let node: CairnNode
+
+    private var records: Records { node.records }
+
     /// The caller's own Patients, then their wards'.
-    func accounts(of caller: Caller) throws -> [Account] {
+    func all(of caller: Caller) throws -> [Account] {
         let own = try node.access.own(caller)
         guard !own.isEmpty else { return [] }
         let selves = caller.holds(.patient) ? try records.patients(ofPerson: caller.person) : []
@@ -51,17 +55,6 @@ extension Handlers {
         }
     }
 
-    /// The account in a call's path; anybody else's is not found.
-    func account(_ call: Call) throws -> Account {
-        let id = try call.resourceID(0)
-        let row = try reader(call).named(id, type: "Patient")
-        let all = try accounts(of: call.requireCaller())
-        guard let account = all.first(where: { $0.row.record == row.record }) else {
-            throw try records.state.missing("Patient", id)
-        }
-        return account
-    }
-
     /// An account's connections that are in force, by the name of their member.
     func connections(of account: Account) throws -> [Connection] {
         let (shares, keystore) = (node.access.shares, records.vault.keystore)
@@ -70,7 +63,7 @@ extension Handlers {
             return try keystore.terms(terms)?.terms.madeMs
         }
         return try named.keys.compactMap { id in
-            guard let share = shares.share(id), !share.isOver(atMs: clock()),
+            guard let share = shares.share(id), !share.isOver(atMs: node.access.clock()),
                 try keystore.shareTerms(share.terms)?.connects(account.subject) == true,
                 let member = Identifier(share.custodian), let person = Identifier(share.opener)
             else { return nil }
@@ -86,15 +79,15 @@ extension Handlers {
     /// How a ward is recognised at another member.
     func ward(_ row: VersionRow) async throws -> PortalCall.Ward {
         let stored = try await records.open(row, isDecided: true, room: nil)
-        let patient = try JSONDocument(parsing: stored.served()).root
-        let name = patient["name"]?.first
-        let given = name?["given"]?.elements.compactMap(\.string) ?? []
+        let patient = try stored.parsed()
+        let name = patient.names.first
+        let given = name?.given ?? []
         return PortalCall.Ward(
             birthDate: patient["birthDate"]?.string ?? "",
-            familyName: name?["family"]?.string?.lowercased() ?? "",
+            familyName: name?.family?.lowercased() ?? "",
             givenNames: given.joined(separator: " ").lowercased().split(separator: " ")
                 .map(String.init),
-            birthOrder: patient["multipleBirthInteger"]?.numberText.flatMap { Int($0) })
+            birthOrder: patient["multipleBirthInteger"]?.integer)
     }
 
     /// The caller's ward with this description. Both members ask, since either may have only one of
@@ -103,7 +96,7 @@ extension Handlers {
     /// - Throws: `NodeError.conflict` if another of their wards could be meant.
     func account(of caller: Caller, ward wanted: PortalCall.Ward) async throws -> Account? {
         var similar: [(account: Account, ward: PortalCall.Ward)] = []
-        for account in try accounts(of: caller) where account.isWard {
+        for account in try all(of: caller) where account.isWard {
             let ward = try await ward(account.row)
             if ward.resembles(wanted) { similar.append((account, ward)) }
         }
@@ -114,5 +107,23 @@ extension Handlers {
                 hint: "ask both members to record all given names, birth date and birth order")
         }
         return similar.first { $0.ward == wanted }?.account
+    }
+
+    /// People and care teams that rules are chosen from and named by.
+    static let choicesMax = 500
+
+    /// The consents and objections that are in force for a local patient, as sentences.
+    func rules(of account: Account, _ reader: RecordReader) async throws -> [PortalCall.Rule] {
+        let known = try await node.access.consents.all(
+            of: account.row.fhirID, for: account.person, as: reader)
+        guard !known.isEmpty else { return [] }
+        let members = try node.peers.members()
+        let choices = try await node.access.careDirectory.choices(atMost: Self.choicesMax)
+        return known.map {
+            PortalCall.Rule(
+                id: "\($0.id)",
+                sentence: ConsentWords.sentence($0.draft, members, choices)
+                    + ConsentWords.speaker($0))
+        }
     }
 }

@@ -4,7 +4,6 @@ import AuditReports
 import CairnClient
 import Consent
 import Contracts
-import Directory
 import FHIR
 import FeatureKit
 import FoundationEssentials
@@ -36,11 +35,11 @@ final class CustodianService: MemberCallHandler, ClosableService {
         guard let handlers = handlers.withLock({ $0 }) else {
             throw NodeError(.unavailable, "the other member's node is starting")
         }
-        let custodian = Custodian(handlers: handlers, home: call.member)
+        let custodian = Custodian(node: handlers.node, home: call.member)
         return switch name {
         case .connect: try await custodian.connect(call.question())
         case .rules: try await custodian.rules(call.question())
-        case .accessLog: try await custodian.accessLog(call.question())
+        case .accessLog: try await custodian.accessLog(call.question(), handlers)
         case .prepare: try await custodian.prepare(call.question())
         case .submit: try await custodian.submit(call.question())
         case .request, .sharedRequest: nil
@@ -50,11 +49,11 @@ final class CustodianService: MemberCallHandler, ClosableService {
 
 /// This member, answering one call.
 private struct Custodian {
-    let handlers: Handlers
+    let node: CairnNode
     /// The member that asks.
     let home: Identifier
 
-    private var node: CairnNode { handlers.node }
+    private var accounts: Accounts { Accounts(node: node) }
     private var access: AccessControl { node.access }
 
     /// What a connection opens.
@@ -68,12 +67,12 @@ private struct Custodian {
 
     private func grant(_ connection: String) throws -> Grant {
         guard let id = Digest(hex: connection), let basis = try access.state.basis(id),
-            !basis.isOver(atMs: handlers.clock()), basis.opened.fromMs <= handlers.clock(),
+            !basis.isOver(atMs: access.clock()), basis.opened.fromMs <= access.clock(),
             Identifier(basis.custodian) == access.member, Identifier(basis.opened.grantee) == home,
             let terms = try access.consents.keystore.shareTerms(basis.opened.terms),
             terms.portalToken != nil, let person = Identifier(basis.opener),
             let reader = try access.listener(person, .patrqt),
-            let account = try handlers.accounts(of: reader.request.caller)
+            let account = try accounts.all(of: reader.request.caller)
                 .first(where: { $0.row.record == Identifier(terms.patient) })
         else {
             throw NodeError(
@@ -86,15 +85,16 @@ private struct Custodian {
 
     func rules(_ connection: String) async throws -> [PortalCall.Rule] {
         let grant = try grant(connection)
-        let rules = try await handlers.rules(of: grant.account, grant.reader)
+        let rules = try await accounts.rules(of: grant.account, grant.reader)
         try await grant.reader.trail.settle(grant.reader.request)
         return rules.filter { $0.id != connection }
     }
 
-    func accessLog(_ connection: String) async throws -> PortalCall.Accesses {
+    func accessLog(_ connection: String, _ handlers: Handlers) async throws -> PortalCall.Accesses {
         let grant = try grant(connection)
-        return try await handlers.accesses(
-            of: grant.account, for: grant.reader.request, alias: grant.alias, connection: grant.id)
+        return try await PortalCall.Accesses(
+            of: grant.account, for: grant.reader.request, alias: grant.alias, connection: grant.id,
+            handlers)
     }
 
     func prepare(_ drafting: PortalCall.Drafting) async throws -> PortalCall.Prepared {
@@ -135,7 +135,7 @@ private struct Custodian {
         try access.requireRoom(forQuestionOf: caller)
         let draft = PortalConsent.draft(home: home, person: question.person, token: token)
         var commands: [String] = []
-        for account in try await accounts(of: caller, ward: question.ward) {
+        for account in try await connectable(of: caller, ward: question.ward) {
             let known = try await access.consents.all(of: account.row.fhirID, for: caller.person)
             if known.contains(where: { $0.draft.portalToken == token }) { continue }
             commands.append(try await command(draft, account))
@@ -143,12 +143,12 @@ private struct Custodian {
         return PortalCall.Prepared(person: caller.person, commands: commands)
     }
 
-    private func accounts(of caller: Caller, ward: PortalCall.Ward?) async throws -> [Account] {
+    private func connectable(of caller: Caller, ward: PortalCall.Ward?) async throws -> [Account] {
         let found =
             if let ward {
-                [try await handlers.account(of: caller, ward: ward)].compactMap(\.self)
+                [try await accounts.account(of: caller, ward: ward)].compactMap(\.self)
             } else {
-                try handlers.accounts(of: caller).filter { !$0.isWard }
+                try accounts.all(of: caller).filter { !$0.isWard }
             }
         guard !found.isEmpty else {
             throw NodeError(
@@ -195,25 +195,5 @@ private struct Custodian {
             }
         }
         return "\(act.id)"
-    }
-}
-
-extension Handlers {
-    /// People and care teams that rules are chosen from and named by.
-    static let choicesMax = 500
-
-    /// The consents and objections that are in force for a local patient, as sentences.
-    func rules(of account: Account, _ reader: RecordReader) async throws -> [PortalCall.Rule] {
-        let known = try await node.access.consents.all(
-            of: account.row.fhirID, for: account.person, as: reader)
-        guard !known.isEmpty else { return [] }
-        let members = try node.peers.members()
-        let choices = try await node.access.careDirectory.choices(atMost: Handlers.choicesMax)
-        return known.map {
-            PortalCall.Rule(
-                id: "\($0.id)",
-                sentence: ConsentWords.sentence($0.draft, members, choices)
-                    + ConsentWords.speaker($0))
-        }
     }
 }

@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import CivilTime
 import Consent
 import Contracts
 import FeatureKit
@@ -40,7 +41,7 @@ final class RecordsRequests: Sendable {
     /// Of one member, so that it fills neither the disk nor, for long, the inboxes.
     private static let keptMax = 2_000
     /// Between two looks for expired requests, which share an erasure.
-    private static let sweepPause = Duration.seconds(3_600)
+    private static let sweepPause = Duration.hours(1)
 
     init(_ context: NodeContext) throws {
         (access, store) = (context.access, PatientRecordStore(context))
@@ -72,7 +73,7 @@ final class RecordsRequests: Sendable {
     }
 
     func isExpired(_ kept: Kept) -> Bool {
-        kept.askedMs + RecordsRequests.lifetimeDays * 86_400_000 < access.clock()
+        kept.askedMs + Duration.days(RecordsRequests.lifetimeDays).ms < access.clock()
     }
 
     func otherMember(of request: RecordsRequest) -> Identifier {

@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import FeatureKit
 import LedgerCore
@@ -14,7 +15,7 @@ final class EmergencyPeople: BlockObserver {
     private let untilMs = Mutex<[Identifier: UInt64]>([:])
 
     /// As long as a break-glass access.
-    private static let lastsMs: UInt64 = 86_400_000
+    private static let lastsMs = Duration.days(1).ms
 
     init(_ reader: LedgerReader, _ identity: NodeIdentity, clock: @escaping @Sendable () -> UInt64)
     {

@@ -5,6 +5,7 @@ import Contracts
 import FHIR
 import Identity
 import LedgerCore
+import NodeSupport
 
 /// `cairn share`
 struct ShareCommand: ParsableCommand {
@@ -54,11 +55,9 @@ struct ShareOpenCommand: AsyncParsableCommand {
     @Option(help: "The purpose: \(SharePurpose.allCases.map(\.rawValue).joined(separator: ", ")).")
     var purpose = SharePurpose.treat.rawValue
 
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard SharePurpose(rawValue: purpose) != nil else {
@@ -103,13 +102,11 @@ struct ShareListCommand: AsyncParsableCommand {
         abstract: "List this member's outgoing and incoming shares.",
         discussion: CommandStatus.discussion(examples: "  cairn share list"))
 
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        try await server.show("/api/v1/shares", output)
+        try await server.show(ShareRoutes.list.call(), output)
     }
 }
 
@@ -130,11 +127,9 @@ struct ShareEndCommand: AsyncParsableCommand {
     @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
     var reason = "withdrawn"
 
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    init() {}
+    @OptionGroup var channel: ChannelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard Digest(hex: id) != nil else {

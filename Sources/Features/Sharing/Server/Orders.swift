@@ -1,4 +1,5 @@
 import AccessPolicy
+import CivilTime
 import Contracts
 import Erasure
 import FHIR
@@ -30,11 +31,11 @@ final class Orders: Sendable {
 
     /// After a start, what was written so long before the last block is looked at; and so long
     /// results may come after their report.
-    static let lookBackMs: UInt64 = 24 * 3_600_000
+    static let lookBackMs = Duration.days(1).ms
     /// Writes may become visible so much later than their time says.
-    private static let overlapMs: UInt64 = 60_000
+    private static let overlapMs = Duration.minutes(1).ms
     /// Results may come so long after an order is due: some cultures grow for months.
-    private static let resultsMs: UInt64 = 180 * 24 * 3_600_000
+    private static let resultsMs = Duration.days(180).ms
     /// Of orders that nobody is to carry out.
     private static let void: Set<String> = [
         "cancelled", "draft", "entered-in-error", "revoked", "stopped",
@@ -185,7 +186,7 @@ final class Orders: Sendable {
         to order: JSONView, _ found: FoundRecord
     ) async throws -> [Identifier] {
         let texts = Orders.attaching.flatMap { element in
-            order[element]?.elementsOrSelf.compactMap { $0["reference"]?.string } ?? []
+            order.references(element).compactMap(\.literal)
         }
         guard !texts.isEmpty,
             let author = try access.listener(try await sidecar(found.row).author, .treat)
@@ -269,11 +270,8 @@ final class Orders: Sendable {
     ) async throws -> (here: [Identifier], missing: [String]) {
         var (here, missing) = ([Identifier](), [String]())
         guard report.row.type == "DiagnosticReport" else { return (here, missing) }
-        let named = try await resource(report.row)["result"]?.elements.compactMap {
-            $0["reference"]?.string
-        }
-        for text in named ?? [] {
-            guard case .relative("Observation", let id, _) = ReferenceTarget(text) else { continue }
+        let results = try await resource(report.row).references("result")
+        for id in results.compactMap({ $0.id(ofType: "Observation") }) {
             guard let found = try records.index.found(type: "Observation", fhirID: id) else {
                 missing.append(id)
                 continue

@@ -1,4 +1,5 @@
 import AccessPolicy
+import CivilTime
 import Consent
 import Contracts
 import Erasure
@@ -43,7 +44,7 @@ final class Relationships: Sendable {
     private let startMs: Int64
 
     /// Who is in a care team, and how long a treatment counts, changes without news of a patient.
-    private static let dayMs: UInt64 = 24 * 3_600_000
+    private static let recheckMs = Duration.days(1).ms
 
     init(
         _ access: AccessControl, _ eraser: Eraser, _ bases: RecordBases,
@@ -153,7 +154,7 @@ final class Relationships: Sendable {
             try await open(patient.record, to: party, since: ground.records)
         }
         guard let endMs = treating.values.map(\.untilMs).min() else { return nil }
-        return min(endMs + 1, now + Relationships.dayMs)
+        return min(endMs + 1, now + Relationships.recheckMs)
     }
 
     private func open(

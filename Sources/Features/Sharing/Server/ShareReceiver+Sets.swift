@@ -54,11 +54,11 @@ extension ShareReceiver {
 extension WireWantedPatient {
     /// Whether a Patient is who is wanted.
     fileprivate func isMet(by patient: JSONView) -> Bool {
-        let isNamed = patient["identifier"]?.elements.contains { identifier in
-            values.contains { $0 == identifier["value"]?.string }
-                && (system.isEmpty || identifier["system"]?.string == system)
+        let isNamed = patient.identifiers.contains { identifier in
+            values.contains { $0 == identifier.value }
+                && (system.isEmpty || identifier.system == system)
         }
         let isBorn = birthDate.isEmpty || patient["birthDate"]?.string == birthDate
-        return isNamed == true && isBorn
+        return isNamed && isBorn
     }
 }

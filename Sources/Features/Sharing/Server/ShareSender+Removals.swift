@@ -14,10 +14,9 @@ extension ShareSender {
         // For a study or document that was moved by an update, this is the only sign.
         var files =
             found.row.isImportNote ? try await records.files(of: [found.row], all: true) : []
-        for entity in provenance["entity"]?.elements.map({ $0 }) ?? [] {
+        for entity in provenance.items("entity") {
             guard entity["role"]?.string == "removal",
-                case .relative(let type, let id, _) = ReferenceTarget(
-                    entity["what"]?["reference"]?.string ?? ""),
+                case .relative(let type, let id, _) = entity.reference("what")?.target,
                 let row = try records.index.current(type: type, fhirID: id),
                 try records.index.subject(of: row.record) != patient
             else { continue }

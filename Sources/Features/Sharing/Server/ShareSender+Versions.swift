@@ -322,8 +322,8 @@ extension ShareSender {
         guard OrderMark.isOrder(stored.sidecar.type), stored.sidecar.form == .fhirJSON else {
             return nil
         }
-        let order = try JSONDocument(parsing: try stored.served()).root
-        return try order["requester"]?["reference"]?.string.flatMap {
+        let order = try stored.parsed()
+        return try order.reference("requester")?.literal.flatMap {
             try records.index.people(behind: $0).first
         }
     }

@@ -1,5 +1,6 @@
 package import AccessAudit
 import AccessPolicy
+import CivilTime
 import ConsoleKit
 import Contracts
 import Directory
@@ -33,13 +34,13 @@ package struct AccessEntry: Codable, Sendable {
     package static let typesMax = 3
 }
 
-extension Handlers {
+extension AccessEntry {
     private struct AccessGroup: Hashable {
         let person: Identifier?
         let roles: [String]
         let member, purpose: String
         let isRefusal, isEmergency: Bool
-        let day: Int64
+        let day: Int
     }
 
     /// Audit events that are summarised, the newest.
@@ -51,35 +52,37 @@ extension Handlers {
     /// - Parameters:
     ///   - alias: the caller's person at another member, whose reads are left out as well.
     ///   - connection: the consent under which the caller reads there.
-    package func accessEntries(
-        of patient: String, for request: AccessRequest, alias: Identifier? = nil,
-        connection: Digest? = nil
+    package static func all(
+        of patient: String, for request: AccessRequest, alias: Identifier?, connection: Digest?,
+        _ handlers: Handlers
     ) async throws -> [AccessEntry] {
-        var seen = try await trace(request, of: patient, .listing)
+        let (node, records) = (handlers.node, handlers.node.records)
+        var seen = try await AccessTrace(request, of: patient, .listing, node)
         // The home member must not learn them.
         if connection != nil { seen.recipients = [:] }
         let trace = seen
         let selves = [request.caller.person, alias].compactMap { $0?.bytes.field }
         let found = try await node.searchReceipts(
-            of: trace.subject, newest: Handlers.eventsSummarised, before: nil
+            of: trace.subject, newest: eventsSummarised, before: nil
         ) { receipt in
             let isHandOver = !receipt.hasTold && receipt.basis == connection?.bytes.field
             let isOthers = !selves.contains(receipt.person) || trace.recipient(of: receipt) != nil
-            return try isOthers && !isHandOver && !isWithheld(receipt, trace)
+            return try isOthers && !isHandOver && !trace.withholds(receipt)
         }
         let home = try node.engine.state.member(node.identity.member)?.description_p.name ?? ""
         var entries: [AccessGroup: AccessEntry] = [:]
         for receipt in found.receipts {
             let atMs = Int64(clamping: receipt.readMs)
             let recipient = trace.recipient(of: receipt)
-            let roles = try unit(of: receipt, trace).map { [$0] } ?? receipt.roles
+            let roles = try trace.unit(of: receipt).map { [$0] } ?? receipt.roles
             let isNamed = trace.readers == .name && recipient == nil
             let group = AccessGroup(
                 person: isNamed ? Identifier(receipt.person) : nil,
                 roles: recipient == nil ? roles : [],
-                member: try recipient ?? place(of: receipt) ?? home, purpose: receipt.purpose,
+                member: try trace.place(of: receipt) ?? home, purpose: receipt.purpose,
                 isRefusal: receipt.kind == AccessNote.Kind.refusal.rawValue,
-                isEmergency: receipt.rule == AccessStep.emergency.rawValue, day: atMs / 86_400_000)
+                isEmergency: receipt.rule == AccessStep.emergency.rawValue,
+                day: CivilDate.dayNumber(ms: atMs))
             var entry =
                 entries[group]
                 ?? AccessEntry(
@@ -87,7 +90,7 @@ extension Handlers {
                     isEmergency: group.isEmergency, lastMs: atMs)
             if entries[group] == nil, let person = group.person {
                 entry.name =
-                    try await name(of: person, isOwn: false)
+                    try await handlers.name(of: person, isOwn: false)
                     ?? node.access.listings.name(of: person)
             }
             entry.kinds.insert(receipt.use)

@@ -10,24 +10,24 @@ import Identity
 import LedgerCore
 
 /// GET /patients/{id}/access: who looked, for the patient.
-extension Handlers {
+extension AccessLogHandler {
     /// Receipts that the page speaks of, the newest.
     private static let receiptsShown = 1_000
 
-    func patientAccess(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
+    func patientAccess() async throws -> Response {
+        try requireNoQuery()
         let patient = try call.resourceID(0)
-        let trace = try await trace(call, of: patient, .listing)
+        let trace = try await trace(of: patient, .listing)
         let found = try node.access.log.receipts(
-            of: trace.subject, newest: Handlers.receiptsShown)
+            of: trace.subject, newest: Self.receiptsShown)
         var lookers = [Looker]()
         var later = 0
         for receipt in found.receipts {
-            if try isWithheld(receipt, trace) {
+            if try trace.withholds(receipt) {
                 later += 1
                 continue
             }
-            let unit = try unit(of: receipt, trace)
+            let unit = try trace.unit(of: receipt)
             let roles = (unit.map { [$0] } ?? receipt.roles)
                 .map { $0.replacing("-", with: " ") }.joined(separator: ", ")
             let recipient = trace.recipient(of: receipt)
@@ -35,7 +35,7 @@ extension Handlers {
             let looker = Looker(
                 person: isNamed ? Identifier(receipt.person) : nil,
                 roles: recipient == nil ? roles : "",
-                member: try recipient ?? self.place(of: receipt),
+                member: try trace.place(of: receipt),
                 lastMs: Int64(clamping: receipt.readMs))
             let place = lookers.firstIndex(where: looker.isSame) ?? lookers.count
             if place == lookers.count { lookers.append(looker) }
@@ -45,12 +45,12 @@ extension Handlers {
                 lookers[place].usedBreakGlass = true
             }
         }
-        let names = try await names(of: lookers.compactMap(\.person), for: call)
+        let names = try await names(of: lookers.compactMap(\.person))
         for place in lookers.indices {
             guard let person = lookers[place].person else { continue }
             lookers[place].name = names[person] ?? "Person \(person)"
         }
-        let page = await page(call, title: "Access log", kind: "access")
+        let page = await page(title: "Access log", kind: "access")
         return Response.page(
             page.html { html in
                 html.element("h1", "Access log")

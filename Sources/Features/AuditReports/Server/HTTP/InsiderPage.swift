@@ -1,3 +1,4 @@
+import CivilTime
 package import ConsoleKit
 import FeatureKit
 package import HTTPKit
@@ -22,36 +23,36 @@ extension AuditReportsFeature: PageContributor {
             caller.member == handlers.node.identity.member,
             caller.roles.contains(where: Permissions.tracers.contains)
         else { return nil }
-        let advice = try handlers.leastPrivilegeAdvice(for: caller)
+        let advice = try leastPrivilegeAdvice(for: caller, handlers.node)
         return { html in
             advice?(&html)
             html.section("Insider report", id: "insider-report") { html in
-                html.element(
-                    "p", [("class", "quiet")],
-                    "Staff who read the records of a patient they were not treating.")
+                html.paragraph(
+                    "Staff who read the records of a patient they were not treating.",
+                    style: "quiet")
                 html.element("p") { $0.linkButton("Check the last 7 days", "/access-report") }
             }
         }
     }
 }
 
-extension Handlers {
+extension AccessLogHandler {
     /// Entries of the page, those with the most reasons first. Each opens a Patient for its name.
     private static let suspicionsShown = 200
 
     /// GET /access-report: the insider report in sentences.
-    func insiderPage(_ call: Call) async throws -> Response {
-        let days = try reportedDays(call)
+    func insiderPage() async throws -> Response {
+        let days = try reportedDays()
         let now = clock()
-        let found = try await node.insiderReport(sinceMs: now - min(now, days * 86_400_000))
+        let found = try await node.insiderReport(sinceMs: now - min(now, Duration.days(days).ms))
         var reads: [(suspicion: InsiderReport.Suspicion, patient: VersionRow)] = []
-        for read in found.prefix(Handlers.suspicionsShown) {
+        for read in found.prefix(Self.suspicionsShown) {
             let rows = try records.index.records(ofSubject: read.subject, type: "Patient")
             if let row = rows.first(where: { !$0.deleted }) { reads.append((read, row)) }
         }
-        let names = try await names(of: reads.map(\.suspicion.person), for: call)
-        let patients = try await tracedPatients(reads.map(\.patient), call)
-        return await page(call, title: "Insider report") { html in
+        let names = try await names(of: reads.map(\.suspicion.person))
+        let patients = try await handlers.tracedPatients(reads.map(\.patient), call)
+        return await page(title: "Insider report") { html in
             let period = days == 1 ? "the last day" : "the last \(days) days"
             html.element(
                 "p", [("class", "lead")],
@@ -72,10 +73,10 @@ extension Handlers {
                     html.element("p") { $0.linkButton("Open the access log", patient.path) }
                 }
             }
-            if found.count > Handlers.suspicionsShown {
+            if found.count > Self.suspicionsShown {
                 html.element(
                     "p", [("class", "quiet")],
-                    "\(found.count - Handlers.suspicionsShown) more are not shown. Choose a "
+                    "\(found.count - Self.suspicionsShown) more are not shown. Choose a "
                         + "shorter period.")
             }
         }

@@ -1,17 +1,16 @@
 import ConsoleKit
 import Contracts
 import FeatureKit
-import HTTPKit
 import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
 
-extension Handlers {
+extension AuditReportsFeature {
     /// Recommends least privilege to the privacy officer of a member that lacks it.
-    func leastPrivilegeAdvice(for caller: Caller) throws -> PageSection? {
-        let (state, identity) = (records.state.overlay, node.identity)
+    static func leastPrivilegeAdvice(for caller: Caller, _ node: CairnNode) throws -> PageSection? {
+        let (state, identity) = (node.records.state.overlay, node.identity)
         guard caller.holds(.privacyOfficer),
             try !state.hasLeastPrivilege(identity.member, in: identity.genesis)
         else { return nil }

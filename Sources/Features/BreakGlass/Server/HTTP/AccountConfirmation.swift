@@ -1,6 +1,6 @@
 import ConsoleKit
-import FHIR
 import FeatureKit
+import FoundationEssentials
 package import HTTPKit
 import HTTPTypes
 package import Hummingbird
@@ -13,47 +13,46 @@ import Synchronization
 
 /// Staff without a key at hand confirm an emergency by signing in anew where they have their
 /// account.
-extension Handlers {
-    /// What the browser keeps meanwhile in place of an application's question.
-    static let emergency = "emergency"
+extension EmergencyHandler {
+    private var confirming: AwaitedConfirmations { services[AwaitedConfirmations.self] }
 
     /// POST /console/account: where they do that.
-    func leaveToConfirm(_ call: Call) async throws -> Response {
-        let person = try call.requireCaller().person
-        let (provider, back) = try requireProvider(call)
+    func leaveToConfirm() async throws -> Response {
+        try requireNoQuery()
+        let person = try caller.person
+        let (provider, back) = try handlers.requireProvider(call)
         guard provider.hasAccount(person) else {
             throw NodeError(
                 .notFound, "you have no single sign-on account",
                 hint: "confirm the access with a personal key")
         }
         let attempt = OpenIDAttempt()
-        confirming.add(try await emergencyQuestion(call), of: person, under: attempt.secret)
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("location", Handlers.place(of: attempt, at: provider, back, isAnew: true))
-        writer.endObject()
-        let kept = cookie.away.setAway(
-            attempt.secret, question: Handlers.emergency, isSecure: call.isSecure)
-        return Response.json(writer.bytes, isFHIR: false, headers: [.setCookie: kept])
+        confirming.add(try await emergencyQuestion(), of: person, under: attempt.secret)
+        let location = Handlers.place(of: attempt, at: provider, back, isAnew: true)
+        let kept = handlers.cookie.away.setAway(
+            attempt.secret, question: BreakGlassFeature.question, isSecure: call.isSecure)
+        return try .json(encoding: SignInLocation(location: location), headers: [.setCookie: kept])
     }
 
     /// Opens what waits for somebody who comes back. Their session's cookie does not come along
     /// from another site: who they are, their provider has just said.
     func returnToEmergency(
-        _ call: Call, _ code: String, _ attempt: OpenIDAttempt, _ provider: OpenIDProvider,
+        _ code: String, _ attempt: OpenIDAttempt, _ provider: OpenIDProvider,
         _ back: String
     ) async throws -> Response {
         guard let one = confirming.take(attempt.secret) else {
-            logSignInFailure("the break-glass confirmation has expired or was already used")
+            handlers.logSignInFailure(
+                "the break-glass confirmation has expired or was already used")
             throw NodeError(
                 .badRequest,
                 "this break-glass request was already confirmed, or took over ten minutes",
                 hint: "search for the patient and request access again")
         }
-        let (person, evidence) = try await signedIn(
+        let (person, evidence) = try await handlers.signedIn(
             code, attempt, provider, back, since: one.start)
         guard person == one.person, let known = try node.people.person(person) else {
-            logSignInFailure("the break-glass confirmation came from another person's account")
+            handlers.logSignInFailure(
+                "the break-glass confirmation came from another person's account")
             throw NodeError(
                 .forbidden, "you signed in with another person's account",
                 hint: "request access again and sign in with your own account")
@@ -62,10 +61,13 @@ extension Handlers {
             person: person, member: known.member, roles: known.knownRoles, tier: .bound, key: nil,
             evidence: evidence)
         guard Permissions.mayBreakGlass(caller, home: node.identity.member) else {
-            logSignInFailure("the account's person \(person) may not use break-glass access")
+            handlers.logSignInFailure(
+                "the account's person \(person) may not use break-glass access")
             throw Handlers.strangeAccount
         }
-        let answer = try await breakGlass(one.question, by: caller, call)
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = .withoutEscapingSlashes
+        let answer = try await encoder.encode(grant(one.question, to: caller))
         let page = ConsolePage(
             title: "Emergency", kind: "login", network: node.identity.genesis.body.name)
         return Response.page(
@@ -79,7 +81,7 @@ extension Handlers {
                             ("data-opened", String(decoding: answer, as: UTF8.self)),
                         ], "Opening…")
                 }
-                html.element("script", [("type", "module"), ("src", "/assets/opened.js")], "")
+                html.script("opened.js")
             })
     }
 }
@@ -119,12 +121,14 @@ final class AwaitedConfirmations: Sendable {
 }
 
 extension BreakGlassFeature: SignInConfirmation {
-    package static let question = Handlers.emergency
+    /// What the browser keeps meanwhile in place of an application's question.
+    package static let question = "emergency"
 
     package static func resume(
         _ call: Call, _ code: String, _ attempt: OpenIDAttempt, _ provider: OpenIDProvider,
         _ back: String, _ handlers: Handlers
     ) async throws -> Response {
-        try await handlers.returnToEmergency(call, code, attempt, provider, back)
+        try await EmergencyHandler(RouteContext(handlers, call))
+            .returnToEmergency(code, attempt, provider, back)
     }
 }

@@ -14,47 +14,64 @@ extension BreakGlassFeature: EndpointProvider {
 
     private static let reviewing: [Endpoint] =
         [
-            Endpoint(
-                .get, "/emergencies", name: "emergencyList", permission: .roles(overseers),
-                traits: [.page], documentation: .page("Lists break-glass accesses.")
-            ) { try await $0.emergencyList($1) },
+            .page(
+                "/emergencies", name: "emergencyList", permission: .roles(overseers), traits: [],
+                summary: "Lists break-glass accesses.", problems: [404]
+            ) { try await ReviewHandler($0).emergencyList() },
             .post(
                 "/emergencies/{id}/note", name: "keepReviewNote",
                 permission: .roles([.administrator, .privacyOfficer]),
                 summary: "Keeps the reviewer's note on a break-glass access."
-            ) { try await $0.keepReviewNote($1) },
+            ) { try await ReviewHandler($0).keepReviewNote() },
         ]
         + Endpoint.form(
             "/emergencies/{id}", name: "emergencyReview", permission: .roles(overseers),
             summary: "Shows a break-glass access, and prepares its review for signing."
-        ) { try await $0.emergencyReview($1) }
+        ) { try await ReviewHandler($0).emergencyReview() }
 
     private static let opening: [Endpoint] = [
         // Nothing opens before the service with their account has said that it is them.
         Endpoint(
             .post, "/console/account", name: "leaveToConfirm",
-            permission: .roles(Permissions.treating), documentation: .leaveToConfirm
-        ) { try await $0.answerEmergencies($1) },
-        Endpoint(
-            .get, "/api/v1/emergencies", name: "emergencies",
+            permission: .roles(Permissions.treating),
+            documentation: APIOperation(
+                summary: "Returns the URL at which a person without a key signs in again to "
+                    + "confirm break-glass access.",
+                body: [("application/x-www-form-urlencoded", form)],
+                answers: [(200, [(APIOperation.json, APISchema.of(SignInLocation.self))])],
+                problems: [404, 413, 429, 503])
+        ) { try await EmergencyHandler($0).leaveToConfirm() },
+        .json(
+            EmergencyList.route, name: "emergencies",
             permission: .roles(
                 Permissions.treating.union([.administrator, .auditor, .privacyOfficer])),
-            documentation: .emergencies
-        ) { try await $0.answerEmergencies($1) },
+            summary: "Break-glass accesses by this member or to its records, and the network's "
+                + "yearly counts."
+        ) { try EmergencyHandler($0).list() },
         Endpoint(
-            .post, "/api/v1/emergencies", name: "breakGlass", permission: Permissions.breakGlass,
-            traits: [.ownKeyInSession], documentation: .breakGlass
-        ) { try await $0.answerEmergencies($1) },
+            GrantedAccess.route, name: "breakGlass", permission: Permissions.breakGlass,
+            traits: [.ownKeyInSession],
+            documentation: APIOperation(
+                summary: "Grants break-glass access to a patient's records and records the event "
+                    + "on the ledger. Requires the person's own key.",
+                body: [("application/x-www-form-urlencoded", form)],
+                answers: [(201, [(APIOperation.json, APISchema.of(GrantedAccess.self))])],
+                problems: [413, 429, 503, 507])
+        ) { try await EmergencyHandler($0).breakGlass() },
     ]
 
-    package static let schemas = APISchema.emergencies
+    /// Who is wanted, and why.
+    private static let form = APISchema.object([
+        ("identifier", APISchema.string), ("system?", APISchema.string),
+        ("birthdate?", APISchema.string), ("reason", APISchema.pattern("^[a-z0-9-]{1,64}$")),
+        ("custodian?", APISchema.id),
+    ])
+
+    package static let schemas = [
+        APISchema.component(GrantedAccess.self), APISchema.component(EmergencyList.self),
+    ]
 
     package static func prepare(_ handlers: Handlers) {
         handlers.node.services.add(AwaitedConfirmations())
     }
-}
-
-extension Handlers {
-    /// Emergencies that wait until somebody has signed in anew.
-    var confirming: AwaitedConfirmations { node.services[AwaitedConfirmations.self] }
 }

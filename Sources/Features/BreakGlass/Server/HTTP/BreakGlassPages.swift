@@ -1,3 +1,4 @@
+import CivilTime
 package import ConsoleAssets
 package import ConsoleKit
 import FeatureKit
@@ -24,7 +25,7 @@ extension BreakGlassFeature: PageContributor {
             caller.member == handlers.node.identity.member,
             caller.roles.contains(where: overseers.contains)
         else { return nil }
-        return try await handlers.awaitedReviews()
+        return try await ReviewHandler(RouteContext(handlers, call)).awaitedReviews()
     }
 
     package static func section(_ slot: PageSlot, for caller: Caller?, _ handlers: Handlers) throws
@@ -51,7 +52,7 @@ extension BreakGlassFeature: PageContributor {
 
 extension BreakGlassFeature {
     /// How far the count goes back: a year.
-    static let emergenciesMs: UInt64 = 365 * 86_400_000
+    static let emergenciesMs = Duration.days(365).ms
 
     /// How often the glass was broken in the whole network, for everybody to see.
     static func emergencies(

@@ -95,6 +95,6 @@ struct EmergencyForm {
             }
         }
         stamping.write(&html)
-        html.element("script", [("type", "module"), ("src", "/assets/glass.js")], "")
+        html.script("glass.js")
     }
 }

@@ -9,13 +9,15 @@ import LedgerRuntime
 import NodeSupport
 
 /// The break-glass accesses that concern this member, as lists of work.
-extension Handlers {
+struct ReviewHandler: RouteHandler {
+    let context: RouteContext
+
     /// The newest that one list shows. `cairn emergency list` has more.
     private static let listedMax = 100
 
     /// GET /emergencies
-    func emergencyList(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
+    func emergencyList() async throws -> Response {
+        try requireNoQuery()
         let own = node.identity.member.bytes.field
         let all = try node.engine.state.emergencies()
         let awaited = try await awaitedReviews()
@@ -23,7 +25,7 @@ extension Handlers {
             all.filter { $0.entry.member == own && !$0.entry.reviewer.isEmpty })
         let others = try await items(
             all.filter { $0.entry.member != own && $0.entry.event.custodian == own })
-        return await page(call, title: "Break-glass accesses") { html in
+        return await page(title: "Break-glass accesses") { html in
             awaited(&html)
             html.section("Reviewed", id: "reviewed") {
                 $0.worklist(reviewed, empty: "No access has been reviewed yet.")
@@ -50,7 +52,7 @@ extension Handlers {
     private func items(_ all: [(id: Digest, entry: WireEmergencyState)]) async throws -> [WorkItem]
     {
         var items: [WorkItem] = []
-        for (id, entry) in all.prefix(Handlers.listedMax) {
+        for (id, entry) in all.prefix(Self.listedMax) {
             let standing = entry.standing(atMs: clock())
             items.append(
                 WorkItem(

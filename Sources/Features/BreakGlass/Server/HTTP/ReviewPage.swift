@@ -14,24 +14,24 @@ import NodeSupport
 import RecordStore
 
 /// One break-glass access, and its review.
-extension Handlers {
+extension ReviewHandler {
     private typealias Fact = (name: String, text: String)
 
     private static let noteField = Field(
         "note", "Note", .lines,
         hint: "Kept encrypted at this node for privacy officers and auditors, not on the ledger.")
 
-    private var reviewNotes: ReviewNotes { node.services[ReviewNotes.self] }
+    private var reviewNotes: ReviewNotes { services[ReviewNotes.self] }
 
     /// GET and POST /emergencies/{id}
-    func emergencyReview(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let (id, entry) = try emergency(call)
+    func emergencyReview() async throws -> Response {
+        try requireNoQuery()
+        let (id, entry) = try emergency()
         let who = try await title(of: entry.person)
-        let facts = try await facts(id, entry, who: who, call)
-        if let obstacle = obstacle(to: entry, try call.requireCaller()) {
+        let facts = try await facts(id, entry, who: who)
+        if let obstacle = obstacle(to: entry, try caller) {
             guard call.head.method != .post else { throw obstacle }
-            return await page(call, title: "Break-glass access") { html in
+            return await page(title: "Break-glass access") { html in
                 facts(&html)
                 guard entry.reviewer.isEmpty else { return }
                 html.element("p", [("class", "lead")], ConsolePage.sentence(obstacle.message))
@@ -43,7 +43,7 @@ extension Handlers {
             "Review a break-glass access", action: call.path,
             fields: isOfOwnPatient(entry) ? [finding, Self.noteField] : [finding],
             button: "Continue", cancel: "/emergencies", introduction: facts)
-        return try await answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             var command = WireEmergencyCommand()
             command.review.emergency = id.bytes.field
             command.review.finding = values["finding"] ?? ""
@@ -56,15 +56,15 @@ extension Handlers {
                 commands: [.init(Emergencies.name.rawValue, Wire.encode(command))],
                 followUp: values["note"].map { .init("\(call.path)/note", fields: [("note", $0)]) },
                 next: call.path)
-            return try await signaturePage(call, request)
+            return try await signaturePage(request)
         }
     }
 
     /// POST /emergencies/{id}/note: once, by the person whose review the ledger has.
-    func keepReviewNote(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let (id, entry) = try emergency(call)
-        guard Identifier(entry.reviewer) == (try call.requireCaller().person) else {
+    func keepReviewNote() async throws -> Response {
+        try requireNoQuery()
+        let (id, entry) = try emergency()
+        guard Identifier(entry.reviewer) == (try caller.person) else {
             throw NodeError(
                 .conflict, "you have not reviewed this access", hint: "sign your review first")
         }
@@ -74,7 +74,7 @@ extension Handlers {
         var field = Self.noteField
         field.isRequired = true
         let form = Form("Note on a review", action: call.path, fields: [field])
-        return try await answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             let reads = try await EmergencyReads.find(id, entry, in: node.access.log)
             try await reviewNotes.keep(
                 values["note"] ?? "", on: id, about: try patients(in: reads).map(\.record))
@@ -87,7 +87,7 @@ extension Handlers {
         (Identifier(entry.event.custodian) ?? Identifier(entry.member)) == node.identity.member
     }
 
-    private func emergency(_ call: Call) throws -> (Digest, WireEmergencyState) {
+    private func emergency() throws -> (Digest, WireEmergencyState) {
         guard let id = Digest(hex: call.argument(0)),
             let entry = try node.engine.state.emergency(id),
             [entry.member, entry.event.custodian].contains(node.identity.member.bytes.field)
@@ -121,9 +121,9 @@ extension Handlers {
 
     /// Administrators review too, but see neither the patient nor the kinds of records.
     private func facts(
-        _ id: Digest, _ entry: WireEmergencyState, who: String, _ call: Call
+        _ id: Digest, _ entry: WireEmergencyState, who: String
     ) async throws -> PageSection {
-        let caller = try call.requireCaller()
+        let caller = try caller
         let isTracer = caller.roles.contains(where: Permissions.tracers.contains)
         let reads = try await EmergencyReads.find(id, entry, in: node.access.log)
         var facts: [Fact] = [
@@ -159,7 +159,7 @@ extension Handlers {
             shown += try note.patients.compactMap { try records.index.current(record: $0) }
                 .filter { row in !row.deleted && !shown.contains { $0.record == row.record } }
         }
-        let traced = try await tracedPatients(shown, call)
+        let traced = try await handlers.tracedPatients(shown, call)
         let patients = isTracer ? traced : []
         return { [facts] html in
             html.element("dl", [("class", "facts"), ("id", "emergency")]) { html in

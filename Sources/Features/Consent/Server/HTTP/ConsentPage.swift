@@ -11,23 +11,23 @@ package import LedgerRuntime
 import NodeSupport
 
 /// GET /patients/{id}/consents: what a patient permits and forbids, and where they say it.
-extension Handlers {
+extension ConsentHandler {
     /// People and care teams to choose from; `cairn directory` has all of them.
     private static let choicesMax = 500
 
-    func patientConsents(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
+    func patientPage() async throws -> Response {
+        try requireNoQuery()
         let patient = try call.resourceID(0)
-        let person = try ledgerPerson(call)
-        let reader = try reader(call)
+        let person = try handlers.ledgerPerson(call)
+        let reader = try reader
         try reader.named(patient, type: "Patient")
         let known = try await node.access.consents.all(of: patient, for: person.id, as: reader)
         let members = try node.peers.members()
-        let choices = try await node.access.careDirectory.choices(atMost: Handlers.choicesMax)
+        let choices = try await node.access.careDirectory.choices(atMost: Self.choicesMax)
         let stamping = try Stamping(person, node)
         // Staff writes down what a patient says before a witness, and that takes two keys.
         let speaks = [Role.patient, .guardian].contains { person.knownRoles.contains($0) }
-        let page = await page(call, title: "Consent", kind: "consents")
+        let page = await page(title: "Consent", kind: "consents")
         return Response.page(
             page.html { html in
                 html.element("h1", "Who may see these records")
@@ -54,12 +54,12 @@ extension Handlers {
                 }
                 if known.isEmpty { html.element("p", "There are no consent rules yet.") }
                 guard speaks else { return }
-                if !known.isEmpty { html.element("p", [("class", "quiet")], ConsentWords.end) }
+                if !known.isEmpty { html.paragraph(ConsentWords.end, style: "quiet") }
                 ConsentForm.write(
                     &html, patient: patient, choices,
                     members: members.filter { $0.until == nil }, own: node.identity.member)
                 stamping.write(&html)
-                html.element("script", [("type", "module"), ("src", "/assets/consents.js")], "")
+                html.script("consents.js")
             })
     }
 }

@@ -22,10 +22,11 @@ extension ErasureFeature: PageContributor {
         guard let caller = call.caller, caller.member == handlers.node.identity.member else {
             return nil
         }
+        let handler = try ErasureHandler(RouteContext(handlers, call))
         switch slot {
-        case .home: return try handlers.erasuresAtHome(call, caller)
+        case .home: return try handler.erasuresAtHome(caller)
         case .record(let stored, _):
-            guard try await handlers.mayRequestErasure(of: stored, caller),
+            guard try await handler.mayRequestErasure(of: stored, caller),
                 let patient = try handlers.node.patient(ofRecord: stored.row.reference)
             else { return nil }
             let id = patient.dropFirst("Patient/".count)
@@ -39,24 +40,24 @@ extension ErasureFeature: PageContributor {
 }
 
 /// Lists of erasure requests. They come from the ledger alone, and name no patient.
-extension Handlers {
+extension ErasureHandler {
     /// Lines of one list.
     private static let erasuresShown = 100
     private static let noneWaiting = "No erasure request is waiting for your decision."
 
     /// GET /erasures
-    func erasuresPage(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let caller = try call.requireCaller()
+    func erasuresPage() async throws -> Response {
+        try requireNoQuery()
+        let caller = try caller
         let waiting = try waitingItems(caller)
         let others = try erasureItems {
-            !Handlers.decides(caller, $0)
+            !Self.decides(caller, $0)
                 && (caller.reviewsEmergencies || Identifier($0.asker) == caller.person)
         }
-        return await page(call, title: "Erasure requests") { html in
+        return await page(title: "Erasure requests") { html in
             if caller.reviewsEmergencies {
                 html.section("Waiting for you", id: "waiting") {
-                    $0.worklist(waiting, empty: Handlers.noneWaiting)
+                    $0.worklist(waiting, empty: Self.noneWaiting)
                 }
             }
             html.section(
@@ -65,23 +66,23 @@ extension Handlers {
         }
     }
 
-    fileprivate func erasuresAtHome(_ call: Call, _ caller: Caller) throws -> PageSection? {
+    fileprivate func erasuresAtHome(_ caller: Caller) throws -> PageSection? {
         var items = try waitingItems(caller)
         // Whose record is gone has no other way to the certificate.
-        if caller.holds(.patient), try reader(call).request.own.isEmpty {
+        if caller.holds(.patient), try reader.request.own.isEmpty {
             items += try erasureItems { Identifier($0.asker) == caller.person }
         }
         guard !items.isEmpty || caller.holds(.privacyOfficer) else { return nil }
         return { html in
             html.section("Erasure requests", id: "erasures") {
-                $0.worklist(items, empty: Handlers.noneWaiting)
+                $0.worklist(items, empty: Self.noneWaiting)
             }
         }
     }
 
     private func waitingItems(_ caller: Caller) throws -> [WorkItem] {
         guard caller.reviewsEmergencies else { return [] }
-        return try erasureItems(isOldestFirst: true) { Handlers.decides(caller, $0) }
+        return try erasureItems(isOldestFirst: true) { Self.decides(caller, $0) }
     }
 
     /// Some of this member's erasures.
@@ -97,6 +98,6 @@ extension Handlers {
             found.append((erasure.askedMs, ErasureWords.item(id, erasure)))
         }
         return found.sorted { isOldestFirst ? $0.atMs < $1.atMs : $0.atMs > $1.atMs }
-            .prefix(Handlers.erasuresShown).map(\.item)
+            .prefix(Self.erasuresShown).map(\.item)
     }
 }

@@ -15,22 +15,22 @@ import SearchIndex
 
 /// GET and POST /patients/{id}/erasure: a patient asks for all their records at this member to be
 /// erased, or with `record=Type/id` for one.
-extension Handlers {
-    func requestErasure(_ call: Call) async throws -> Response {
-        let parameters = FHIRParameters(try call.parameters())
+extension ErasureHandler {
+    func requestErasure() async throws -> Response {
+        let parameters = try parameters
         try parameters.requireOnly(["record"])
-        let (reader, caller) = (try reader(call), try call.requireCaller())
+        let (reader, caller) = (try reader, try caller)
         let patient = try await reader.read(type: "Patient", id: try call.resourceID(0))
         guard try await mayRequestErasure(of: patient, caller) else { throw Records.notOwn }
         var target = Records.ErasureTarget.subject(patient.row.fhirID)
-        var what = "all records of \(try Handlers.title(patient))"
+        var what = "all records of \(try Self.title(patient))"
         if let text = parameters.value("record") {
             let row = try reader.named(text)
             let stored = try await reader.forPeople().read(type: row.type, id: row.fhirID)
             guard stored.sidecar.origin == nil, stored.sidecar.patient == patient.sidecar.patient
             else { throw Records.notOwn }
             if row.type != "Patient" {
-                (target, what) = (.record(row.reference), "“\(try Handlers.title(stored))”")
+                (target, what) = (.record(row.reference), "“\(try Self.title(stored))”")
             }
         }
         let member = try records.state.member(node.identity.member)?.description_p.name ?? ""
@@ -42,7 +42,7 @@ extension Handlers {
             "Request erasure", action: call.path + (call.query.map { "?\($0)" } ?? ""),
             fields: [confirmation], button: "Continue", cancel: "/patients/\(patient.row.fhirID)"
         ) { [what] html in
-            html.element("p", [("class", "lead")], "Ask \(member) to erase \(what).")
+            html.paragraph("Ask \(member) to erase \(what).", style: "lead")
             html.element(
                 "p",
                 "Its privacy officer decides. Records that the law requires it to keep are not "
@@ -54,11 +54,10 @@ extension Handlers {
             guard !own.isEmpty else { return }
             html.section("Your requests", id: "erasures") { $0.worklist(own, empty: "") }
         }
-        return try await answer(call, form: form) { _ in
+        return try await answer(form: form) { _ in
             var rows = try await reader.erasureScope(target)
             if case .record = target { rows += try corrections(of: rows, patient, reader) }
             return try await signaturePage(
-                call,
                 SignatureRequest(
                     title: "Request erasure",
                     sentence: "I ask \(member) to permanently erase \(what) "
@@ -97,7 +96,7 @@ extension Handlers {
     }
 
     private static func title(_ stored: StoredVersion) throws -> String {
-        Reading(resource: try JSONDocument(parsing: try stored.served()).root).title
+        Reading(resource: try stored.parsed()).title
     }
 
     private func requests(for rows: [VersionRow]) throws -> [SignatureRequest.Command] {

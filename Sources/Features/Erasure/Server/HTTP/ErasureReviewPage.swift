@@ -12,24 +12,24 @@ import NodeSupport
 import RecordStore
 
 /// GET and POST /erasures/{id}: the state of one request, and its decision or appeal.
-extension Handlers {
-    func erasurePage(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let caller = try call.requireCaller()
+extension ErasureHandler {
+    func erasurePage() async throws -> Response {
+        try requireNoQuery()
+        let caller = try caller
         guard let id = Digest(hex: call.argument(0)), let erasure = try records.state.erasure(id),
             caller.reviewsEmergencies || Identifier(erasure.asker) == caller.person
-        else { throw Handlers.noRequest }
+        else { throw Self.noRequest }
         guard Identifier(erasure.member) == node.identity.member else {
-            return try await otherMembersErasure(id, erasure, call)
+            return try await otherMembersErasure(id, erasure)
         }
         let rows = try records.rows(erasure.records)
-        let decides = Handlers.decides(caller, erasure)
+        let decides = Self.decides(caller, erasure)
         let shown = decides ? rows : []
         let duplicates = try await MergedDuplicates(
-            besides: shown, ground: erasure.ground, try reader(call), node)
-        let facts = try await facts(id, erasure, shown, duplicates, call)
+            besides: shown, ground: erasure.ground, try reader, node)
+        let facts = try await facts(id, erasure, shown, duplicates)
         if decides {
-            return try await decide(id, erasure, rows, duplicates.erasable, facts, call)
+            return try await decide(id, erasure, rows, duplicates.erasable, facts)
         }
         if erasure.standing == .refused, erasure.appeal.isEmpty,
             Identifier(erasure.asker) == caller.person
@@ -37,9 +37,8 @@ extension Handlers {
             let form = Form(
                 "Erasure request", action: call.path, fields: [], button: "Appeal",
                 cancel: "/erasures", introduction: facts)
-            return try await answer(call, form: form) { _ in
+            return try await answer(form: form) { _ in
                 try await signaturePage(
-                    call,
                     SignatureRequest(
                         title: "Appeal", sentence: "I appeal the refusal of my erasure request.",
                         detail: "Somebody else decides. You can appeal once.",
@@ -55,7 +54,7 @@ extension Handlers {
         let outcome =
             erasure.isApproved && mayKnow
             ? try await node.erasureOutcomes.outcome(id, patience: .zero) : nil
-        return await page(call, title: "Erasure request", kind: "form") { html in
+        return await page(title: "Erasure request", kind: "form") { html in
             facts(&html)
             if let outcome {
                 html.outcome(outcome)
@@ -68,18 +67,18 @@ extension Handlers {
     private static let noRequest = NodeError(.notFound, "you have no erasure request with this id")
 
     /// What this member still keeps of a patient whom another has erased.
-    private func otherMembersErasure(_ id: Digest, _ erasure: WireErasureState, _ call: Call)
+    private func otherMembersErasure(_ id: Digest, _ erasure: WireErasureState)
         async throws -> Response
     {
-        let caller = try call.requireCaller()
+        let caller = try caller
         guard caller.member == node.identity.member, caller.reviewsEmergencies,
             call.head.method != .post, erasure.isApproved,
             try node.eraser.patients(of: erasure, id) != nil,
             let custodian = Identifier(erasure.member)
-        else { throw Handlers.noRequest }
+        else { throw Self.noRequest }
         let name = try node.erasureOutcomes.name(of: custodian)
         let outcome = try await node.erasureOutcomes.outcome(id, patience: .zero)
-        return await page(call, title: "Erasure at another member") { html in
+        return await page(title: "Erasure at another member") { html in
             html.element(
                 "p", [("class", "lead")],
                 "\(name) erased records that it had shared with you. Ground: "
@@ -101,17 +100,17 @@ extension Handlers {
     /// - Parameter rows: the records to describe, with their patients. That is audited.
     private func facts(
         _ id: Digest, _ erasure: WireErasureState, _ rows: [VersionRow],
-        _ duplicates: MergedDuplicates, _ call: Call
+        _ duplicates: MergedDuplicates
     ) async throws -> PageSection {
-        let merged = try await names(in: duplicates.rows, call)
+        let merged = try await names(in: duplicates.rows)
         let stays = duplicates.obstacle.map {
-            "The merged duplicate \(merged). " + ConsolePage.sentence(Handlers.words($0))
+            "The merged duplicate \(merged). " + ConsolePage.sentence(Self.words($0))
         }
         let others = duplicates.others.map {
             "A linked registration that was not merged into this one: Patient/\($0)."
         }
         let lines = [
-            ("Patient", try await names(in: rows, call)),
+            ("Patient", try await names(in: rows)),
             ("Records", ErasureWords.types(rows)),
             (
                 "Merged duplicate",
@@ -119,9 +118,9 @@ extension Handlers {
                     ? "" : "\(merged): \(ErasureWords.types(duplicates.erasable))"
             ),
             ("Not included", ([stays].compactMap(\.self) + others).joined(separator: " ")),
-            ("Requested by", try await person(erasure.asker, call)),
+            ("Requested by", try await person(erasure.asker)),
             ("Ground", ErasureWords.ground(erasure.ground)),
-            ("Decided by", try await person(erasure.officer, call)),
+            ("Decided by", try await person(erasure.officer)),
             (
                 "Reason for refusal",
                 [.refused, .appealed].contains(erasure.standing)
@@ -134,12 +133,7 @@ extension Handlers {
                 html.text(" \(ErasureWords.count(erasure.records.count)), requested on ")
                 html.time(ms: Int64(clamping: erasure.askedMs))
             }
-            html.element("dl", [("class", "facts")]) { html in
-                for (name, value) in lines where !value.isEmpty {
-                    html.element("dt", name)
-                    html.element("dd", value)
-                }
-            }
+            html.facts(lines)
             if erasure.standing == .approved {
                 html.element("p", "The certificate appears here once all holders have signed.")
             }
@@ -154,13 +148,13 @@ extension Handlers {
     }
 
     /// The names of the patients whom some records are about.
-    private func names(in rows: [VersionRow], _ call: Call) async throws -> String {
+    private func names(in rows: [VersionRow]) async throws -> String {
         let subjects = Set(try rows.compactMap { try records.index.subject(of: $0.record) })
         let patients = try subjects.sorted().compactMap {
             try records.index.records(ofSubject: $0, type: "Patient").first
         }
         guard !patients.isEmpty else { return "" }
-        return try await tracedPatients(patients, call).map(\.name).joined(separator: ", ")
+        return try await handlers.tracedPatients(patients, call).map(\.name).joined(separator: ", ")
     }
 
     /// An obstacle without its code.
@@ -169,7 +163,7 @@ extension Handlers {
     }
 
     /// Somebody by the name under which they work here, or else by their roles.
-    private func person(_ field: some Collection<UInt8>, _ call: Call) async throws -> String {
+    private func person(_ field: some Collection<UInt8>) async throws -> String {
         guard let id = Identifier(field) else { return "" }
         if id == call.caller?.person { return "You" }
         if try records.state.node(id) != nil { return "The node" }
@@ -181,13 +175,13 @@ extension Handlers {
     /// - Parameter merged: the records of merged duplicates, which an approval takes along.
     private func decide(
         _ id: Digest, _ erasure: WireErasureState, _ rows: [VersionRow], _ merged: [VersionRow],
-        _ facts: @escaping PageSection, _ call: Call
+        _ facts: @escaping PageSection
     ) async throws -> Response {
         var obstacle: String?
         do {
             try await records.requireApprovable(rows, id, ground: erasure.ground)
         } catch let error as NodeError where error.code == .conflict {
-            obstacle = Handlers.words(error)
+            obstacle = Self.words(error)
         }
         let approval =
             obstacle == nil ? [(ErasureWords.approved, "Approve: erase permanently")] : []
@@ -206,7 +200,7 @@ extension Handlers {
                 html.element("p", "No legal hold or retention rule stands in the way.")
             }
         }
-        return try await answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             let reason = values["decision"] ?? ""
             let isApproved = reason == ErasureWords.approved
             let count = ErasureWords.count(erasure.records.count)
@@ -220,7 +214,6 @@ extension Handlers {
                 of: isApproved ? merged : [], ground: erasure.ground,
                 reason: isOfficer ? reason : nil)
             return try await signaturePage(
-                call,
                 SignatureRequest(
                     title: isApproved ? "Approve erasure" : "Refuse erasure",
                     sentence: isApproved

@@ -1,6 +1,5 @@
 import AccessPolicy
 import FHIR
-import FHIRAPI
 import FeatureKit
 import LedgerCore
 import LedgerRuntime
@@ -39,8 +38,8 @@ struct MergedDuplicates {
         var found: Set<VersionRow> = []
         while let survivor = survivors.popLast() {
             for patient in linked {
-                let resource = try JSONDocument(parsing: try await records.open(patient).served())
-                guard resource.root.isReplaced(by: survivor.fhirID) else { continue }
+                let resource = try await records.open(patient).parsed()
+                guard resource.isReplaced(by: survivor.fhirID) else { continue }
                 linked.removeAll { $0 == patient }
                 survivors.append(patient)
                 found.formUnion(try await reader.erasureScope(.subject(patient.fhirID)))
@@ -77,11 +76,8 @@ extension JSONView {
     /// Whether this Patient says that another has replaced it.
     fileprivate func isReplaced(by id: String) -> Bool {
         items("link").contains { link in
-            guard link["type"]?.string == "replaced-by",
-                let text = link["other"]?["reference"]?.string,
-                case .relative("Patient", id, _) = ReferenceTarget(text)
-            else { return false }
-            return true
+            link["type"]?.string == "replaced-by"
+                && link.reference("other")?.id(ofType: "Patient") == id
         }
     }
 }

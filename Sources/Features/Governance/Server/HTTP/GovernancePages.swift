@@ -24,16 +24,18 @@ extension GovernanceFeature: PageContributor {
         guard case .home = slot, let caller = call.caller,
             caller.member == handlers.node.identity.member
         else { return nil }
+        let context = RouteContext(handlers, call)
+        let (people, votes) = (try PeopleHandler(context), try VoteHandler(context))
         let sections = try await [
-            handlers.introduction(of: caller), handlers.awaitedVotes(of: caller),
-            handlers.awaitedKeys(caller), handlers.ledgerSummary(caller),
+            people.introduction(of: caller), votes.awaitedVotes(of: caller),
+            people.awaitedKeys(caller), votes.ledgerSummary(caller),
         ].compactMap { $0 }
         return sections.isEmpty ? nil : { html in for section in sections { section(&html) } }
     }
 }
 
 /// Sections of the home page.
-extension Handlers {
+extension PeopleHandler {
     fileprivate func introduction(of caller: Caller) throws -> PageSection? {
         guard let name = try unpublishedName(of: caller) else { return nil }
         return { html in
@@ -42,21 +44,6 @@ extension Handlers {
                 html.element("div") {
                     $0.postButton("Confirm your name", action: "/introduction", isPrimary: true)
                 }
-            }
-        }
-    }
-
-    /// A proposal's policy may also ask for an officer.
-    fileprivate func awaitedVotes(of caller: Caller) async throws -> PageSection? {
-        guard caller.roles.contains(where: GovernanceFeature.voters.contains) else { return nil }
-        let awaited = try await openProposals(for: caller).filter(\.isAwaited)
-        guard caller.holds(.administrator) || !awaited.isEmpty else { return nil }
-        return { html in
-            html.section("Votes", id: "votes") { html in
-                if awaited.isEmpty {
-                    html.element("p", [("class", "quiet")], "No proposal awaits your vote.")
-                }
-                for proposal in awaited { proposal.write(to: &html) }
             }
         }
     }
@@ -71,6 +58,23 @@ extension Handlers {
                     html.linkButton("Enrol a person", "/people/new")
                     html.linkButton("Manage people and roles", "/people")
                 }
+            }
+        }
+    }
+}
+
+extension VoteHandler {
+    /// A proposal's policy may also ask for an officer.
+    fileprivate func awaitedVotes(of caller: Caller) async throws -> PageSection? {
+        guard caller.roles.contains(where: GovernanceFeature.voters.contains) else { return nil }
+        let awaited = try await openProposals(for: caller).filter(\.isAwaited)
+        guard caller.holds(.administrator) || !awaited.isEmpty else { return nil }
+        return { html in
+            html.section("Votes", id: "votes") { html in
+                if awaited.isEmpty {
+                    html.element("p", [("class", "quiet")], "No proposal awaits your vote.")
+                }
+                for proposal in awaited { proposal.write(to: &html) }
             }
         }
     }

@@ -10,9 +10,14 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 
+/// The response to a key request: the code that the person tells their administrator.
+struct KeyCode: Codable {
+    let code: String
+}
+
 /// How a key that was made in a browser reaches an administrator: from a session, or through an
 /// invitation link. A link logs nobody in, and the key counts only once it is on the ledger.
-extension Handlers {
+extension PeopleHandler {
     func requestedKey(in entry: Roster.Entry) throws -> PublicKey? {
         guard let request = entry.request, request.untilMs > clock(), let key = request.key,
             try node.engine.state.keyState(key.id) == nil
@@ -32,17 +37,17 @@ extension Handlers {
     }
 
     /// POST /key-requests
-    func requestKey(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let person = try call.requireCaller().person
+    func requestKey() async throws -> Response {
+        try requireNoQuery()
+        let person = try caller.person
         let (request, key) = try keyRequest(try await FormValues(call))
         try roster.change(person) { ($0.request, $0.invitation) = (request, nil) }
-        return accepted(key)
+        return try .json(encoding: KeyCode(code: key.id.code))
     }
 
     /// POST /invitations/{id}
-    func answerInvitation(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
+    func answerInvitation() async throws -> Response {
+        try requireNoQuery()
         let values = try await FormValues(call)
         let refusal = NodeError(
             .forbidden, "this invitation was used already or has expired",
@@ -56,7 +61,7 @@ extension Handlers {
             else { throw refusal }
             (entry.request, entry.invitation) = (request, nil)
         }
-        return accepted(key)
+        return try .json(encoding: KeyCode(code: key.id.code))
     }
 
     private func keyRequest(_ values: FormValues) throws -> (Roster.KeyRequest, PublicKey) {
@@ -74,15 +79,7 @@ extension Handlers {
         return (request, key)
     }
 
-    private func accepted(_ key: PublicKey) -> Response {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("code", key.id.code)
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
-    }
-
-    func registerKey(_ call: Call, _ listed: ListedPerson) async throws -> Response {
+    func registerKey(_ listed: ListedPerson) async throws -> Response {
         guard let key = listed.requested else {
             throw NodeError(.conflict, "this person asks for no key", hint: "reload the page")
         }
@@ -93,7 +90,7 @@ extension Handlers {
                 && person.entry.recovery(atMs: clock()) == nil
         let kind = key.relyingParty.map { "passkey for \($0.origins.joined())" } ?? "browser key"
         return try await sign(
-            call, listed, "Register a key",
+            listed, "Register a key",
             "Register the \(kind) with the code \(key.id.code) for \(listed.name).",
             [.addKey(person: person.id, key: key)],
             detail: "Ask them for the code first: whoever has this key can act as them. "
@@ -102,7 +99,7 @@ extension Handlers {
                     : "It becomes valid after their recovery delay, three days by default."))
     }
 
-    func invite(_ call: Call, _ listed: ListedPerson) async throws -> Response {
+    func invite(_ listed: ListedPerson) async throws -> Response {
         var random = SystemRandomNumberGenerator()
         let secret = "\(Identifier(using: &random))\(Identifier(using: &random))"
         let invitation = Roster.Invitation(
@@ -110,7 +107,7 @@ extension Handlers {
         try roster.change(listed.person.id) { $0.invitation = invitation }
         // Passkeys need a host name.
         let origin = call.origin.replacing("//127.0.0.1:", with: "//localhost:")
-        return await page(call, title: "Invitation for \(listed.name)") { html in
+        return await page(title: "Invitation for \(listed.name)") { html in
             html.element(
                 "p", [("class", "lead")],
                 "Send them this link. It works once, within seven days, and lets them create a "
@@ -125,8 +122,8 @@ extension Handlers {
     }
 
     /// GET /invitations/{id}: the same page whether or not anybody is invited.
-    func invitationPage(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
+    func invitationPage() throws -> Response {
+        try requireNoQuery()
         guard let person = Identifier(hex: call.argument(0)) else {
             throw NodeError(.notFound, "this invitation link is incomplete", hint: "copy all of it")
         }

@@ -1,4 +1,5 @@
 import CairnClient
+import CivilTime
 import ConsoleKit
 import Contracts
 import FeatureKit
@@ -22,7 +23,7 @@ struct Motion {
     var path: String { "/votes/new/\(name)" }
 }
 
-extension Handlers {
+extension VoteHandler {
     /// As `cairn network` does by default.
     private static let proposalDays: UInt64 = 7
     /// A proposal's window opens before that of the transaction that carries it, which a browser
@@ -30,8 +31,8 @@ extension Handlers {
     private static let proposalLeadMs: UInt64 = 90_000
 
     /// GET and POST /votes/new/{motion}
-    func propose(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
+    func propose() async throws -> Response {
+        try requireNoQuery()
         guard let motion = try motions().first(where: { $0.name == call.argument(0) }) else {
             throw NodeError(
                 .notFound, "this change cannot be proposed now", hint: "choose one under Votes")
@@ -39,16 +40,16 @@ extension Handlers {
         let form = Form(
             motion.title, action: call.path, fields: motion.fields, button: "Continue",
             cancel: "/votes")
-        return try await answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             var random = SystemRandomNumberGenerator()
             let nowMs = ledgerTimeMs
             let intent = Intent(
                 network: node.identity.genesis.digest, channel: CairnNode.channel,
-                author: try call.requireCaller().person,
-                notBeforeMs: nowMs - Handlers.proposalLeadMs,
-                notAfterMs: nowMs + Handlers.proposalDays * 86_400_000,
+                author: try caller.person,
+                notBeforeMs: nowMs - Self.proposalLeadMs,
+                notAfterMs: nowMs + Duration.days(Self.proposalDays).ms,
                 nonce: Identifier(using: &random), contract: "members",
-                contractVersion: try version(of: "members", least: motion.version),
+                contractVersion: try node.version(of: "members", least: motion.version),
                 command: try motion.command(values))
             let isAlone = try node.peers.members().count { $0.until == nil } == 1
             let request = SignatureRequest(
@@ -57,10 +58,10 @@ extension Handlers {
                 detail: isAlone
                     ? "Yours is the only member, so this takes effect at once."
                     : "It takes effect once administrators of more than half of the members have "
-                        + "approved, within \(Handlers.proposalDays) days. Sign within five "
+                        + "approved, within \(Self.proposalDays) days. Sign within five "
                         + "minutes.",
                 commands: [.init("approvals", Act.propose(intent.bytes))], next: "/votes")
-            return try await signaturePage(call, request)
+            return try await signaturePage(request)
         }
     }
 
@@ -132,5 +133,18 @@ extension Handlers {
             }
             return Act.role(name, like: values["like"].flatMap(Role.init(rawValue:)))
         }
+    }
+}
+
+extension CairnNode {
+    /// The newest version of a contract that the ledger runs, if that is new enough.
+    func version(of contract: String, least: UInt32) throws -> UInt32 {
+        let row = try engine.state.contracts().contracts.first { $0.name == contract }
+        guard let newest = row?.newest, newest >= least else {
+            throw NodeError(
+                .conflict, "this needs version \(least) of the \(contract) contract",
+                hint: "upgrade every member's node, then run cairn network activate")
+        }
+        return newest
     }
 }

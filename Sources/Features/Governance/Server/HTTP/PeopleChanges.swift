@@ -1,7 +1,6 @@
 import CairnClient
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import FeatureKit
 import HTTPKit
 import Hummingbird
@@ -12,14 +11,14 @@ import NodeSupport
 import RecordStore
 
 /// Changes to people, prepared for an administrator's signature.
-extension Handlers {
+extension PeopleHandler {
     /// GET and POST /people/new
-    func enrolPerson(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
+    func enrolPerson() async throws -> Response {
+        try requireNoQuery()
         let form = Form(
             "Enrol a person", action: call.path, fields: [nameField(""), try roleField(for: nil)],
             button: "Continue", cancel: "/people")
-        return try await answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             var random = SystemRandomNumberGenerator()
             let person = Identifier(using: &random)
             let (name, role) = (values["name"] ?? "", values["role"] ?? "")
@@ -31,18 +30,18 @@ extension Handlers {
                 commands: [try command(enrol)],
                 followUp: .init("/people/\(person)/name", fields: [("name", name)]),
                 next: "/people/\(person)", back: "/people")
-            return try await signaturePage(call, request)
+            return try await signaturePage(request)
         }
     }
 
     /// GET and POST /people/{id}/name
-    func namePerson(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let listed = try await listed(call)
+    func namePerson() async throws -> Response {
+        try requireNoQuery()
+        let listed = try await listed()
         let form = Form(
             "Change name", action: call.path, fields: [nameField(listed.entry.name ?? "")],
             cancel: listed.path)
-        return try await answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             try roster.change(listed.person.id) { $0.name = values["name"] }
             return .saved(next: listed.path)
         }
@@ -55,35 +54,35 @@ extension Handlers {
     }
 
     /// POST /people/{id}/grant
-    func grantRole(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let listed = try await listed(call)
+    func grantRole() async throws -> Response {
+        try requireNoQuery()
+        let listed = try await listed()
         let form = Form(
             "Grant a role", action: call.path, fields: [try roleField(for: listed.person)],
             button: "Grant role", cancel: listed.path)
-        return try await answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             let role = values["role"] ?? ""
             return try await sign(
-                call, listed, "Grant a role", "Grant \(listed.name) the role \(words([role])).",
+                listed, "Grant a role", "Grant \(listed.name) the role \(words([role])).",
                 [.grantRole(person: listed.person.id, role: role)])
         }
     }
 
     /// POST /people/{id}/change: the buttons of a person's page.
-    func changePerson(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let listed = try await listed(call)
+    func changePerson() async throws -> Response {
+        try requireNoQuery()
+        let listed = try await listed()
         let values = try await FormValues(call)
         let (person, id, name) = (listed.person, listed.person.id, listed.name)
         if let role = values["revoke"], person.roles.contains(role) {
             try roster.change(id) { $0.formerRoles = person.roles }
             return try await sign(
-                call, listed, "Revoke a role", "Revoke the role \(words([role])) from \(name).",
+                listed, "Revoke a role", "Revoke the role \(words([role])) from \(name).",
                 [.revokeRole(person: id, role: role)])
         }
         if let key = person.keys.first(where: { "\($0.id)" == values["revoke-key"] })?.id {
             return try await sign(
-                call, listed, "Revoke a key", "Revoke the key \(key.code) of \(name).",
+                listed, "Revoke a key", "Revoke the key \(key.code) of \(name).",
                 [.revokeKey(person: id, key: key)],
                 detail: "Its sessions and tokens end at once. This cannot be undone.")
         }
@@ -92,25 +91,25 @@ extension Handlers {
         case "suspend" where isOther && !person.roles.isEmpty:
             try roster.change(id) { $0.formerRoles = person.roles }
             return try await sign(
-                call, listed, "Suspend a person",
+                listed, "Suspend a person",
                 "Suspend \(name) by revoking their roles: \(words(person.roles)).",
                 person.roles.map { .revokeRole(person: id, role: $0) },
                 detail: "They keep their keys, and you can reinstate them. You sign each role.")
         case "reinstate" where !listed.formerRoles.isEmpty:
             return try await sign(
-                call, listed, "Reinstate a person",
+                listed, "Reinstate a person",
                 "Grant \(name) their former roles: \(words(listed.formerRoles)).",
                 listed.formerRoles.map { .grantRole(person: id, role: $0) })
         case "remove" where isOther:
             try roster.change(id) { if !person.roles.isEmpty { $0.formerRoles = person.roles } }
             return try await sign(
-                call, listed, "Remove a person",
+                listed, "Remove a person",
                 "Revoke all keys, roles and attributes of \(name).",
                 [.leave(person: id, reason: "left")],
                 detail: "What they wrote stays attributed to them. Reassign their open orders "
                     + "first, or nobody receives the results.")
-        case "register": return try await registerKey(call, listed)
-        case "invite": return try await invite(call, listed)
+        case "register": return try await registerKey(listed)
+        case "invite": return try await invite(listed)
         case "dismiss":
             try roster.change(id) { ($0.request, $0.invitation) = (nil, nil) }
             return .saved(next: listed.path)
@@ -122,28 +121,18 @@ extension Handlers {
 
     /// The page on which an administrator signs changes to somebody.
     func sign(
-        _ call: Call, _ listed: ListedPerson, _ title: String, _ sentence: String,
+        _ listed: ListedPerson, _ title: String, _ sentence: String,
         _ changes: [PeopleCommand], detail: String? = nil
     ) async throws -> Response {
         let request = SignatureRequest(
             title: title, sentence: sentence, detail: detail, commands: try changes.map(command),
             next: listed.path)
-        return try await signaturePage(call, request)
+        return try await signaturePage(request)
     }
 
     private func command(_ change: PeopleCommand) throws -> SignatureRequest.Command {
-        .init("people", version: try version(of: "people", least: change.version), change.bytes)
-    }
-
-    /// The newest version of a contract that the ledger runs, if that is new enough.
-    func version(of contract: String, least: UInt32) throws -> UInt32 {
-        let row = try node.engine.state.contracts().contracts.first { $0.name == contract }
-        guard let newest = row?.newest, newest >= least else {
-            throw NodeError(
-                .conflict, "this needs version \(least) of the \(contract) contract",
-                hint: "upgrade every member's node, then run cairn network activate")
-        }
-        return newest
+        .init(
+            "people", version: try node.version(of: "people", least: change.version), change.bytes)
     }
 
     /// The name that an administrator gave the caller, while no Practitioner record has it.
@@ -156,16 +145,16 @@ extension Handlers {
     }
 
     /// POST /introduction: new clinical staff write their own Practitioner record.
-    func introduceOneself(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let caller = try call.requireCaller()
+    func introduceOneself() async throws -> Response {
+        try requireNoQuery()
+        let caller = try caller
         let values = try await FormValues(call)
         guard let name = try unpublishedName(of: caller) else { return .saved(next: "/home") }
-        let identifier = JSONObject(["system": Records.personSystem, "value": "\(caller.person)"])
+        let identifier = JSONObject.identifier(Records.personSystem, "\(caller.person)")
         let members = JSONObject([
             "identifier": [identifier], "active": true, "name": [JSONObject(["text": name])],
         ])
-        try await save([.creating("Practitioner", members)], call, values)
+        try await save([.creating("Practitioner", members)], values)
         return .saved(next: "/home")
     }
 }

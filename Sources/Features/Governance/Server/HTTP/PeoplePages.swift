@@ -39,12 +39,14 @@ func words(_ names: [String]) -> String {
 }
 
 /// The list of people and each person's page.
-extension Handlers {
-    var roster: Roster { node.services[Roster.self] }
+struct PeopleHandler: RouteHandler {
+    let context: RouteContext
+
+    var roster: Roster { services[Roster.self] }
 
     /// GET /people
-    func peopleList(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
+    func peopleList() async throws -> Response {
+        try requireNoQuery()
         var people: [ListedPerson] = []
         for person in try node.people.staff(and: Set(try roster.people()))
         where person.member == node.identity.member {
@@ -52,7 +54,7 @@ extension Handlers {
             if !isPatient(person) || listed.requested != nil { people.append(listed) }
         }
         people.sort { ($0.name.lowercased(), $0.path) < ($1.name.lowercased(), $1.path) }
-        return await page(call, title: "People") { html in
+        return await page(title: "People") { html in
             html.element("p", [("class", "buttons")]) {
                 $0.linkButton("Enrol a person", "/people/new", isPrimary: true)
             }
@@ -66,16 +68,16 @@ extension Handlers {
     }
 
     /// GET /people/{id}
-    func personPage(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let listed = try await listed(call)
+    func personPage() async throws -> Response {
+        try requireNoQuery()
+        let listed = try await listed()
         let (person, action) = (listed.person, "\(listed.path)/change")
         let isSelf = person.id == call.caller?.person
         let grant = Form(
             "Grant a role", action: "\(listed.path)/grant", fields: [try roleField(for: person)],
             button: "Grant role")
         let hasRecord = await name(of: person.id, isOwn: false) != nil
-        return await page(call, title: listed.name) { html in
+        return await page(title: listed.name) { html in
             html.element("p", [("class", "lead quiet")]) { html in
                 html.text(listed.status.map { ConsolePage.sentence($0) + " " } ?? "")
                 html.element("code", "\(person.id)")
@@ -144,7 +146,7 @@ extension Handlers {
     private func rows<Row>(
         _ html: inout HTML, _ rows: [Row], empty: String, _ cells: (inout HTML, Row) -> Void
     ) {
-        guard !rows.isEmpty else { return html.element("p", [("class", "quiet")], empty) }
+        guard !rows.isEmpty else { return html.paragraph(empty, style: "quiet") }
         html.element("table", [("class", "actions")]) { html in
             html.element("tbody") { html in
                 for row in rows { html.element("tr") { cells(&$0, row) } }
@@ -161,7 +163,7 @@ extension Handlers {
     }
 
     /// The person of this member whom the path names.
-    func listed(_ call: Call) async throws -> ListedPerson {
+    func listed() async throws -> ListedPerson {
         guard let id = Identifier(hex: call.argument(0)), let person = try node.people.person(id),
             person.member == node.identity.member
         else {

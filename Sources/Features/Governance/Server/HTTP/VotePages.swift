@@ -28,7 +28,7 @@ struct OpenProposal {
     func write(to html: inout HTML) {
         html.element("div", [("class", "part"), ("data-proposal", "\(id)")]) { html in
             html.element("strong", sentence)
-            html.element("p", [("class", "quiet")], progress)
+            html.paragraph(progress, style: "quiet")
             if isAwaited, needsCheck {
                 html.element("p") { html in
                     html.text("To have your node test these endpoints and approve, run ")
@@ -50,14 +50,16 @@ struct OpenProposal {
 }
 
 /// Proposals on the ledger, and votes on them.
-extension Handlers {
+struct VoteHandler: RouteHandler {
+    let context: RouteContext
+
     /// A block's time is the clock's, and an idle ledger makes none.
     var ledgerTimeMs: UInt64 { max(clock(), node.engine.head.tip.timeMs) }
 
     /// GET /votes
-    func voteList(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let caller = try call.requireCaller()
+    func voteList() async throws -> Response {
+        try requireNoQuery()
+        let caller = try caller
         let open = try await openProposals(for: caller)
         var closed: [WorkItem] = []
         for (id, proposal) in try node.engine.state.proposals()
@@ -72,9 +74,9 @@ extension Handlers {
                     badge: outcomes[proposal.standing] ?? "expired"))
         }
         let motions = caller.holds(.administrator) ? try motions() : []
-        return await page(call, title: "Votes") { html in
+        return await page(title: "Votes") { html in
             html.section("Open proposals", id: "open") { html in
-                if open.isEmpty { html.element("p", [("class", "quiet")], "No proposal is open.") }
+                if open.isEmpty { html.paragraph("No proposal is open.", style: "quiet") }
                 for proposal in open { proposal.write(to: &html) }
             }
             if !motions.isEmpty {
@@ -91,10 +93,10 @@ extension Handlers {
     }
 
     /// POST /votes/{id}
-    func vote(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
+    func vote() async throws -> Response {
+        try requireNoQuery()
         let vote = try await FormValues(call)["vote"]
-        let open = try await openProposals(for: try call.requireCaller())
+        let open = try await openProposals(for: try caller)
         let proposal = open.first { "\($0.id)" == call.argument(0) }
         let (verb, command): (String, [UInt8])
         switch (vote, proposal) {
@@ -113,7 +115,7 @@ extension Handlers {
             title: "Sign your vote", sentence: "\(verb) the proposal to \(proposal?.act ?? "").",
             detail: vote == "approve" ? "The last required approval carries it out." : nil,
             commands: [.init("approvals", command)], next: "/votes")
-        return try await signaturePage(call, request)
+        return try await signaturePage(request)
     }
 
     /// The earliest deadline first.
@@ -177,7 +179,9 @@ extension Handlers {
     /// The name of one of this member's people; of anybody else, their member's.
     private func title(of id: some Sequence<UInt8>) async throws -> String {
         guard let person = try Identifier(id).flatMap(node.people.person) else { return "Somebody" }
-        if person.member == node.identity.member { return try await listed(person).name }
+        if person.member == node.identity.member {
+            return try await PeopleHandler(context).listed(person).name
+        }
         return try node.engine.state.member(person.member)?.description_p.name ?? "Another member"
     }
 }

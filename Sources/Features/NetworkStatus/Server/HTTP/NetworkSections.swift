@@ -1,4 +1,5 @@
 import CLIKit
+import CivilTime
 package import ConsoleKit
 import FHIR
 import FeatureKit
@@ -122,7 +123,7 @@ private enum NetworkSections {
         switch seconds {
         case ..<120: "\(seconds)\u{a0}s"
         case ..<7_200: "\(seconds / 60)\u{a0}min"
-        default: "\(seconds / 3_600)\u{a0}h"
+        default: "\(Duration.seconds(seconds).wholeHours)\u{a0}h"
         }
     }
 }

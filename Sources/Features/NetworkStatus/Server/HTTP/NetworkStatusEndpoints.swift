@@ -1,6 +1,5 @@
 import Contracts
 import FeatureKit
-import FoundationEssentials
 package import HTTPKit
 import HTTPTypes
 package import Hummingbird
@@ -11,15 +10,38 @@ package import PeerAPI
 
 extension NetworkStatusFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = [
-        Endpoint(
-            .get, "/api/v1/network/status", name: "networkStatus",
-            permission: Permissions.operations, documentation: .networkStatus
-        ) { try $0.networkStatus($1) },
-        Endpoint(
-            .get, "/api/v1/network/usage", name: "networkUsage",
-            permission: Permissions.operations, documentation: .networkUsage
-        ) { try await $0.networkUsage($1) },
+        .json(
+            Route<NoBody, NetworkReport>(.get, "/api/v1/network/status"), name: "networkStatus",
+            permission: Permissions.operations,
+            summary: "Ordering health, finality, and each node's last report of lag, CPU, memory "
+                + "and storage."
+        ) { try NetworkReport($0.node) },
+        .json(
+            Route<NoBody, UsageReport>(.get, "/api/v1/network/usage"), name: "networkUsage",
+            permission: Permissions.operations,
+            summary: "Accepted transactions and their bytes per member and month. Repeat the "
+                + "request while `complete` is false. Blocks before `firstBlock` are not counted.",
+            query: [
+                .init(name: "from", summary: "The first month.", schema: month),
+                .init(name: "to", summary: "The last month.", schema: month),
+            ], problems: [507]
+        ) { try await usage($0.parameters, $0.node) },
     ]
+
+    private static let month = APISchema.pattern("^[0-9]{4}-(0[1-9]|1[0-2])$")
+    /// One request counts for so long, well within what clients and proxies wait.
+    private static let countingTime = Duration.seconds(5)
+
+    private static func usage(_ parameters: FHIRParameters, _ node: CairnNode) async throws
+        -> UsageReport
+    {
+        let range = try MonthRange(from: parameters.value("from"), to: parameters.value("to"))
+        let head = node.engine.head.tip.height
+        let tally = try await withTaskExecutorPreference(SerialThread("cairn.usage")) {
+            try node.usage.count(through: head, atMost: countingTime)
+        }
+        return UsageReport(tally, head: head, range, try node.peers.members())
+    }
 
     package static func prepare(_ handlers: Handlers) {
         handlers.metrics.onScrape { [statuses = handlers.node.statuses] registry in
@@ -38,32 +60,5 @@ extension NetworkStatusFeature: PeerEndpointProvider {
         return try await responder.exchange(call, limitBytes: StatusMessage.bytesMax) {
             try node.statuses.answer($0, from: $1.id, node.consortium)
         }
-    }
-}
-
-extension Handlers {
-    /// One request counts for so long, well within what clients and proxies wait.
-    private static let countingTime = Duration.seconds(5)
-
-    fileprivate func networkStatus(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
-        return try json(try NetworkReport(node))
-    }
-
-    fileprivate func networkUsage(_ call: Call) async throws -> Response {
-        let parameters = FHIRParameters(try call.parameters())
-        try parameters.requireOnly(["from", "to"])
-        let range = try MonthRange(from: parameters.value("from"), to: parameters.value("to"))
-        let head = node.engine.head.tip.height
-        let tally = try await withTaskExecutorPreference(SerialThread("cairn.usage")) {
-            try node.usage.count(through: head, atMost: Handlers.countingTime)
-        }
-        return try json(UsageReport(tally, head: head, range, try node.peers.members()))
-    }
-
-    private func json(_ report: some Encodable) throws -> Response {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return Response.json([UInt8](try encoder.encode(report)), isFHIR: false)
     }
 }

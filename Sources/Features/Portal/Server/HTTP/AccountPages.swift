@@ -29,11 +29,10 @@ private struct AccessHistory {
 
     func write(_ html: inout HTML, atMost limit: Int = .max) {
         html.styleSheet("portal.css")
-        for gap in gaps { html.element("p", [("class", "alert")], gap) }
+        for gap in gaps { html.paragraph(gap, style: "alert") }
         guard !entries.isEmpty else {
             let place = gaps.isEmpty ? "" : " at the other providers"
-            return html.element(
-                "p", [("class", "quiet")], "Nobody else has accessed these records\(place).")
+            return html.paragraph("Nobody else has accessed these records\(place).", style: "quiet")
         }
         html.element("ul", [("class", "lines")]) { html in
             for (entry, custodian) in entries.prefix(limit) {
@@ -53,26 +52,24 @@ private struct AccessHistory {
 }
 
 /// The home page and the access log of patients and guardians.
-extension Handlers {
+extension PortalHandler {
     /// Lines of the access log on the home page.
     private static let accessesOnHome = 5
-    /// As many audit events as `accessEntries` summarises.
-    private static let eventsShown = 1_000
 
     /// GET /patients/{id}/access-log
-    func accessLogPage(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let account = try account(call)
-        let history = try await accessHistory(account, call)
-        let title = try await title("Access log", of: account, call)
-        return await page(call, title: title) { html in
+    func accessLogPage() async throws -> Response {
+        try requireNoQuery()
+        let account = try account()
+        let history = try await accessHistory(account)
+        let title = try await title("Access log", of: account)
+        return await page(title: title) { html in
             html.element(
                 "p", [("class", "lead")],
                 "Who else accessed the records at \(AccessEntry.list(history.members)), by day.")
             for member in history.truncated {
-                html.element(
-                    "p", [("class", "quiet")],
-                    "Older accesses at \(member) are not shown. Its complete log has them.")
+                html.paragraph(
+                    "Older accesses at \(member) are not shown. Its complete log has them.",
+                    style: "quiet")
             }
             history.write(&html)
             html.element("p", [("class", "buttons")]) { html in
@@ -83,30 +80,30 @@ extension Handlers {
         }
     }
 
-    func accountSections(_ call: Call) async throws -> [PageSection] {
-        let caller = try call.requireCaller()
-        let accounts = try accounts(of: caller)
-        if accounts.isEmpty, !caller.roles.isEmpty,
+    func accountSections() async throws -> [PageSection] {
+        let caller = try caller
+        let all = try accounts.all(of: caller)
+        if all.isEmpty, !caller.roles.isEmpty,
             caller.roles.allSatisfy({ $0 == .patient || $0 == .guardian })
         {
             let words =
                 "No record is linked to your account yet. Ask the registration desk to link it."
-            return [{ $0.element("p", [("class", "lead")], words) }]
+            return [{ $0.paragraph(words, style: "lead") }]
         }
         var sections: [PageSection] = []
-        for account in accounts {
-            let history = try await accessHistory(account, call)
-            let name = account.isWard ? try await patientName(account.row, call) : nil
-            let suffix = accounts.count == 1 ? "" : "-\(account.row.fhirID)"
+        for account in all {
+            let history = try await accessHistory(account)
+            let name = account.isWard ? try await patientName(account.row) : nil
+            let suffix = all.count == 1 ? "" : "-\(account.row.fhirID)"
             sections.append { html in
                 html.section(
                     "Who saw \(name.map { "\($0)’s" } ?? "your") data", id: "seen\(suffix)"
                 ) {
                     html in
-                    history.write(&html, atMost: Handlers.accessesOnHome)
+                    history.write(&html, atMost: Self.accessesOnHome)
                 }
                 html.section("\(name.map { "\($0)’s" } ?? "Your") record", id: "account\(suffix)") {
-                    $0.worklist(Handlers.tasks(account, history.members), empty: "")
+                    $0.worklist(Self.tasks(account, history.members), empty: "")
                 }
             }
         }
@@ -133,12 +130,13 @@ extension Handlers {
         ]
     }
 
-    private func accessHistory(_ account: Account, _ call: Call) async throws -> AccessHistory {
-        let home = try memberName(node.identity.member)
+    private func accessHistory(_ account: Account) async throws -> AccessHistory {
+        let home = try accounts.memberName(node.identity.member)
         var history = AccessHistory(members: [home])
-        history.add(try await accesses(of: account, for: try reader(call).request), at: home)
+        history.add(
+            try await PortalCall.Accesses(of: account, for: try reader.request, handlers), at: home)
         let remote: [(connection: Connection, answer: PortalCall.Accesses?, problem: String?)] =
-            await ask(try connections(of: account), .accessLog)
+            await ask(try accounts.connections(of: account), .accessLog)
         for (connection, accesses, problem) in remote {
             let name = connection.memberName
             if !history.members.contains(name) { history.members.append(name) }
@@ -149,32 +147,35 @@ extension Handlers {
         return history
     }
 
-    /// `accessEntries`, and whether other people's accesses go back further.
-    func accesses(
-        of account: Account, for request: AccessRequest, alias: Identifier? = nil,
-        connection: Digest? = nil
-    ) async throws -> PortalCall.Accesses {
-        let entries = try await accessEntries(
-            of: account.row.fhirID, for: request, alias: alias, connection: connection)
-        let others = try await node.searchReceipts(
-            of: account.subject, newest: Handlers.eventsShown + 1, before: nil
-        ) { ![account.person, alias ?? account.person].contains(Identifier($0.person)) }
-        return PortalCall.Accesses(
-            entries: entries, hasOlder: others.receipts.count > Handlers.eventsShown)
-    }
-
     /// A page's title, which tells a guardian whose page it is.
-    func title(_ title: String, of account: Account, _ call: Call) async throws -> String {
-        account.isWard ? "\(title): \(try await patientName(account.row, call))" : title
+    func title(_ title: String, of account: Account) async throws -> String {
+        account.isWard ? "\(title): \(try await patientName(account.row))" : title
     }
 
     /// The name in a Patient, or its id if the caller may not read it.
-    func patientName(_ row: VersionRow, _ call: Call) async throws -> String {
-        let reader = try reader(call)
+    func patientName(_ row: VersionRow) async throws -> String {
+        let reader = try reader
         guard try reader.referenced(type: "Patient", id: row.fhirID) != nil else {
             return row.reference
         }
         let stored = try await reader.read(type: "Patient", id: row.fhirID)
-        return try JSONDocument(parsing: stored.served()).root["name"]?.humanName ?? row.reference
+        return try stored.parsed()["name"]?.humanName ?? row.reference
+    }
+}
+
+extension PortalCall.Accesses {
+    /// As many audit events as `AccessEntry.all` summarises.
+    private static let eventsShown = 1_000
+
+    init(
+        of account: Account, for request: AccessRequest, alias: Identifier? = nil,
+        connection: Digest? = nil, _ handlers: Handlers
+    ) async throws {
+        entries = try await AccessEntry.all(
+            of: account.row.fhirID, for: request, alias: alias, connection: connection, handlers)
+        let others = try await handlers.node.searchReceipts(
+            of: account.subject, newest: Self.eventsShown + 1, before: nil
+        ) { ![account.person, alias ?? account.person].contains(Identifier($0.person)) }
+        hasOlder = others.receipts.count > Self.eventsShown
     }
 }

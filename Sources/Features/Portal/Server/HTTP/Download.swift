@@ -6,15 +6,15 @@ import HTTPTypes
 import Hummingbird
 import NodeSupport
 
-extension Handlers {
+extension PortalHandler {
     /// The file is put together in memory: some 100,000 records, or fewer with scans.
     private static let downloadBytesMax = 256 << 20
 
     /// GET /patients/{id}/download: all pages of `$everything` as one collection Bundle. An
     /// OperationOutcome in it names the members whose records are missing.
-    func download(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        _ = try account(call)
+    func download() async throws -> Response {
+        try requireNoQuery()
+        _ = try account()
         var writer = JSONWriter()
         writer.beginObject()
         writer.member("resourceType", "Bundle")
@@ -26,7 +26,9 @@ extension Handlers {
         page.query = "_count=\(Int32.max)"
         var outcomes: Set<[UInt8]> = []
         while page.query != nil {
-            let bundle = try JSONDocument(parsing: await everythingPage(page)).root
+            let bundle = try JSONDocument(
+                parsing: await FHIROperationsFeature.everythingPage(RouteContext(handlers, page))
+            ).root
             for entry in bundle.items("entry") {
                 guard let resource = entry["resource"] else { continue }
                 let url = entry["fullUrl"]?.string
@@ -34,15 +36,12 @@ extension Handlers {
                 guard url != nil || outcomes.insert(Array(resource.rawBytes)).inserted else {
                     continue
                 }
-                writer.beginObject()
-                writer.member("fullUrl", url ?? RandomUUID.urn())
-                writer.key("resource")
-                writer.raw(resource.rawBytes)
-                writer.endObject()
+                JSONObject(["fullUrl": url ?? RandomUUID.urn(), "resource": resource]).write(
+                    to: &writer)
             }
-            guard writer.bytes.count <= Handlers.downloadBytesMax else {
+            guard writer.bytes.count <= Self.downloadBytesMax else {
                 throw NodeError(
-                    .tooLarge, "the record exceeds \(Handlers.downloadBytesMax >> 20) MiB",
+                    .tooLarge, "the record exceeds \(Self.downloadBytesMax >> 20) MiB",
                     hint: "fetch it in pages with $everything, or ask your provider for an export")
             }
             try await call.sight.lease?.reserve(writer.bytes.count)

@@ -15,54 +15,81 @@ extension PortalFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = accountEndpoints + requestEndpoints
 
     private static let accountEndpoints: [Endpoint] = [
-        Endpoint(
-            .get, "/patients/{id}/sharing", name: "patientSharing", permission: anyRole,
-            traits: [.page, .onRecords],
-            documentation: .page(
-                "One's consents and objections at all members.", problems: [404, 410])
-        ) { try await $0.sharingPage($1) },
-        Endpoint(
-            .get, "/patients/{id}/access-log", name: "patientAccessLog", permission: anyRole,
-            traits: [.page, .onRecords],
-            documentation: .page(
-                "Who accessed one's records at all members.", problems: [404, 410])
-        ) { try await $0.accessLogPage($1) },
+        .page(
+            "/patients/{id}/sharing", name: "patientSharing", permission: anyRole,
+            summary: "One's consents and objections at all members.", problems: [404, 410]
+        ) { try await PortalHandler($0).sharingPage() },
+        .page(
+            "/patients/{id}/access-log", name: "patientAccessLog", permission: anyRole,
+            summary: "Who accessed one's records at all members.", problems: [404, 410]
+        ) { try await PortalHandler($0).accessLogPage() },
         Endpoint(
             .get, "/patients/{id}/download", name: "patientDownload", permission: anyRole,
-            traits: [.page, .onRecords], documentation: .download
-        ) { try await $0.download($1) },
+            traits: [.page, .onRecords],
+            documentation: .one(
+                "One's whole record from all connected members, as a FHIR Bundle to save.",
+                "application/fhir+json", APISchema.named("Resource"), problems: [404, 410, 413],
+                form: .page)
+        ) { try await PortalHandler($0).download() },
+        .json(
+            AccountList.route, name: "portalAccounts", permission: anyRole, traits: [.onRecords],
+            summary: "The Patients whom the caller is or is guardian of, with their connected "
+                + "members."
+        ) { try PortalHandler($0).listAccounts() },
         Endpoint(
-            .get, "/api/v1/portal", name: "portalAccounts", permission: anyRole,
-            traits: [.onRecords], documentation: .portalAccounts
-        ) { try $0.listAccounts($1) },
-        Endpoint(
-            .post, "/api/v1/portal/{id}/connections", name: "prepareConnection",
-            permission: anyRole, traits: [.onRecords], documentation: .prepareConnection
-        ) { try await $0.prepareConnection($1) },
+            SigningTask.connecting, name: "prepareConnection", permission: anyRole,
+            traits: [.onRecords],
+            documentation: APIOperation(
+                summary: "Has another member prepare the consents that connect its records of a "
+                    + "patient. The body is a Stamp by the caller's key there on SHA-256 of "
+                    + "`cairn/v1/portal-connect`, a zero byte, that member's id and the "
+                    + "caller's id.",
+                query: [member], body: [(Response.protobuf, APISchema.binary)],
+                answers: [(201, [(APIOperation.json, APISchema.of(SigningTask.self))])],
+                problems: [404, 410, 413, 422, 503])
+        ) { try await PortalHandler($0).prepareConnection() },
         Endpoint(
             .post, "/api/v1/portal/{id}/consents", name: "prepareRemoteConsent",
-            permission: anyRole, traits: [.onRecords], documentation: .prepareRemoteConsent
-        ) { try await $0.prepareRemoteConsent($1) },
+            permission: anyRole, traits: [.onRecords],
+            documentation: APIOperation(
+                summary:
+                    "Has a connected member store the terms of a FHIR Consent for its records.",
+                query: [
+                    .init(
+                        name: "connection", summary: "The connection's id.",
+                        schema: APISchema.digest, isRequired: true)
+                ], body: [(APIOperation.json, APISchema.named("Resource"))],
+                answers: [(201, [(APIOperation.json, APISchema.of(SigningTask.self))])],
+                problems: [404, 410, 413, 422, 503])
+        ) { try await PortalHandler($0).prepareRemoteConsent() },
         Endpoint(
             .post, "/api/v1/portal/transactions", name: "relayConsent", permission: anyRole,
-            traits: [.onRecords], documentation: .relayConsent
-        ) { try await $0.relayConsent($1) },
+            traits: [.onRecords],
+            documentation: APIOperation(
+                summary: "Relays a SubmitItem of the basis contract, signed with the caller's key "
+                    + "at another member, to that member.",
+                query: [member], body: [(Response.protobuf, APISchema.binary)],
+                answers: [(204, [])], problems: [404, 409, 413, 422, 503])
+        ) { try await PortalHandler($0).relayConsent() },
     ]
+
+    private static let member = APIOperation.Parameter(
+        name: "member", summary: "The other member's id.", schema: APISchema.id, isRequired: true)
 
     private static let requestEndpoints: [Endpoint] =
         Endpoint.form(
             "/patients/{id}/access-request", name: "requestAccess",
             permission: .rolesOrOwnRecord(Permissions.treating),
             summary: "Requests access to a patient's records at the member in `member`."
-        ) { try await $0.requestAccess($1) } + [
-            Endpoint(
-                .get, "/access-requests/{id}", name: "accessRequest", permission: anyRole,
-                traits: [.page, .onRecords], documentation: .page("An access request.")
-            ) { try await $0.requestPage($1) },
-            Endpoint.post(
+        ) { try await PortalHandler($0).requestAccess() } + [
+            .page(
+                "/access-requests/{id}", name: "accessRequest", permission: anyRole,
+                summary: "An access request.", problems: [404]
+            ) { try await PortalHandler($0).requestPage() },
+            .post(
                 "/access-requests/{id}/decline", name: "declineAccessRequest", permission: anyRole,
                 summary: "Declines an access request."
-            ) { try await $0.declineRequest($1) },
+            ) { try await PortalHandler($0).declineRequest() },
         ]
 
     package static func prepare(_ handlers: Handlers) {
@@ -94,13 +121,15 @@ extension PortalFeature: PageContributor {
         async throws -> PageSection?
     {
         guard case .home = slot else { return nil }
-        let sections = try await handlers.requestSections(call) + handlers.accountSections(call)
+        let handler = try PortalHandler(RouteContext(handlers, call))
+        let sections = try await handler.requestSections() + handler.accountSections()
         return sections.isEmpty ? nil : { html in for section in sections { section(&html) } }
     }
 
     /// Whoever has several accounts chooses among them on the home page.
-    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
-        guard let accounts = try? handlers.accounts(of: caller), let account = accounts.first,
+    package static func navigation(for caller: Caller, _ handlers: Handlers) throws -> [PageLink] {
+        let accounts = try Accounts(node: handlers.node).all(of: caller)
+        guard let account = accounts.first,
             accounts.count == 1 || !accounts.contains(where: \.isWard)
         else { return [] }
         return [

@@ -38,20 +38,20 @@ private struct NamedRequest {
 }
 
 /// Requesting access to another member's records, and answering.
-extension Handlers {
+extension PortalHandler {
     /// Requests on a home page; the inbox has all.
     private static let requestsOnHome = 20
 
     /// GET and POST /patients/{id}/access-request?member=ID
-    func requestAccess(_ call: Call) async throws -> Response {
-        let reader = try reader(call)
+    func requestAccess() async throws -> Response {
+        let reader = try reader
         guard reader.caller.roles.contains(where: Permissions.treating.contains) else {
             throw NodeError(
                 .forbidden, "only clinicians request access",
                 hint: "connect that member to your account under Sharing")
         }
         let row = try reader.named(try call.resourceID(0), type: "Patient")
-        let member = try otherMember(call)
+        let member = try otherMember()
         let missing = try await reader.missingMembers(asking: row.record)
         guard let gap = missing.first(where: { $0.member == member }), let patient = gap.patient
         else {
@@ -59,7 +59,7 @@ extension Handlers {
                 .notFound, "this member is not known to hold records of the patient that you lack",
                 hint: "the patient's page names the members whose records are missing")
         }
-        let name = try await patientName(row, call)
+        let name = try await patientName(row)
         let form = Form(
             "Request access", action: "/patients/\(row.fhirID)/access-request?member=\(member)",
             fields: [], button: "Send request", cancel: "/patients/\(row.fhirID)"
@@ -70,7 +70,7 @@ extension Handlers {
                     + "The answer arrives in your inbox."
             )
         }
-        return try await answer(call, form: form) { _ in
+        return try await answer(form: form) { _ in
             var random = SystemRandomNumberGenerator()
             let request = RecordsRequest(
                 id: Identifier(using: &random), requester: reader.caller.person,
@@ -81,12 +81,12 @@ extension Handlers {
     }
 
     /// GET /access-requests/{id}
-    func requestPage(_ call: Call) async throws -> Response {
-        let (kept, party) = try await request(call)
-        let named = try await named(kept, party, call)
-        let answering = try answering(named, call)
-        return await page(call, title: "Access request", kind: "form") { html in
-            html.element("p", [("class", "lead")], named.sentence)
+    func requestPage() async throws -> Response {
+        let (kept, party) = try await request()
+        let named = try await named(kept, party)
+        let answering = try answering(named)
+        return await page(title: "Access request", kind: "form") { html in
+            html.paragraph(named.sentence, style: "lead")
             html.element("p") { html in
                 html.element("span", [("class", "badge"), ("id", "answer")], named.status)
                 html.element("span", [("class", "quiet")]) { html in
@@ -99,8 +99,8 @@ extension Handlers {
     }
 
     /// POST /access-requests/{id}/decline
-    func declineRequest(_ call: Call) async throws -> Response {
-        let (kept, party) = try await request(call)
+    func declineRequest() async throws -> Response {
+        let (kept, party) = try await request()
         _ = try await FormValues(call)
         guard party != .requester else {
             throw NodeError(.forbidden, "only the patient or the holding member can decline")
@@ -114,14 +114,14 @@ extension Handlers {
     }
 
     /// Open requests for those who can answer them, and a clinician's own.
-    func requestSections(_ call: Call) async throws -> [PageSection] {
+    func requestSections() async throws -> [PageSection] {
         guard await node.recordsRequests.isReady() else { return [] }
-        let shown = try await node.recordsRequests.all(for: reader(call)).filter {
+        let shown = try await node.recordsRequests.all(for: reader).filter {
             $0.party == .requester || $0.kept.request.answer == nil
         }
         var items: [WorkItem] = []
-        for (kept, party) in shown.prefix(Handlers.requestsOnHome) {
-            let named = try await named(kept, party, call)
+        for (kept, party) in shown.prefix(Self.requestsOnHome) {
+            let named = try await named(kept, party)
             items.append(
                 WorkItem(
                     party == .patient ? "Records at \(named.custodian)" : named.patient,
@@ -139,9 +139,9 @@ extension Handlers {
         ]
     }
 
-    private func request(_ call: Call) async throws -> (RecordsRequest.Kept, RecordsRequest.Party) {
-        try requireNoQuery(call)
-        let (id, all) = (call.argument(0), try await node.recordsRequests.all(for: reader(call)))
+    private func request() async throws -> (RecordsRequest.Kept, RecordsRequest.Party) {
+        try requireNoQuery()
+        let (id, all) = (call.argument(0), try await node.recordsRequests.all(for: reader))
         guard let found = all.first(where: { "\($0.kept.request.id)" == id }) else {
             throw NodeError(
                 .notFound, "you have no access request with this id",
@@ -150,26 +150,27 @@ extension Handlers {
         return found
     }
 
-    private func named(_ kept: RecordsRequest.Kept, _ party: RecordsRequest.Party, _ call: Call)
+    private func named(_ kept: RecordsRequest.Kept, _ party: RecordsRequest.Party)
         async throws -> NamedRequest
     {
         guard let row = try records.index.current(record: kept.patient) else {
             throw NodeError(.gone, "the patient of this request was erased")
         }
         if party == .staff, let origin = kept.origin.flatMap({ Identifier(hex: $0) }) {
-            try reader(call).noteRead(ofSharedValue: origin)
+            try reader.noteRead(ofSharedValue: origin)
         }
         let person = kept.request.requester
         let requester =
             try await name(of: person, isOwn: false) ?? node.access.listings.name(of: person)
         return NamedRequest(
-            kept: kept, party: party, row: row, patient: try await patientName(row, call),
-            requester: requester ?? "A clinician", grantee: try memberName(kept.request.grantee),
-            custodian: try memberName(kept.request.custodian))
+            kept: kept, party: party, row: row, patient: try await patientName(row),
+            requester: requester ?? "A clinician",
+            grantee: try accounts.memberName(kept.request.grantee),
+            custodian: try accounts.memberName(kept.request.custodian))
     }
 
     /// What the caller can do about a request.
-    private func answering(_ named: NamedRequest, _ call: Call) throws -> PageSection {
+    private func answering(_ named: NamedRequest) throws -> PageSection {
         let request = named.request
         guard named.party != .requester, request.answer == nil else {
             let isWaiting = request.answer == nil
@@ -186,8 +187,8 @@ extension Handlers {
                 }
             }
         }
-        let stamping = try Stamping(try ledgerPerson(call), node)
-        let granting = try named.party == .staff ? sharing(named) : consenting(named, call)
+        let stamping = try Stamping(try handlers.ledgerPerson(call), node)
+        let granting = try named.party == .staff ? sharing(named) : consenting(named)
         return { html in
             html.signingTools(stamping)
             granting(&html)
@@ -216,13 +217,15 @@ extension Handlers {
         }
     }
 
-    private func consenting(_ named: NamedRequest, _ call: Call) throws -> PageSection {
+    private func consenting(_ named: NamedRequest) throws -> PageSection {
         let request = named.request
-        let accounts = try accounts(of: call.requireCaller())
-        guard let account = accounts.first(where: { $0.row.record == named.row.record }) else {
+        let all = try accounts.all(of: caller)
+        guard let account = all.first(where: { $0.row.record == named.row.record }) else {
             throw NodeError(.gone, "the patient of this request was deleted")
         }
-        let connection = try connections(of: account).first { $0.member == request.custodian }
+        let connection = try accounts.connections(of: account).first {
+            $0.member == request.custodian
+        }
         guard connection != nil || request.custodian == node.identity.member else {
             return { html in
                 html.element(

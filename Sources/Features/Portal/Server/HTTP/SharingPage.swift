@@ -23,13 +23,13 @@ private struct Holding {
 }
 
 /// GET /patients/{id}/sharing: a patient's consents and objections at all members.
-extension Handlers {
-    func sharingPage(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let account = try account(call)
-        let holdings = try await holdings(account, call)
+extension PortalHandler {
+    func sharingPage() async throws -> Response {
+        try requireNoQuery()
+        let account = try account()
+        let holdings = try await holdings(account)
         let members = try node.peers.members().filter { $0.until == nil }
-        let people = try await node.access.careDirectory.choices(atMost: Handlers.choicesMax)
+        let people = try await node.access.careDirectory.choices(atMost: Accounts.choicesMax)
         let audiences =
             members.map { ("member:\($0.id)", "All staff at \($0.name)") }
             + people.map { person in
@@ -37,9 +37,9 @@ extension Handlers {
                 return (value, "\(person.name), \(person.place ?? holdings[0].name)")
             }
         let others = members.filter { member in !holdings.contains { $0.member == member.id } }
-        let stamping = try Stamping(try ledgerPerson(call), node)
-        let title = try await title("Sharing", of: account, call)
-        return await page(call, title: title) { html in
+        let stamping = try Stamping(try handlers.ledgerPerson(call), node)
+        let title = try await title("Sharing", of: account)
+        return await page(title: title) { html in
             html.element(
                 "p", [("class", "lead")],
                 "Changes take effect immediately. If you block access, the only exceptions are "
@@ -65,19 +65,19 @@ extension Handlers {
     }
 
     /// The home member's first.
-    private func holdings(_ account: Account, _ call: Call) async throws -> [Holding] {
+    private func holdings(_ account: Account) async throws -> [Holding] {
         var (own, problem): ([PortalCall.Rule]?, String?)
         do {
-            own = try await rules(of: account, try reader(call))
+            own = try await accounts.rules(of: account, try reader)
         } catch let error as NodeError where error.code == .forbidden {
             problem = ConsolePage.sentence(error.message)
         }
         let home = node.identity.member
         let remote: [(connection: Connection, answer: [PortalCall.Rule]?, problem: String?)] =
-            await ask(try connections(of: account), .rules)
+            await ask(try accounts.connections(of: account), .rules)
         return try [
             Holding(
-                member: home, name: memberName(home), connection: nil,
+                member: home, name: accounts.memberName(home), connection: nil,
                 signing: signing(account, nil), rules: own, problem: problem)
         ]
             + remote.map { connection, rules, problem in
@@ -105,13 +105,12 @@ extension Holding {
             html in
             html.element("h2", "Records at \(name)")
             guard let rules else {
-                return html.element(
-                    "p", [("class", "alert")], "\(problem ?? "") Its rules are not shown.")
+                return html.paragraph("\(problem ?? "") Its rules are not shown.", style: "alert")
             }
             if rules.isEmpty {
-                html.element(
-                    "p", [("class", "quiet")],
-                    "You have no rules here, so the usual access rules of \(name) apply.")
+                html.paragraph(
+                    "You have no rules here, so the usual access rules of \(name) apply.",
+                    style: "quiet")
             } else {
                 html.element("ul", [("class", "lines")]) { html in
                     for rule in rules { html.rule(rule) }

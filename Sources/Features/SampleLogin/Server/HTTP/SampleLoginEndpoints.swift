@@ -1,5 +1,5 @@
+import ConsoleKit
 import FeatureKit
-import FoundationEssentials
 package import HTTPKit
 import HTTPTypes
 import Hummingbird
@@ -13,26 +13,35 @@ extension SampleLoginFeature: EndpointProvider {
     static let path = "/console/sample"
 
     package static let endpoints: [Endpoint] = [
+        .page(
+            path, name: "samplePeople", permission: .open, traits: [],
+            summary: "The login page with the sample people; only in a demo.", problems: [404]
+        ) { try SampleLoginHandler($0).samplePeople() },
         Endpoint(
-            .get, path, name: "samplePeople", permission: .open, traits: [.page],
-            documentation: .one(
-                "The login page with the sample people; only in a demo.", "text/html",
-                APISchema.string, problems: [404], form: .page)
-        ) { try $0.samplePeople($1) },
-        Endpoint(
-            .post, path, name: "logInAsSamplePerson", permission: .open,
-            documentation: APIOperation(
-                summary: "Starts a session as a sample person; only in a demo.",
-                body: [(APIOperation.json, APISchema.object([("label", APISchema.string)]))],
-                answers: [(200, [(APIOperation.json, keysSchema)])],
-                problems: [403, 404, 413, 429, 503])
-        ) { try await $0.logInAsSamplePerson($1) },
+            logIn, name: "logInAsSamplePerson", permission: .open,
+            documentation: .json(
+                "Starts a session as a sample person; only in a demo.", logIn,
+                problems: [403, 404, 429, 503])
+        ) { try await SampleLoginHandler($0).logInAsSamplePerson() },
     ]
 
-    private static var keysSchema: JSONTree {
-        let key = APISchema.object([("id", APISchema.string), ("pkcs8", APISchema.string)])
-        return APISchema.object([("keys", APISchema.list(key))])
+    private static let logIn = Route<ChosenPerson, BrowserKeys>(.post, path)
+
+    /// The people whom this request may log in as without a credential.
+    static func logins(for head: HTTPRequest, _ handlers: Handlers) throws -> [LoginChoice] {
+        let node = handlers.node
+        guard node.identity.genesis.body.parameters.sample, handlers.configuration.isLocal(head)
+        else { return [] }
+        return try LoginChoice.read(fromDirectory: node.configuration.directory.path)
     }
+}
+
+private struct ChosenPerson: Codable {
+    let label: String
+}
+
+private struct BrowserKeys: Codable {
+    let keys: [LoginChoice.Key]
 }
 
 extension GatewayConfiguration {
@@ -48,22 +57,12 @@ extension GatewayConfiguration {
     }
 }
 
-extension Handlers {
-    private struct SampleLoginRequest: Decodable {
-        let label: String
-    }
+private struct SampleLoginHandler: RouteHandler {
+    let context: RouteContext
 
-    /// The people whom this request may log in as without a credential.
-    func sampleLogins(for head: HTTPRequest) throws -> [LoginChoice] {
-        guard node.identity.genesis.body.parameters.sample, configuration.isLocal(head) else {
-            return []
-        }
-        return try LoginChoice.read(fromDirectory: node.configuration.directory.path)
-    }
-
-    private func requireSampleLogins(_ call: Call) throws -> [LoginChoice] {
-        try requireNoQuery(call)
-        let logins = try sampleLogins(for: call.head)
+    private func requireSampleLogins() throws -> [LoginChoice] {
+        try requireNoQuery()
+        let logins = try SampleLoginFeature.logins(for: call.head, handlers)
         guard !logins.isEmpty else {
             throw NodeError(
                 .notFound, "one-click login is available only in `cairn demo`, on its own machine",
@@ -73,29 +72,24 @@ extension Handlers {
     }
 
     /// GET /console/sample
-    fileprivate func samplePeople(_ call: Call) throws -> Response {
-        _ = try requireSampleLogins(call)
+    func samplePeople() throws -> Response {
+        _ = try requireSampleLogins()
         return LogInPage.answer(
-            network: node.identity.genesis.body.name, accountLink: accountLink(),
-            sections: logInSections(for: call.head))
+            network: node.identity.genesis.body.name, accountLink: handlers.accountLink(),
+            sections: handlers.logInSections(for: call.head))
     }
 
     /// POST /console/sample: sets the session cookie and returns the person's browser keys.
-    fileprivate func logInAsSamplePerson(_ call: Call) async throws -> Response {
-        let logins = try requireSampleLogins(call)
+    func logInAsSamplePerson() async throws -> Response {
+        let logins = try requireSampleLogins()
         guard SessionGuard.isSameOrigin(call.head) else {
             throw NodeError(
                 .forbidden, "a session cannot be started from another site",
                 hint: "open the console directly")
         }
-        let label = try await call.body.collect(limitBytes: GatewayLimits.tokenBodyBytesMax) {
-            (try? JSONDecoder().decode(SampleLoginRequest.self, from: Data($0)))?.label
-        }
-        guard let label else {
-            throw NodeError(
-                .badRequest, "the body names no sample person", hint: "send {\"label\": \"doctor\"}"
-            )
-        }
+        let label = try await call.json(
+            ChosenPerson.self, limitBytes: GatewayLimits.tokenBodyBytesMax, ignoring: .unknownFields
+        ) { $0.label }
         guard case .local(let id, let keys) = logins.first(where: { $0.label == label })?.account,
             let person = try Identifier(hex: id).flatMap({ try node.people.person($0) }),
             person.member == node.identity.member
@@ -109,9 +103,8 @@ extension Handlers {
                 .forbidden, "this sample person no longer has a role",
                 hint: "log in as the administrator and grant one")
         }
-        var response = Response.json(Array(try JSONEncoder().encode(["keys": keys])), isFHIR: false)
-        response.headers[.setCookie] = cookie.set(
-            try beginSession(of: person.id), isSecure: call.isSecure)
-        return response
+        let cookie = handlers.cookie.set(
+            try handlers.beginSession(of: person.id), isSecure: call.isSecure)
+        return try .json(encoding: BrowserKeys(keys: keys), headers: [.setCookie: cookie])
     }
 }

@@ -12,12 +12,12 @@ extension SampleLoginFeature: PageContributor, LogInPageContributor {
 
     package static func logInSection(for head: HTTPRequest, _ handlers: Handlers) -> PageSection? {
         // A damaged list must not hide the other ways to log in. `/console/sample` reports it.
-        guard let logins = try? handlers.sampleLogins(for: head), !logins.isEmpty else {
+        guard let logins = try? logins(for: head, handlers), !logins.isEmpty else {
             return nil
         }
         return { html in
-            html.void("link", [("rel", "stylesheet"), ("href", "/assets/sample.css")])
-            html.element("script", [("type", "module"), ("src", "/assets/sample.js")], "")
+            html.styleSheet("sample.css")
+            html.script("sample.js")
             html.element(
                 "p",
                 "This is a demo, and everyone in it is invented. Choose a person to log in as, and "

@@ -2,23 +2,38 @@ package import HTTPKit
 import HTTPTypes
 package import Hummingbird
 import LedgerCore
+import NodeSupport
 package import PeerAPI
 
 extension SharingFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = [
-        Endpoint(
-            .get, "/api/v1/shares", name: "shares",
-            permission: .roles(Permissions.treating.union([.privacyOfficer])),
-            documentation: .shares
-        ) { try $0.shares($1) },
-        Endpoint(
-            .post, "/api/v1/shares", name: "prepareShare",
-            permission: .roles(Permissions.treating.union([.privacyOfficer])), traits: [.onRecords],
-            documentation: .prepareShare
-        ) { try $0.prepareShare($1) },
+        .json(
+            ShareRoutes.list, name: "shares", permission: sharers,
+            summary: "This member's outgoing and incoming shares."
+        ) { try ShareHandler($0).list() },
+        .json(
+            ShareRoutes.prepare, name: "prepareShare", permission: sharers, traits: [.onRecords],
+            summary: "Stores the terms of a share. It takes effect with a transaction of the "
+                + "sharing contract that references them (docs/guides/sharing.md).",
+            query: [
+                .init(
+                    name: "subject", summary: "The patient's id.", schema: APISchema.string,
+                    isRequired: true),
+                .init(
+                    name: "record",
+                    summary: "Type/id or a record's id; repeat for each record. If omitted, all of "
+                        + "the patient's records, including future ones.",
+                    schema: APISchema.string),
+            ], status: .created, problems: [404, 410, 413, 422, 503, 507]
+        ) { try ShareHandler($0).prepare() },
     ]
 
-    package static let schemas = APISchema.shares
+    package static let schemas = [
+        APISchema.component(ShareList.self), APISchema.component(StoredShareTerms.self),
+    ]
+
+    private static let sharers = Permissions.Rule.roles(
+        Permissions.treating.union([.privacyOfficer]))
 }
 
 /// Whichever node reaches the other asks, for both directions.

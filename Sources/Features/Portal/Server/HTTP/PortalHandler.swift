@@ -5,6 +5,7 @@ import Contracts
 import FeatureKit
 import FoundationEssentials
 import HTTPKit
+import HTTPTypes
 import Hummingbird
 import Identity
 import LedgerCore
@@ -36,12 +37,14 @@ struct Signer: Codable {
 
 /// What is to be signed for another member.
 struct SigningTask: Codable {
+    /// Its request is a protobuf `Stamp`.
+    static let connecting = Route<NoBody, SigningTask>(.post, "/api/v1/portal/{id}/connections")
+
     /// `WireOpenBasis`, in hex.
     let commands: [String]
     let signer: Signer
 }
 
-/// The response of GET /api/v1/portal.
 struct AccountList: Codable {
     struct Patient: Codable {
         let id: String
@@ -55,35 +58,49 @@ struct AccountList: Codable {
         let name: String
     }
 
+    static let route = Route<NoBody, AccountList>(.get, "/api/v1/portal")
+
     let patients: [Patient]
 }
 
 /// The home member's API: it passes a patient's requests on to the custodian.
-extension Handlers {
+struct PortalHandler: RouteHandler {
+    let context: RouteContext
+
     /// A signed consent command has some hundred bytes, with a passkey a few thousand.
     private static let signedBytesMax = 64 * 1_024
 
-    func listAccounts(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
-        let patients = try accounts(of: call.requireCaller()).map { account in
+    var accounts: Accounts { Accounts(node: node) }
+
+    /// The account in the path; anybody else's is not found.
+    func account() throws -> Account {
+        let id = try call.resourceID(0)
+        let row = try reader.named(id, type: "Patient")
+        guard
+            let account = try accounts.all(of: caller).first(where: { $0.row.record == row.record })
+        else { throw try records.state.missing("Patient", id) }
+        return account
+    }
+
+    func listAccounts() throws -> AccountList {
+        let patients = try accounts.all(of: caller).map { account in
             AccountList.Patient(
                 id: account.row.fhirID, isWard: account.isWard,
-                connections: try connections(of: account).map {
+                connections: try accounts.connections(of: account).map {
                     AccountList.Member(id: "\($0.id)", member: $0.member, name: $0.memberName)
                 })
         }
-        return Response.json(
-            [UInt8](try JSONEncoder().encode(AccountList(patients: patients))), isFHIR: false)
+        return AccountList(patients: patients)
     }
 
-    func prepareConnection(_ call: Call) async throws -> Response {
-        let (account, member) = (try account(call), try otherMember(call))
-        let ward = account.isWard ? try await ward(account.row) : nil
-        if let ward { _ = try await self.account(of: call.requireCaller(), ward: ward) }
+    func prepareConnection() async throws -> Response {
+        let (account, member) = (try account(), try otherMember())
+        let ward = account.isWard ? try await accounts.ward(account.row) : nil
+        if let ward { _ = try await accounts.account(of: caller, ward: ward) }
         let question = PortalCall.Connecting(
             person: account.person,
             token: "\(PortalConsent.token(subject: account.subject, person: account.person))",
-            proof: try await call.body.collect(limitBytes: Handlers.signedBytesMax) { Data($0) },
+            proof: try await call.body.collect(limitBytes: Self.signedBytesMax) { Data($0) },
             ward: ward)
         // The other member compares the ward's names and birth details, and does not store them.
         if ward != nil {
@@ -93,10 +110,12 @@ extension Handlers {
         return try await prepared(.connect, question, at: member)
     }
 
-    func prepareRemoteConsent(_ call: Call) async throws -> Response {
-        let account = try account(call)
-        let id = try onlyParameter("connection", call)
-        guard let connection = try connections(of: account).first(where: { "\($0.id)" == id })
+    func prepareRemoteConsent() async throws -> Response {
+        let account = try account()
+        let id = try onlyParameter("connection")
+        guard
+            let connection = try accounts.connections(of: account).first(where: { "\($0.id)" == id }
+            )
         else {
             throw NodeError(.notFound, "this patient has no such connection", hint: "connect again")
         }
@@ -107,9 +126,9 @@ extension Handlers {
             .prepare, PortalCall.Drafting(connection: id, consent: consent), at: connection.member)
     }
 
-    func relayConsent(_ call: Call) async throws -> Response {
-        let member = try otherMember(call)
-        let item = try await call.body.collect(limitBytes: Handlers.signedBytesMax) { Data($0) }
+    func relayConsent() async throws -> Response {
+        let member = try otherMember()
+        let item = try await call.body.collect(limitBytes: Self.signedBytesMax) { Data($0) }
         let _: String = try await node.memberCalls.ask(member, PortalCall.submit.rawValue, item)
         return Response.empty(.noContent)
     }
@@ -121,20 +140,19 @@ extension Handlers {
             member, name.rawValue, question)
         let task = SigningTask(
             commands: prepared.commands, signer: try Signer(prepared.person, node))
-        return Response.json(
-            [UInt8](try JSONEncoder().encode(task)), status: .created, isFHIR: false)
+        return try .json(encoding: task, status: .created)
     }
 
     /// The member that the query names.
-    func otherMember(_ call: Call) throws -> Identifier {
-        guard let member = Identifier(hex: try onlyParameter("member", call)),
+    func otherMember() throws -> Identifier {
+        guard let member = Identifier(hex: try onlyParameter("member")),
             member != node.identity.member, try records.state.member(member)?.isStruck == false
         else { throw NodeError(.notFound, "the network has no other member with this id") }
         return member
     }
 
-    private func onlyParameter(_ name: String, _ call: Call) throws -> String {
-        let parameters = FHIRParameters(try call.parameters())
+    private func onlyParameter(_ name: String) throws -> String {
+        let parameters = try parameters
         try parameters.requireOnly([name])
         guard let value = parameters.value(name) else {
             throw NodeError(.badRequest, "the \(name) parameter is missing", hint: "add \(name)=ID")
@@ -163,5 +181,12 @@ extension Handlers {
             for await answer in group { answers.append(answer) }
             return answers.sorted { $0.0 < $1.0 }.map { (connections[$0.0], $0.1, $0.2) }
         }
+    }
+}
+
+extension HexCoded: APIDescribed {
+    static var schema: JSONSchema? { APISchema.id }
+    static var sample: HexCoded? {
+        Identifier([UInt8](repeating: 0, count: Identifier.size)).map { HexCoded(wrappedValue: $0) }
     }
 }

@@ -1,0 +1,80 @@
+import AccessAudit
+import AccessPolicy
+import Contracts
+import FeatureKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+
+/// Whose audit events somebody looks at, and how much of them they see.
+struct AccessTrace {
+    /// What is told of those who read, as the member's policy has it.
+    enum Readers: String { case name, role, department }
+
+    let subject: Identifier
+    /// Whether it is the patient, and nobody who looks after receipts.
+    let isOwn: Bool
+    /// Classes of data that a guardian does not see.
+    let unseen: Choice<Sensitivity>
+    let readers: Readers
+    /// Of the caller's `RecipientSource`s, by record.
+    var recipients: [Identifier: String] = [:]
+    private let node: CairnNode
+
+    /// Writes an audit event for this look at audit events.
+    init(
+        _ request: AccessRequest, of patient: String, _ kind: AccessNote.Kind, _ node: CairnNode
+    ) async throws {
+        var request = request
+        self.node = node
+        subject = try node.subject(ofPatient: patient)
+        isOwn = request.own.contains(subject)
+        if !isOwn { request.purpose = .hoperat }
+        var note = AccessNote(kind, of: subject, nil)
+        note.step = isOwn ? .own : nil
+        for source in node.services.all((any DeferredAuditSource).self) {
+            try await source.enterEvents(of: subject)
+        }
+        try await node.access.log.keep(request, [note])
+        let policy = try node.engine.state.accessPolicy(of: node.identity.member)
+        let shown = isOwn ? Readers(rawValue: policy.readers) : nil
+        // Names and departments can tell what somebody is treated for.
+        unseen = isOwn ? request.unseen[subject, default: .none] : .none
+        readers = unseen.isEmpty ? shown ?? .name : .role
+        guard isOwn, request.caller.scope == nil else { return }
+        for source in node.services.all((any RecipientSource).self) {
+            let named = try await source.recipients(ofRecordsBy: request.caller.person)
+            recipients.merge(named) { first, _ in first }
+        }
+    }
+
+    /// To whom the patient gave a record themselves, where only they may know that.
+    func recipient(of receipt: WireAccessReceipt) -> String? {
+        guard receipt.kind == AccessNote.Kind.export.rawValue else { return nil }
+        return receipt.records.first.flatMap { Identifier($0) }.flatMap { recipients[$0] }
+    }
+
+    /// Whether a read counts, and is not shown, or not yet.
+    func withholds(_ receipt: WireAccessReceipt) throws -> Bool {
+        try isOwn && node.access.withheld(receipt, hiding: unseen) != nil
+    }
+
+    /// Where somebody works who read, if that is told in the place of their name and roles. Of whom
+    /// the ledger does not say it, the roles are told.
+    func unit(of receipt: WireAccessReceipt) throws -> String? {
+        guard readers != .role else { return nil }
+        if let unit = receipt.there?.unit, !unit.isEmpty { return unit }
+        return readers == .department ? try node.engine.state.unit(of: receipt) : nil
+    }
+
+    /// The recipient, or else the other member at which copies were read or that got records; `nil`
+    /// for what was read here.
+    func place(of receipt: WireAccessReceipt) throws -> String? {
+        if let recipient = recipient(of: receipt) { return recipient }
+        guard let member = Identifier(receipt.member), member != node.identity.member else {
+            return nil
+        }
+        return try node.engine.state.member(member)?.description_p.name
+    }
+}

@@ -1,0 +1,51 @@
+import HTTPKit
+import NodeSupport
+
+/// What a clinician is told after breaking the glass.
+struct GrantedAccess: Codable, APIDescribed {
+    /// Where the records come from when their custodian's node is away, and what else there is.
+    struct EmergencySet: Codable {
+        let asOfMs: UInt64
+        let manifest: [ManifestLine]
+    }
+
+    struct ManifestLine: Codable {
+        let type: String
+        let count, newestMs: UInt64
+    }
+
+    /// Its request is a form, not JSON.
+    static let route = Route<NoBody, GrantedAccess>(.post, "/api/v1/emergencies")
+    static let schemaName: String? = "BrokenGlass"
+
+    let id: String
+    let patients: [String]
+    let provisional: Bool
+    var emergencySet: EmergencySet?
+    var problem: String?
+}
+
+struct EmergencyList: Codable, APIDescribed {
+    struct Emergency: Codable {
+        let id, person, member, reason, review: String
+        let atMs: UInt64
+        let confirmedBy, custodian, reviewer: String?
+        let reviewedMs: UInt64?
+    }
+
+    struct Count: Codable {
+        let reason: String
+        let count, unreviewed: Int
+    }
+
+    static let route = Route<NoBody, EmergencyList>(.get, "/api/v1/emergencies")
+    static let schemaName: String? = "Emergencies"
+
+    let emergencies: [Emergency]
+    let lastYear: [Count]
+}
+
+/// Where a person without a key signs in again.
+struct SignInLocation: Codable {
+    let location: String
+}

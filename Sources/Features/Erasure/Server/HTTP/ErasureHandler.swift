@@ -1,0 +1,86 @@
+import AccessPolicy
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerAPI
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// Records that were erased for good, or shall be: what the ledger says, and the certificates.
+struct ErasureHandler: RouteHandler {
+    let context: RouteContext
+
+    /// Erasures that are open, legal holds, and how long this member keeps its records.
+    func erasures() throws -> ErasureList {
+        let state = node.engine.state
+        return ErasureList(
+            erasures: try state.openErasures().map { ListedErasure($0, $1) },
+            holds: try state.holds().map { LegalHold($0, $1) },
+            retention: try state.retention(of: node.identity.member).rules.map {
+                .init(
+                    type: $0.type, jurisdiction: $0.jurisdiction, trigger: $0.trigger,
+                    years: $0.years)
+            })
+    }
+
+    /// One erasure, whatever became of it.
+    func erasure() throws -> ListedErasure {
+        let id = try erasureID()
+        guard let erasure = try node.engine.state.erasure(id) else {
+            throw NodeError(.notFound, "the ledger has no erasure with this id")
+        }
+        return ListedErasure(id, erasure)
+    }
+
+    /// The records that an erasure of one record or of a patient takes. With a ground, only where
+    /// nothing stands in the way.
+    func erasureScope() async throws -> ErasureScope {
+        let parameters = try parameters
+        let rows = try await reader.erasureScope(try handlers.erasureTarget(parameters))
+        if let ground = parameters.value("ground") {
+            try await records.requireErasable(rows, ground: ground)
+        }
+        return ErasureScope(
+            records: rows.map { .init(record: "\($0.record)", reference: $0.reference) })
+    }
+
+    func erasureCertificate() async throws -> Response {
+        try requireNoQuery()
+        let bytes = try await node.certificates.certificate(try erasureID())
+        return Response.bytes(bytes, mediaType: Response.octets)
+    }
+
+    /// Who has signed and what remains. What is still being erased is waited for a while.
+    func erasureOutcome() async throws -> ErasureOutcome {
+        guard try caller.member == node.identity.member else {
+            throw NodeError(.forbidden, "ask your own member's node what remains")
+        }
+        return try await node.erasureOutcomes.outcome(
+            try erasureID(), patience: .seconds(10))
+    }
+
+    /// This node's word, signed now, on what it has of the versions that a certificate names.
+    func erasureAbsence() async throws -> Response {
+        let parameters = try parameters
+        try parameters.requireOnly(["nonce"])
+        guard let nonce = parameters.value("nonce").flatMap({ Identifier(hex: $0) }) else {
+            throw NodeError(
+                .badRequest, "a nonce is missing", hint: "nonce=32 random lowercase hex digits")
+        }
+        return Response.bytes(
+            try await node.certificates.answer(try erasureID(), nonce: nonce),
+            mediaType: Response.octets)
+    }
+
+    private func erasureID() throws -> Digest {
+        guard let id = Digest(hex: call.argument(0)) else {
+            throw NodeError(
+                .badRequest, "invalid erasure id",
+                hint: "use the id of the requesting transaction: 64 lowercase hex digits")
+        }
+        return id
+    }
+}

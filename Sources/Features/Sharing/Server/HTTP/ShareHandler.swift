@@ -1,0 +1,71 @@
+import AccessPolicy
+import Contracts
+import FeatureKit
+import HTTPKit
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Vault
+import VaultSharing
+
+/// Records that members share with each other.
+struct ShareHandler: RouteHandler {
+    let context: RouteContext
+
+    /// What this member gives and has, the oldest first; those that are over, too.
+    func list() throws -> ShareList {
+        let reader = try reader
+        let all = try node.engine.state.shares(of: node.identity.member)
+        return ShareList(shares: try all.map { try listed($0, $1, reader) })
+    }
+
+    private func listed(_ id: Digest, _ share: WireShareState, _ reader: RecordReader) throws
+        -> ShareList.Share
+    {
+        var listed = ShareList.Share(
+            id: "\(id)", custodian: Hex.encode(share.custodian), grantee: Hex.encode(share.grantee),
+            purpose: share.purpose, opener: Hex.encode(share.opener),
+            standing: !share.receipt.isEmpty
+                ? .purged : share.isOver(atMs: clock()) ? .over : .open,
+            sinceMs: share.sinceMs, untilMs: share.untilMs > 0 ? share.untilMs : nil)
+        let basis = try node.engine.state.basis(id)?.opened.kind
+        let duty =
+            try basis == AccessRule.Kind.duty.rawValue
+            ? id : records.vault.keystore.shareTerms(share.terms)?.disclosureDuty
+        // The grantee sees for itself whom a share is about.
+        if let subject = try node.sharing.sender.reference(of: share),
+            try (duty.map { reader.demanded(by: $0) } ?? reader).knows(subject)
+        {
+            listed.subject = subject
+        }
+        if !share.endedBy.isEmpty {
+            (listed.endedBy, listed.endedMs) = (Hex.encode(share.endedBy), share.endedMs)
+            listed.endedBecause = share.endedBecause
+        }
+        if !share.receipt.isEmpty {
+            (listed.receipt, listed.purgedMs) = (Hex.encode(share.receipt), share.purgedMs)
+        }
+        return listed
+    }
+
+    /// Keeps the terms of a share that somebody is about to stamp.
+    func prepare() throws -> StoredShareTerms {
+        try call.body.requireNone()
+        guard let subject = try parameters.value("subject") else {
+            throw NodeError(
+                .badRequest, "the subject parameter is missing", hint: "add subject=ID of a patient"
+            )
+        }
+        let names = try parameters.rest.filter { $0.name == "record" }.map(\.value)
+        let reader = try reader
+        let patient = try reader.named(subject, type: "Patient")
+        for name in names { try reader.named(name) }
+        try node.access.requireMayShare(patient, by: caller)
+        let prepared = try node.sharing.sender.prepare(subject: subject, records: names)
+        return StoredShareTerms(
+            handles: prepared.handles.map(\.description), terms: "\(prepared.terms)",
+            subject: prepared.reference,
+            records: names.isEmpty ? try reader.count(ofPatient: patient) : prepared.count)
+    }
+}
