@@ -28,11 +28,11 @@ extension APIOperation {
     }
 
     static var patientTimeline: APIOperation {
-        one("The points of a patient's timeline.", json, APISchema.any, problems: [404, 410])
+        one("The points of a patient's timeline.", json, Timeline.schema, problems: [404, 410])
     }
 
     static var patientRecord: APIOperation {
-        one("One record of a patient.", json, APISchema.any, problems: [404, 410])
+        one("One record of a patient.", json, APISchema.of(RecordPanel.self), problems: [404, 410])
     }
 
     static var patientProof: APIOperation {

@@ -6,9 +6,9 @@ import HTTPTypes
 import Hummingbird
 import NodeSupport
 
-extension Handlers {
+extension ConsoleHandler {
     /// GET /assets/{name}: the same for everyone, and so without credentials.
-    func asset(_ call: Call) throws -> Response {
+    func asset() throws -> Response {
         let name = call.argument(0)
         let contributed = node.features.all((any PageContributor.Type).self).lazy.compactMap {
             $0.assets[name]

@@ -14,10 +14,10 @@ package enum ConsoleEndpoints: EndpointProvider {
         Endpoint(
             .get, "/home", name: "homePage", permission: .ownPeople, traits: [.page, .onRecords],
             documentation: .homePage
-        ) { try await $0.homePage($1) },
+        ) { try await ConsoleHandler($0).homePage() },
         Endpoint(
             .get, "/assets/{name}", name: "asset", permission: .open, documentation: .asset
-        ) { try $0.asset($1) },
+        ) { try ConsoleHandler($0).asset() },
         Endpoint(
             .get, "/patients", name: "findPatients", permission: .roles(Permissions.authors),
             traits: [.page, .onRecords, .inEmergencies], documentation: .findPatients
@@ -26,39 +26,44 @@ package enum ConsoleEndpoints: EndpointProvider {
             .get, "/patients/{id}", name: "patientPage",
             permission: .rolesOrOwnRecord(Permissions.authors),
             traits: [.page, .onRecords, .inEmergencies], documentation: .patientPage
-        ) { try await $0.patientPage($1) },
+        ) { try await ConsoleHandler($0).patientPage() },
         Endpoint(
             .get, "/patients/{id}/timeline", name: "patientTimeline",
             permission: .rolesOrOwnRecord(Permissions.authors),
             traits: [.onRecords, .inEmergencies], documentation: .patientTimeline
-        ) { try await $0.patientTimeline($1) },
+        ) { try await ConsoleHandler($0).patientTimeline() },
         Endpoint(
             .get, "/patients/{id}/records/{type}/{rid}", name: "patientRecord",
             permission: .rolesOrOwnRecord(Permissions.authors),
             traits: [.onRecords, .inEmergencies, .onOneRecord], documentation: .patientRecord
-        ) { try await $0.patientRecord($1) },
+        ) { try await ConsoleHandler($0).patientRecord() },
         Endpoint(
             .get, "/patients/{id}/records/{type}/{rid}/proof", name: "patientProof",
             permission: .rolesOrOwnRecord(Permissions.authors),
             traits: [.onRecords, .inEmergencies, .onOneRecord], documentation: .patientProof
-        ) { try await $0.patientProof($1) },
+        ) { try await ConsoleHandler($0).patientProof() },
         Endpoint(
             .get, "/patients/{id}/records/{type}/{rid}/files/{n}", name: "patientFile",
             permission: .rolesOrOwnRecord(Permissions.authors),
             traits: [.onRecords, .inEmergencies, .onOneRecord], documentation: .patientFile
-        ) { try await $0.patientFile($1) },
+        ) { try await ConsoleHandler($0).patientFile() },
         Endpoint(
             .get, "/patients/{id}/records/{type}/{rid}/files/{n}/proof", name: "patientFileProof",
             permission: .rolesOrOwnRecord(Permissions.authors),
             traits: [.onRecords, .inEmergencies, .onOneRecord], documentation: .patientFileProof
-        ) { try await $0.patientFileProof($1) },
+        ) { try await ConsoleHandler($0).patientFileProof() },
         Endpoint(
             .get, "/keys", name: "ownKeys", permission: .everyone, traits: [.page],
             documentation: .ownKeys
-        ) { try await $0.ownKeys($1) },
+        ) { try await ConsoleHandler($0).ownKeys() },
         Endpoint(
             .get, "/network", name: "network", permission: .everyone, traits: [.page],
             documentation: .network
-        ) { try await $0.network($1) },
+        ) { try await ConsoleHandler($0).network() },
     ]
+}
+
+/// Answers the console's own pages.
+struct ConsoleHandler: RouteHandler {
+    let context: RouteContext
 }

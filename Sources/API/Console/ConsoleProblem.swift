@@ -96,6 +96,8 @@ extension Handlers {
         guard case .found(let route, let arguments) = routes.match(.get, path: target.path),
             route.operation == "patientPage", let id = arguments.first
         else { return [] }
-        return (try? sections(.refusedPatient(id: id), for: caller)) ?? []
+        return logging("the sections of a refusal") {
+            try sections(.refusedPatient(id: id), for: caller)
+        } ?? []
     }
 }

@@ -10,15 +10,17 @@ import LedgerRuntime
 import SignIn
 
 /// GET /keys: a person's signing keys and recovery plan.
-extension Handlers {
-    func ownKeys(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let person = try ledgerPerson(call)
+extension ConsoleHandler {
+    func ownKeys() async throws -> Response {
+        try requireNoQuery()
+        let person = try handlers.ledgerPerson(call)
         let stamping = try Stamping(person, node)
         // Keys must be removable even if the list of applications cannot be read.
-        let applications = (try? lastingApplications(of: person.id)) ?? []
+        let applications =
+            handlers.logging("applications") { try handlers.lastingApplications(of: person.id) }
+            ?? []
         let nowMs = clock()
-        let page = await page(call, title: "Your keys", kind: "keys")
+        let page = await page(title: "Your keys", kind: "keys")
         return Response.page(
             page.html { html in
                 html.element("h1", "Your keys")

@@ -13,9 +13,9 @@ import RecordStore
 import Replication
 
 /// GET /network: the members, how far each has cosigned, and this node's storage.
-extension Handlers {
-    func network(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
+extension ConsoleHandler {
+    func network() async throws -> Response {
+        try requireNoQuery()
         let head = try node.head()
         let directory = node.reader.directory
         let cosigners = head.checkpoint.cosigners(try directory.members())
@@ -23,10 +23,10 @@ extension Handlers {
         let nodes = try directory.nodes()
         let newest = try newestBlocks(to: head.header.height)
         let behind = try node.finality.blocksBehind()
-        let storage = await storage(for: try call.requireCaller())
+        let storage = await storage(for: try caller)
         let body = node.identity.genesis.body
-        let sections = try sections(.network, for: call.caller)
-        let page = await page(call, title: "Network", kind: "network")
+        let sections = try handlers.sections(.network, for: call.caller)
+        let page = await page(title: "Network", kind: "network")
         return Response.page(
             page.html { html in
                 html.element("h1", body.name)
@@ -47,7 +47,7 @@ extension Handlers {
                 NetworkPage.blocks(&html, newest)
                 NetworkPage.storage(&html, storage)
                 NetworkPage.facts(
-                    &html, node.identity.genesis, did: authenticator.address.did)
+                    &html, node.identity.genesis, did: handlers.authenticator.address.did)
             })
     }
 
@@ -67,10 +67,7 @@ extension Handlers {
     /// The newest blocks up to a height, oldest first, in the JSON of block events.
     private func newestBlocks(to height: UInt64) throws -> [UInt8] {
         let first = height - min(height, NetworkPage.blocksShown - 1)
-        let blocks = try (first...height).map { height in
-            String(decoding: try BlockSummary(height, node.reader).json, as: UTF8.self)
-        }
-        return Array("[\(blocks.joined(separator: ","))]".utf8)
+        return try Response.jsonBytes((first...height).map { try BlockSummary($0, node.reader) })
     }
 }
 

@@ -12,11 +12,11 @@ import RecordStore
 import SignIn
 
 /// GET /patients/{id}: the summary, then the frame that the timeline is drawn into.
-extension Handlers {
-    func patientPage(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let row = try await patientRow(call)
-        let reader = try reader(call)
+extension ConsoleHandler {
+    func patientPage() async throws -> Response {
+        try requireNoQuery()
+        let row = try await patientRow()
+        let reader = try reader
         let stored = try await reader.opened(row)
         let document = try JSONDocument(parsing: try stored.served())
         let members = try MemberNames(node)
@@ -28,19 +28,21 @@ extension Handlers {
         let name = patient["name"]?.humanName ?? "No name"
         async let located = reader.missingMembers(asking: row.record)
         let summary = try await Summary(of: row.record, in: reader.forPeople())
-        let launches = (try? launches(call, patient: row.fhirID)) ?? []
+        let launches =
+            handlers.logging("applications") { try handlers.launches(call, patient: row.fhirID) }
+            ?? []
         let person = try reader.combined(row.record)
         let main = try await mainPatient(of: person, asked: stored, reader)
         let own = ([main.row] + person.patients.map(\.row)).first { row in
             let subject = person.patients.first { $0.row == row }?.data.subject
             return subject.map(reader.request.own.contains) == true
         }
-        let actions = try await content(.patientActions(patient: main), call)
-        let sections = try await content(.patient(main), call)
+        let actions = try await handlers.content(.patientActions(patient: main), call)
+        let sections = try await handlers.content(.patient(main), call)
         let missing = try await located
         let view = SummaryView(summary, missing: missing, members)
         let page = await page(
-            call, title: name, kind: "patient", preload: "/patients/\(row.fhirID)/timeline")
+            title: name, kind: "patient", preload: "/patients/\(row.fhirID)/timeline")
         return Response.page(
             page.html { html in
                 html.element("article", [("data-patient", row.fhirID)]) { html in
@@ -85,7 +87,7 @@ extension Handlers {
         guard let first = person.patients.first?.row, first.record != asked.row.record else {
             return asked
         }
-        let isReplaced = try JSONDocument(parsing: asked.served()).root.items("link").contains {
+        let isReplaced = try asked.parsed().items("link").contains {
             $0["type"]?.string == "replaced-by"
         }
         guard isReplaced || asked.sidecar.origin != nil else { return asked }

@@ -64,14 +64,14 @@ enum RecordFiles {
     }
 }
 
-extension Handlers {
+extension ConsoleHandler {
     /// GET /patients/{id}/records/{type}/{rid}/files/{n}: a download or, with `show=1`, a PDF, PNG
     /// or JPEG shown inline.
-    func patientFile(_ call: Call) async throws -> Response {
-        let parameters = FHIRParameters(try call.parameters())
+    func patientFile() async throws -> Response {
+        let parameters = try parameters
         try parameters.requireOnly(["show"])
-        let document = try await document(call)
-        let attachment = try attachment(call, document)
+        let document = try await document()
+        let attachment = try attachment(document)
         let wantsShown = parameters.value("show") == "1"
         if let data = attachment["data"]?.filled {
             guard let bytes = Base64.decode(data) else {
@@ -83,21 +83,21 @@ extension Handlers {
                 body: ResponseBody(byteBuffer: ByteBuffer(bytes: bytes)))
             return wantsShown ? try shown(answer, first: bytes.prefix(8)) : answer
         }
-        let reader = try reader(call)
+        let reader = try reader
         let kept = try RecordFiles.kept(attachment)
         let file = try await reader.file(id: kept.id, version: kept.version)
-        let answer = try await binary(file, call.withoutQuery)
+        let answer = try await handlers.binary(file, call.withoutQuery)
         guard wantsShown else { return answer }
         return try shown(answer, first: try await first(of: file, reader))
     }
 
     /// GET /patients/{id}/records/{type}/{rid}/files/{n}/proof: of the Binary that keeps the file,
     /// with its content, for the browser to check. Its record stands in `Cairn-Record`.
-    func patientFileProof(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let document = try await document(call)
-        let reader = try reader(call)
-        let kept = try RecordFiles.kept(try attachment(call, document))
+    func patientFileProof() async throws -> Response {
+        try requireNoQuery()
+        let document = try await document()
+        let reader = try reader
+        let kept = try RecordFiles.kept(try attachment(document))
         let file = try await reader.file(id: kept.id, version: kept.version)
         guard file.sizeBytes <= RecordFiles.provenBytesMax else {
             throw NodeError(
@@ -114,16 +114,16 @@ extension Handlers {
     }
 
     /// The record that the path names, as it is served.
-    private func document(_ call: Call) async throws -> JSONDocument {
-        let reader = try reader(call)
-        let patient = try await patientRow(call)
+    private func document() async throws -> JSONDocument {
+        let reader = try reader
+        let patient = try await patientRow()
         let row = try reader.row(
             ofPatient: patient.record, type: call.argument(1), id: try call.resourceID(2))
         return try JSONDocument(parsing: try ResourceResponse.json(try await reader.opened(row)))
     }
 
     /// The attachment that the path's number names.
-    private func attachment(_ call: Call, _ document: JSONDocument) throws -> JSONView {
+    private func attachment(_ document: JSONDocument) throws -> JSONView {
         let attachments = RecordFiles.attachments(document.root)
         guard let number = Int(call.argument(3)), attachments.indices.contains(number) else {
             throw NodeError(.notFound, "this record has no such file")

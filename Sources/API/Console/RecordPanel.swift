@@ -15,12 +15,12 @@ import RecordStore
 
 /// One record of a patient: what it says, its files, its versions, and where it stands on the
 /// ledger.
-extension Handlers {
+extension ConsoleHandler {
     /// GET /patients/{id}/records/{type}/{rid}
-    func patientRecord(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let reader = try reader(call)
-        let row = try await recordRow(call)
+    func patientRecord() async throws -> Response {
+        try requireNoQuery()
+        let reader = try reader
+        let row = try await recordRow()
         let stored = try await reader.opened(row)
         let served = try ResourceResponse.json(stored)
         let history = try reader.ledgerHistory(of: row.record)
@@ -29,51 +29,53 @@ extension Handlers {
         else { throw NodeError(.damaged, "this version is not on the ledger") }
         let document = try JSONDocument(parsing: served)
         let shown = try JSONDocument(parsing: try await reader.forPeople().opened(row).served())
-        var writer = JSONWriter(capacityBytes: served.count + 8_192)
-        writer.beginObject()
-        writer.member("title", Reading(resource: shown.root).title)
-        writer.member("record", "\(row.record)")
-        writer.member("author", "\(found.transaction.intent.author)")
-        writer.member("custodian", try memberName(of: found.transaction.intent.author))
+        let author = found.transaction.intent.author
         let members = try MemberNames(node)
-        writer.member("source", members.list([stored.sidecar.origin?.custodian ?? members.own]))
-        let sections = try await content(.record(stored, patient: call.argument(0)), call)
-        writer.member("sections", HTML.fragment { html in for part in sections { part(&html) } })
-        writer.key("transaction")
-        writer.raw(try transactionJSON(found))
-        writer.member("block", "\(BlockHash.of(header: found.header.bytes))")
-        RecordPanel.write(history.map { ($0.row, $0.place) }, to: &writer)
-        RecordPanel.write(RecordFiles.attachments(document.root), to: &writer)
-        writer.key("resource")
-        writer.raw(served)
-        writer.endObject()
-        return Response.guarded(Response.json(writer.bytes, isFHIR: false))
+        let sections = try await handlers.content(.record(stored, patient: call.argument(0)), call)
+        let panel = RecordPanel(
+            title: Reading(resource: shown.root).title, record: row.record, author: author,
+            custodian: try memberName(of: author),
+            source: members.list([stored.sidecar.origin?.custodian ?? members.own]),
+            sections: HTML.fragment { html in for part in sections { part(&html) } },
+            transaction: try TransactionReport(found, node.reader),
+            block: BlockHash.of(header: found.header.bytes),
+            versions: history.map {
+                .init(
+                    version: Int($0.row.version), timeMs: Int($0.row.lastUpdatedMs),
+                    deleted: $0.row.deleted, height: $0.place.height)
+            },
+            files: RecordFiles.attachments(document.root).map { RecordPanel.File($0) })
+        // The resource keeps its exact bytes, which Codable cannot carry.
+        let answer = try JSONDocument(parsing: Response.jsonBytes(panel)).root.setting([
+            "resource": document.root
+        ])
+        return Response.guarded(Response.json(answer.bytes, isFHIR: false))
     }
 
     /// GET /patients/{id}/records/{type}/{rid}/proof: with its content, for the browser to check.
-    func patientProof(_ call: Call) async throws -> Response {
-        let parameters = FHIRParameters(try call.parameters())
+    func patientProof() async throws -> Response {
+        let parameters = try parameters
         try parameters.requireOnly(["version"])
-        let row = try await recordRow(call)
+        let row = try await recordRow()
         let version = try parameters.value("version").map { text in
             guard let number = UInt32(text), number > 0 else {
                 throw NodeError(.badRequest, "version must be a positive integer")
             }
             return number
         }
-        try await reader(call).requireProvable(row.record, isOpened: true, version: version)
+        try await reader.requireProvable(row.record, isOpened: true, version: version)
         let bytes = try await node.proofs.proof(of: row.record, version: version, opening: true)
         return Response.guarded(Response.bytes(bytes, mediaType: Response.octets))
     }
 
     /// The record that the path names, if it is this patient's.
-    private func recordRow(_ call: Call) async throws -> VersionRow {
-        let patient = try await patientRow(call)
+    private func recordRow() async throws -> VersionRow {
+        let patient = try await patientRow()
         let type = call.argument(1)
         guard FHIRDefinitions.shared.isResourceType(type) else {
             throw NodeError(.notFound, FHIRDefinitions.shared.unknownTypeMessage(type))
         }
-        return try reader(call).row(
+        return try reader.row(
             ofPatient: patient.record, type: type, id: try call.resourceID(2))
     }
 
@@ -84,47 +86,43 @@ extension Handlers {
     }
 }
 
-/// The lists of the answer.
-enum RecordPanel {
-    static func write(_ history: [(VersionRow, Records.Place)], to writer: inout JSONWriter) {
-        writer.key("versions")
-        writer.beginArray()
-        for (row, place) in history {
-            writer.beginObject()
-            writer.key("version")
-            writer.integer(Int(row.version))
-            writer.key("timeMs")
-            writer.integer(Int(row.lastUpdatedMs))
-            writer.key("deleted")
-            writer.boolean(row.deleted)
-            writer.key("height")
-            writer.integer(Int(clamping: place.height))
-            writer.endObject()
-        }
-        writer.endArray()
+/// What the panel of a record shows.
+struct RecordPanel: Codable {
+    let title: String
+    let record, author: Identifier
+    let custodian, source, sections: String
+    let transaction: TransactionReport
+    let block: Digest
+    let versions: [Version]
+    let files: [File]
+    /// Added after encoding.
+    var resource: ResourcePlaceholder?
+
+    struct Version: Codable {
+        let version, timeMs: Int
+        let deleted: Bool
+        let height: UInt64
     }
 
-    static func write(_ attachments: [JSONView], to writer: inout JSONWriter) {
-        writer.key("files")
-        writer.beginArray()
-        for attachment in attachments {
-            writer.beginObject()
-            writer.member("title", attachment["title"]?.filled ?? "")
-            writer.member("mediaType", attachment["contentType"]?.filled ?? "")
-            if let size = attachment["size"]?.numberText {
-                writer.key("size")
-                writer.raw(size.utf8)
-            }
+    struct File: Codable {
+        let title, mediaType: String
+        let size: Int?
+        let isApart: Bool
+        let elsewhere: String?
+
+        init(_ attachment: JSONView) {
+            title = attachment["title"]?.filled ?? ""
+            mediaType = attachment["contentType"]?.filled ?? ""
+            size = attachment["size"]?.numberText.flatMap { Int($0) }
             // Data inside of the record is checked with it.
             let isInside = attachment["data"] != nil
             let isHere = RecordFiles.binary(attachment) != nil
-            writer.key("isApart")
-            writer.boolean(!isInside && isHere)
-            if !isInside, !isHere {
-                writer.member("elsewhere", attachment["url"]?.filled ?? "")
-            }
-            writer.endObject()
+            isApart = !isInside && isHere
+            elsewhere = isInside || isHere ? nil : attachment["url"]?.filled ?? ""
         }
-        writer.endArray()
+    }
+
+    struct ResourcePlaceholder: Codable, APIDescribed {
+        static var schema: JSONSchema? { APISchema.named("Resource") }
     }
 }

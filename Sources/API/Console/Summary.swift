@@ -92,7 +92,7 @@ struct Summary {
             let stored = try await reader.opened(row)
             return Opened(
                 sidecar: stored.sidecar, reference: row.reference,
-                reading: Reading(resource: try JSONDocument(parsing: try stored.served()).root),
+                reading: Reading(resource: try stored.parsed()),
                 custodian: stored.sidecar.origin?.custodian ?? reader.access.member)
         } catch let error as NodeError where error.isOfOne(since: start) {
             return nil

@@ -182,51 +182,40 @@ struct Timeline {
     /// The whole answer.
     mutating func json(birth: String?) -> [UInt8] {
         items.endArray()
-        var writer = JSONWriter(capacityBytes: items.bytes.count + 64 * 1024)
-        writer.beginObject()
-        writer.key("birthMs")
-        if let birth, let range = FHIRTime.range(birth) {
-            writer.integer(Int(range.lowMs))
-        } else {
-            writer.raw("null".utf8)
+        let series = order.enumerated().map { index, series in
+            JSONObject([
+                "lane": series.lane, "label": JSONValue.keeping(series.label),
+                "unit": JSONValue.keeping(series.unit),
+                "low": bands[index]?.low.map(JSONValue.number),
+                "high": bands[index]?.high.map(JSONValue.number),
+            ])
         }
-        writer.key("lanes")
-        writer.beginArray()
-        for lane in Timeline.lanes { writer.string(lane.name) }
-        writer.endArray()
-        writer.key("types")
-        writer.beginArray()
-        for type in typeOrder { writer.string(type) }
-        writer.endArray()
-        writer.key("sources")
-        writer.beginArray()
         // Omit the sources if all records are this member's.
-        for member in sources where sources.count > 1 { writer.string(members.list([member])) }
-        writer.endArray()
-        writer.key("series")
-        writer.beginArray()
-        for (index, series) in order.enumerated() { write(series, index, to: &writer) }
-        writer.endArray()
-        writer.key("items")
-        writer.raw(items.bytes)
-        writer.endObject()
-        return writer.bytes
+        let names = sources.count > 1 ? sources.map { members.list([$0]) } : []
+        return JSONObject(members: [
+            ("birthMs", .keeping(birth.flatMap { FHIRTime.range($0) }?.lowMs)),
+            ("lanes", Timeline.lanes.map(\.name).jsonValue), ("types", typeOrder.jsonValue),
+            ("sources", names.jsonValue), ("series", series.jsonValue),
+            ("items", .raw(items.bytes[...])),
+        ]).bytes
     }
 
-    private func write(_ series: Series, _ index: Int, to writer: inout JSONWriter) {
-        writer.beginObject()
-        writer.key("lane")
-        writer.integer(series.lane)
-        writer.member("label", series.label)
-        writer.member("unit", series.unit)
-        if let band = bands[index] {
-            for (name, value) in [("low", band.low), ("high", band.high)] {
-                guard let value else { continue }
-                writer.key(name)
-                writer.raw(value.utf8)
-            }
-        }
-        writer.endObject()
+    /// The schema of `json`, which is written by hand to keep the digits of values.
+    static var schema: JSONSchema {
+        let texts = APISchema.list(APISchema.string)
+        let series = APISchema.object([
+            ("lane", APISchema.integer), ("label", APISchema.string), ("unit", APISchema.string),
+            ("low?", APISchema.decimal), ("high?", APISchema.decimal),
+        ])
+        let item = APISchema.described(
+            APISchema.list(
+                APISchema.nullable(APISchema.anyOf([APISchema.decimal, APISchema.string]))),
+            "Series, type, id, version, start, end, value, second value, text, flag and source.")
+        return APISchema.object([
+            ("birthMs", APISchema.nullable(APISchema.signedInteger)), ("lanes", texts),
+            ("types", texts), ("sources", texts), ("series", APISchema.list(series)),
+            ("items", APISchema.list(item)),
+        ])
     }
 
     private mutating func number(of key: Series) -> Int {
@@ -285,14 +274,14 @@ struct Timeline {
     }
 }
 
-extension Handlers {
+extension ConsoleHandler {
     /// GET /patients/{id}/timeline
-    func patientTimeline(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let reader = try reader(call).forPeople()
-        let patient = try await patientRow(call)
+    func patientTimeline() async throws -> Response {
+        try requireNoQuery()
+        let reader = try reader.forPeople()
+        let patient = try await patientRow()
         let stored = try await reader.opened(patient)
-        let birth = try JSONDocument(parsing: stored.served()).root["birthDate"]?.filled
+        let birth = try stored.parsed()["birthDate"]?.filled
         var rows = [VersionRow]()
         for type in Timeline.lanes.flatMap(\.types) {
             rows += try reader.versions(
@@ -323,7 +312,7 @@ extension Handlers {
                         do {
                             let stored = try await reader.opened(row, inForce: shares)
                             if let share = stored.sidecar.origin?.share { shares.insert(share) }
-                            let resource = try JSONDocument(parsing: stored.served()).root
+                            let resource = try stored.parsed()
                             if Timeline.isPaperwork(row, resource) { continue }
                             let custodian = stored.sidecar.origin?.custodian
                             part.append(Timeline.Point(row, resource, custodian: custodian))
@@ -343,8 +332,8 @@ extension Handlers {
     }
 
     /// The patient whom the path names.
-    func patientRow(_ call: Call) async throws -> VersionRow {
+    func patientRow() async throws -> VersionRow {
         let id = try call.resourceID(0)
-        return try await reader(call).read(type: "Patient", id: id).row
+        return try await reader.read(type: "Patient", id: id).row
     }
 }

@@ -244,7 +244,10 @@ extension Handlers {
     ) async -> ConsolePage {
         let who: WhoIsIn? = if let caller = call.caller { await whoIsIn(caller) } else { nil }
         let nowMs = clock()
-        let keys = (try? call.caller.flatMap { try node.people.person($0.person) })?.keys ?? []
+        let keys =
+            logging("a person's keys") {
+                try call.caller.flatMap { try node.people.person($0.person) }?.keys
+            } ?? []
         var page = ConsolePage(
             title: title, kind: kind, guardToken: call.session?.guardToken, caller: call.caller,
             who: who, network: node.identity.genesis.body.name, query: query,

@@ -30,10 +30,15 @@ extension Handlers {
         var named: [(name: String, path: String)] = []
         for row in patients {
             var name: String?
-            if request.caller.holds(.privacyOfficer),
-                let bytes = try? await records.open(row, isDecided: true).served()
-            {
-                name = try? JSONDocument(parsing: bytes).root["name"]?.humanName
+            if request.caller.holds(.privacyOfficer) {
+                do {
+                    let bytes = try await records.open(row, isDecided: true).served()
+                    name = try JSONDocument(parsing: bytes).root["name"]?.humanName
+                } catch let error as NodeError where error.code == .gone {
+                    name = nil
+                } catch {
+                    logFailure("a patient's name could not be read", error)
+                }
             }
             named.append((name ?? "Patient \(row.fhirID)", "/patients/\(row.fhirID)/access"))
         }

@@ -6,7 +6,7 @@ import Identity
 package import LedgerCore
 import LedgerRuntime
 import NodeSupport
-import RecordStore
+package import RecordStore
 
 /// Who is logged in, as the page's header says it.
 package struct WhoIsIn: Sendable {
@@ -22,22 +22,12 @@ extension Handlers {
     func whoIsIn(_ caller: Caller) async -> WhoIsIn {
         let roles = caller.roles.map { $0.rawValue.replacing("-", with: " ") }
             .joined(separator: ", ")
-        let members = (try? node.reader.directory.members()) ?? []
+        let members = logging("the members") { try node.reader.directory.members() } ?? []
+        let isHere = caller.member == node.identity.member
+        let name = isHere ? await name(of: caller.person, isOwn: true) : nil
         return WhoIsIn(
-            person: await name(of: caller) ?? WhoIsIn.capitalised(roles), roles: roles,
+            person: name ?? WhoIsIn.capitalised(roles), roles: roles,
             member: members.first { $0.id == node.identity.member }?.name ?? "")
-    }
-
-    private func name(of caller: Caller) async -> String? {
-        guard caller.member == node.identity.member else { return nil }
-        for type in ["Practitioner", "Patient"] {
-            guard let stored = try? await records.introduction(type, of: caller.person),
-                let document = try? JSONDocument(parsing: stored.served()),
-                let name = document.root["name"]?.humanName
-            else { continue }
-            return name
-        }
-        return nil
     }
 }
 
@@ -52,12 +42,25 @@ extension Handlers {
     /// because it is a protected record.
     package func name(of person: Identifier, isOwn: Bool) async -> String? {
         for type in ["Practitioner"] + (isOwn ? ["Patient"] : []) {
-            guard let stored = try? await records.introduction(type, of: person),
-                let document = try? JSONDocument(parsing: stored.served()),
-                let name = document.root["name"]?.humanName
-            else { continue }
-            return name
+            guard let stored = await introduction(type, of: person) else { continue }
+            let name = logging("a person's name") {
+                try stored.parsed()["name"]?.humanName
+            }
+            if let name { return name }
         }
         return nil
+    }
+
+    /// The resource of a type that says who a person is; `nil` if there is none, or if it cannot
+    /// be read, which is logged.
+    package func introduction(_ type: String, of person: Identifier) async -> StoredVersion? {
+        do {
+            return try await records.introduction(type, of: person)
+        } catch let error as NodeError where error.code == .gone {
+            return nil
+        } catch {
+            logFailure("a person's \(type) could not be read", error)
+            return nil
+        }
     }
 }

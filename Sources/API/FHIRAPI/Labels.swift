@@ -38,21 +38,10 @@ extension Handlers {
             AccessNote(.listing, of: $0, nil)
         }
         try await node.access.log.keep(request, notes)
-        var writer = JSONWriter(capacityBytes: 4_096)
-        writer.beginObject()
-        writer.key("relabelled")
-        writer.beginArray()
-        for one in changed {
-            writer.beginObject()
-            writer.member("record", one.reference)
-            write("from", one.from, to: &writer)
-            write("to", one.to, to: &writer)
-            writer.endObject()
+        let relabelled = changed.map {
+            Relabelling.Change(record: $0.reference, from: $0.from.codes, to: $0.to.codes)
         }
-        writer.endArray()
-        if let last { writer.member("last", "\(last)") }
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        return try .json(encoding: Relabelling(relabelled: relabelled, last: last))
     }
 
     private static func wanted(_ body: [UInt8]) throws -> Wanted {
@@ -95,33 +84,35 @@ extension Handlers {
         let (subject, changes) = try await node.access.labels(
             type: try call.resourceType(), id: try call.resourceID())
         try await node.access.log.keep(request, [AccessNote(.opening, of: subject, nil)])
-        var writer = JSONWriter(capacityBytes: 1_024)
-        writer.beginObject()
-        writer.key("labels")
-        writer.beginArray()
-        for change in changes {
-            writer.beginObject()
-            writer.key("version")
-            writer.integer(Int(change.version))
-            writer.key("atMs")
-            writer.integer(Int(clamping: change.atMs))
-            writer.member("person", "\(change.person)")
-            writer.member("transaction", "\(change.transaction)")
-            if let from = change.from { write("from", from, to: &writer) }
-            write("to", change.to, to: &writer)
-            writer.endObject()
+        let labels = changes.map {
+            LabelHistory.Change(
+                version: Int($0.version), atMs: Int(clamping: $0.atMs), person: $0.person,
+                transaction: $0.transaction, from: $0.from?.codes, to: $0.to.codes)
         }
-        writer.endArray()
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        return try .json(encoding: LabelHistory(labels: labels))
+    }
+}
+
+/// The records whose labels a request changed.
+struct Relabelling: Codable {
+    struct Change: Codable {
+        let record: String
+        let from, to: [String]
     }
 
-    private func write(
-        _ name: String, _ classes: Choice<Sensitivity>, to writer: inout JSONWriter
-    ) {
-        writer.key(name)
-        writer.beginArray()
-        for code in classes.codes { writer.string(code) }
-        writer.endArray()
+    let relabelled: [Change]
+    let last: Identifier?
+}
+
+/// The changes of a record's labels.
+struct LabelHistory: Codable {
+    struct Change: Codable {
+        let version, atMs: Int
+        let person: Identifier
+        let transaction: Digest
+        let from: [String]?
+        let to: [String]
     }
+
+    let labels: [Change]
 }

@@ -206,8 +206,8 @@ package struct GatewayResponder: HTTPResponder {
             ownRecords: {
                 let (node, patients) = (handlers.node, arguments.prefix(1))
                 let own = try node.access.own(caller)
-                return patients.filter {
-                    (try? own.keys.contains(node.subject(ofPatient: $0))) ?? false
+                return try patients.filter {
+                    try node.knownSubject(ofPatient: $0).map(own.keys.contains) ?? false
                 }
             })
         switch decision {

@@ -100,10 +100,14 @@ extension Response {
     package static func json(
         encoding value: some Encodable, status: HTTPResponse.Status = .ok, headers: HTTPFields = [:]
     ) throws -> Response {
+        json(try jsonBytes(value), status: status, isFHIR: false, headers: headers)
+    }
+
+    /// A value as the API writes it, for use inside another response.
+    package static func jsonBytes(_ value: some Encodable) throws -> [UInt8] {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return json(
-            [UInt8](try encoder.encode(value)), status: status, isFHIR: false, headers: headers)
+        return [UInt8](try encoder.encode(value))
     }
 }
 

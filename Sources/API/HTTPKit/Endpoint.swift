@@ -85,7 +85,7 @@ package protocol EndpointProvider: Feature {
     /// In any order: where two patterns fit a path, the more literal one wins.
     static var endpoints: [Endpoint] { get }
     /// Named schemas to which their documentation refers.
-    static var schemas: [(String, JSONTree)] { get }
+    static var schemas: [(String, JSONSchema)] { get }
     /// Set if its routes follow a standard's own conventions.
     static var standardAPI: StandardAPI? { get }
 
@@ -94,7 +94,7 @@ package protocol EndpointProvider: Feature {
 }
 
 extension EndpointProvider {
-    package static var schemas: [(String, JSONTree)] { [] }
+    package static var schemas: [(String, JSONSchema)] { [] }
     package static var standardAPI: StandardAPI? { nil }
     package static func prepare(_ handlers: Handlers) {}
 }

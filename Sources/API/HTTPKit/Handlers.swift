@@ -6,7 +6,7 @@ package import Logging
 import NodeSupport
 package import RecordStore
 
-/// What handlers work with; each operation's handler is an extension in a file of its own.
+/// What all routes of a server share. A feature reaches it through its `RouteHandler`.
 package struct Handlers: Sendable {
     package let node: CairnNode
     package let routes: RouteTable
@@ -58,6 +58,14 @@ package struct Handlers: Sendable {
     package func logFailure(_ message: String, _ error: any Error) {
         let code = (error as? NodeError).map { "\($0.code)" } ?? "\(type(of: error))"
         logger.warning("\(message)", metadata: ["error": "\(code)"])
+    }
+
+    /// The result of a read that a page can do without; `nil` if it fails, which is logged.
+    package func logging<Value>(_ what: String, _ read: () throws -> Value?) -> Value? {
+        do { return try read() } catch {
+            logFailure("\(what) could not be read", error)
+            return nil
+        }
     }
 
     package func answer(_ call: Call) async throws -> Response {

@@ -5,7 +5,7 @@ package final class RouteTable: Sendable {
     /// In the order of their registration.
     package let routes: [Endpoint]
     /// The named schemas of the OpenAPI document.
-    let schemas: [(String, JSONTree)]
+    let schemas: [(String, JSONSchema)]
     /// The more literal patterns first.
     private let sorted: [Endpoint]
     /// Paths open to any CORS origin; `applicationPaths` are open to registered applications.

@@ -7,47 +7,32 @@ import LedgerRuntime
 import NodeSupport
 
 /// GET /.well-known/did.json: the node's member, as W3C's `did:web` resolves it.
-extension Handlers {
-    func memberDocument(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
-        guard let did = authenticator.address.did, let base = authenticator.address.said else {
+extension LedgerHandler {
+    func memberDocument() throws -> Response {
+        try requireNoQuery()
+        let address = handlers.authenticator.address
+        guard let did = address.did, let base = address.said else {
             throw NodeError(
                 .notFound, "the member has no did:web because the node has no public host name",
                 hint: "start the node with --public-url https://HOST")
         }
-        var writer = JSONWriter(capacityBytes: 2_048)
-        writer.beginObject()
-        writer.key("@context")
-        writer.strings(["https://www.w3.org/ns/did/v1", "https://w3id.org/security/multikey/v1"])
-        writer.member("id", did)
         let keys = try memberKeys()
-        writer.key("verificationMethod")
-        writer.beginArray()
-        for key in keys {
-            writer.beginObject()
-            writer.member("id", "\(did)#\(key)")
-            writer.member("type", "Multikey")
-            writer.member("controller", did)
-            writer.member("publicKeyMultibase", key)
-            writer.endObject()
-        }
-        writer.endArray()
-        writer.key("assertionMethod")
-        writer.strings(keys.map { "\(did)#\($0)" })
-        writer.key("service")
-        writer.beginArray()
-        for (name, type, path) in [
-            ("fhir", "FHIR", "/fhir"), ("cairn", "Cairn", "/.well-known/cairn"),
-        ] {
-            writer.beginObject()
-            writer.member("id", "\(did)#\(name)")
-            writer.member("type", type)
-            writer.member("serviceEndpoint", base + path)
-            writer.endObject()
-        }
-        writer.endArray()
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        let services = [("fhir", "FHIR", "/fhir"), ("cairn", "Cairn", "/.well-known/cairn")]
+        let document = JSONObject([
+            "@context": ["https://www.w3.org/ns/did/v1", "https://w3id.org/security/multikey/v1"],
+            "id": did,
+            "verificationMethod": keys.map { key in
+                JSONObject([
+                    "id": "\(did)#\(key)", "type": "Multikey", "controller": did,
+                    "publicKeyMultibase": key,
+                ])
+            },
+            "assertionMethod": keys.map { "\(did)#\($0)" },
+            "service": services.map { name, type, path in
+                JSONObject(["id": "\(did)#\(name)", "type": type, "serviceEndpoint": base + path])
+            },
+        ])
+        return Response.json(document.bytes, isFHIR: false)
     }
 
     /// The member's signing keys on the ledger: its checkpoint key and its nodes' stamp keys.
@@ -71,13 +56,5 @@ extension PublicURL {
         let isNumber = place.prefix { $0 != ":" }.allSatisfy { $0.isNumber || $0 == "." }
         guard !isNumber, !place.hasPrefix("[") else { return nil }
         return "did:web:" + place.replacing(":", with: "%3A")
-    }
-}
-
-extension JSONWriter {
-    fileprivate mutating func strings(_ texts: [String]) {
-        beginArray()
-        for text in texts { string(text) }
-        endArray()
     }
 }

@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import CivilTime
 import EtcdOrdering
 import FHIR
 import FeatureKit
@@ -12,10 +13,10 @@ import NodeSupport
 import Replication
 
 /// Health and discovery endpoints. They are unauthenticated, so they reveal nothing private.
-extension Handlers {
+extension LedgerHandler {
     /// Warn a year before the member's certificate authority expires: after that, a follower can no
     /// longer register a new one.
-    private static let reminderMs: UInt64 = 365 * 86_400_000
+    private static let reminderMs = Duration.days(365).ms
 
     /// The process answers.
     func livez() -> Response { Response.bytes(Array("ok\n".utf8), mediaType: Response.text) }
@@ -24,11 +25,12 @@ extension Handlers {
     /// lags, or the ordering node is away, reads go on and it is ready.
     func readyz() -> Response {
         if let halted = node.engine.halted { return unready(halted.message) }
-        switch lifecycle.phase {
+        switch handlers.lifecycle.phase {
         case .starting: return unready("starting")
         case .stopping: return unready("stopping")
         case .ready: break
         }
+        // If this fails, `warnings` says so.
         if let status = try? node.timestamps.status(), status.isClosed {
             return unready(FollowWords.timestamps(status))
         }
@@ -82,9 +84,13 @@ extension Handlers {
         if node.spaceLeft == .tooLittle {
             lines.append("the disk is nearly full: writes are refused")
         }
-        if let ms = try? node.finality.aheadMs { lines.append(FollowWords.ahead(ms)) }
-        if let status = try? node.timestamps.status(), status.isLate {
-            lines.append(FollowWords.timestamps(status))
+        do {
+            if let ms = try node.finality.aheadMs { lines.append(FollowWords.ahead(ms)) }
+            if let status = try node.timestamps.status(), status.isLate {
+                lines.append(FollowWords.timestamps(status))
+            }
+        } catch {
+            lines.append("the ledger's cosignatures or timestamps cannot be read")
         }
         if let blocks = node.follower?.status.misdated, let words = FollowWords.misdated(blocks) {
             lines.append(words)
@@ -119,37 +125,36 @@ extension Handlers {
     }
 
     /// Which network, member and node this is, and with which keys its checkpoints are checked.
-    func discovery() -> Response {
+    func discovery() throws -> Discovery {
         let identity = node.identity
-        var writer = JSONWriter(capacityBytes: 1_024)
-        writer.beginObject()
-        writer.member("name", identity.genesis.body.name)
-        writer.member("network", "\(identity.genesis.digest)")
-        writer.member("channel", CairnNode.channel)
-        writer.member("member", "\(identity.member)")
-        if let did = authenticator.address.did { writer.member("did", did) }
-        writer.member("node", "\(identity.node)")
-        writer.member("version", configuration.version)
-        writer.key("sample")
-        writer.boolean(identity.genesis.body.parameters.sample)
-        writer.key("checkpointKeys")
-        writer.beginArray()
-        for key in (try? node.finality.keys()) ?? [] { writer.string(key.text) }
-        writer.endArray()
-        writer.member("witnessKey", node.checkpoints.memberKey.text)
-        writer.member("noticeKey", Base64.encode(WalletKey(identity.keys.stamp).publicKey.bytes))
-        writer.key("outsideWitnessKeys")
-        writer.beginArray()
-        for key in node.publication.keys { writer.string(key.text) }
-        writer.endArray()
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        return Discovery(
+            name: identity.genesis.body.name, network: identity.genesis.digest,
+            channel: CairnNode.channel, member: identity.member, node: identity.node,
+            did: handlers.authenticator.address.did, version: handlers.configuration.version,
+            sample: identity.genesis.body.parameters.sample,
+            checkpointKeys: try node.finality.keys().map(\.text),
+            outsideWitnessKeys: node.publication.keys.map(\.text),
+            witnessKey: node.checkpoints.memberKey.text,
+            noticeKey: Base64.encode(WalletKey(identity.keys.stamp).publicKey.bytes))
     }
 
     /// The figures, as Prometheus reads them.
-    func scrape(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
+    func scrape() throws -> Response {
+        try requireNoQuery()
         return Response.bytes(
-            metrics.text(), mediaType: "text/plain; version=0.0.4; charset=utf-8")
+            handlers.metrics.text(), mediaType: "text/plain; version=0.0.4; charset=utf-8")
     }
+}
+
+struct Discovery: Codable, APIDescribed {
+    static let schemaName: String? = "Discovery"
+    let name: String
+    let network: Digest
+    let channel: String
+    let member, node: Identifier
+    let did: String?
+    let version: String
+    let sample: Bool
+    let checkpointKeys, outsideWitnessKeys: [String]
+    let witnessKey, noticeKey: String
 }

@@ -9,16 +9,15 @@ extension APIOperation {
             form: .page)
     }
 
-    private static let lasting = APISchema.object([
-        ("id", APISchema.id), ("client", APISchema.string), ("name", APISchema.string),
-        ("scope", APISchema.string), ("sinceMs", APISchema.integer), ("usedMs", APISchema.integer),
-        ("endsMs", APISchema.integer),
-    ])
+    private static let smart = APISchema.standard(
+        "SMART App Launch", "https://hl7.org/fhir/smart-app-launch/conformance.html")
 
-    private static func form(_ summary: String, problems: [Int] = []) -> APIOperation {
+    private static func form(_ summary: String, _ answer: JSONSchema, problems: [Int] = [])
+        -> APIOperation
+    {
         APIOperation(
             summary: summary, body: [("application/x-www-form-urlencoded", APISchema.any)],
-            answers: [(200, [(json, APISchema.any)])], problems: problems + [404, 413, 429, 503],
+            answers: [(200, [(json, answer)])], problems: problems + [404, 413, 429, 503],
             form: .oauth)
     }
 
@@ -32,21 +31,27 @@ extension APIOperation {
     }
 
     static var smartConfiguration: APIOperation {
-        one("SMART discovery document.", json, APISchema.any, problems: [404])
+        one("SMART discovery document.", json, smart, problems: [404])
     }
 
     static var fhirSmartConfiguration: APIOperation {
         one(
-            "SMART discovery document, under the FHIR base.", json, APISchema.any, problems: [404],
+            "SMART discovery document, under the FHIR base.", json, smart, problems: [404],
             form: .outcome)
     }
 
     static var openIDConfiguration: APIOperation {
-        one("OpenID Connect discovery document.", json, APISchema.any, problems: [404])
+        one(
+            "OpenID Connect discovery document.", json,
+            APISchema.standard(
+                "OpenID Connect Discovery",
+                "https://openid.net/specs/openid-connect-discovery-1_0.html"), problems: [404])
     }
 
     static var signingKeys: APIOperation {
-        one("The key that verifies ID tokens, as a JWK Set.", json, APISchema.any)
+        one(
+            "The key that verifies ID tokens, as a JWK Set.", json,
+            APISchema.standard("RFC 7517", "https://www.rfc-editor.org/rfc/rfc7517"))
     }
 
     static var authorize: APIOperation {
@@ -75,17 +80,21 @@ extension APIOperation {
     }
 
     static var applicationToken: APIOperation {
-        form("Issues tokens to an application (RFC 6749).")
+        form(
+            "Issues tokens to an application (RFC 6749).",
+            APISchema.standard(
+                "SMART App Launch", "https://hl7.org/fhir/smart-app-launch/app-launch.html"))
     }
 
     static var introspect: APIOperation {
         form(
             "Token introspection (RFC 7662), with client credentials or an access token.",
+            APISchema.standard("RFC 7662", "https://www.rfc-editor.org/rfc/rfc7662"),
             problems: [401])
     }
 
     static var revoke: APIOperation {
-        form("Revokes a token and the grant that it belongs to (RFC 7009).")
+        form("Revokes a token and the grant that it belongs to (RFC 7009).", APISchema.object([]))
     }
 
     static var openSession: APIOperation {
@@ -119,7 +128,7 @@ extension APIOperation {
             summary: "Creates a log-in link; needs a signed request.",
             body: [(json, APISchema.object([("person?", APISchema.id)]))],
             bodyIsRequired: false,
-            answers: [(200, [(json, APISchema.named("Link"))])],
+            answers: [(200, [(json, APISchema.of(LogInLink.self))])],
             problems: [404, 413, 429, 503])
     }
 
@@ -142,7 +151,7 @@ extension APIOperation {
     static var applications: APIOperation {
         one(
             "Lists a person's offline access grants.", json,
-            APISchema.object([("applications", APISchema.list(lasting))]),
+            APISchema.of(ApplicationList.self),
             problems: [404, 503])
     }
 

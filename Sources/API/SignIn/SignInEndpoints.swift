@@ -92,4 +92,6 @@ package enum SignInEndpoints: EndpointProvider {
             permission: .rolesOrOneself([.administrator]), documentation: .endApplication
         ) { try $0.endApplication($1) },
     ]
+
+    package static let schemas = [APISchema.component(LogInLink.self)]
 }

@@ -50,7 +50,7 @@ extension Handlers {
     package func save(
         _ entries: [JSONObject], _ call: Call, _ values: FormValues, as reader: RecordReader? = nil
     ) async throws -> [WriteOutcome] {
-        let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries])
+        let bundle = JSONObject.transaction(entries)
         do {
             let request = try writeRequest(call, values, as: reader)
             return try await records.bundle(bundle.bytes, request).entries

@@ -1,3 +1,4 @@
+import FHIR
 import FeatureKit
 import HTTPTypes
 package import Hummingbird
@@ -7,105 +8,66 @@ package import Hummingbird
 enum APIDocument {
     /// The document of a server of this version.
     static func json(_ routes: RouteTable, version: String) -> [UInt8] {
-        tree(routes, version: version).bytes
+        let about = """
+            The FHIR R4, ledger, log and console endpoints of a Cairn node. Times are milliseconds \
+            since 1970 unless stated otherwise. Path parameters that span several segments contain \
+            slashes. FHIR resources are described as JSON, and may also be sent and requested as \
+            application/fhir+xml.
+            """
+        let bearer = """
+            A token from POST /api/v1/tokens. A request signature (RFC 9421) with the user's own \
+            key is also accepted, and is required where stated.
+            """
+        let info: JSONValue = [
+            "title": "Cairn node", "version": .string(version), "description": .string(about),
+            "license": ["name": "Apache-2.0"],
+        ]
+        let components: JSONValue = [
+            "schemas": .members((APISchema.common + routes.schemas).map { ($0, $1.json) }),
+            "securitySchemes": [
+                "bearer": ["type": "http", "scheme": "bearer", "description": .string(bearer)]
+            ],
+        ]
+        return JSONObject([
+            "openapi": "3.1.0", "info": info, "paths": JSONValue.members(paths(routes)),
+            "components": components,
+        ]).bytes
     }
 
-    private static func tree(_ routes: RouteTable, version: String) -> JSONTree {
-        .object([
-            ("openapi", .text("3.1.0")),
-            (
-                "info",
-                .object([
-                    ("title", .text("Cairn node")), ("version", .text(version)),
-                    (
-                        "description",
-                        .text(
-                            "The FHIR R4, ledger, log and console endpoints of a Cairn node. "
-                                + "Times are milliseconds since 1970 unless stated otherwise. Path "
-                                + "parameters that span several segments contain slashes. FHIR "
-                                + "resources are described as JSON, and may also be sent and "
-                                + "requested as application/fhir+xml.")
-                    ),
-                    ("license", .object([("name", .text("Apache-2.0"))])),
-                ])
-            ),
-            ("paths", .object(paths(routes))),
-            (
-                "components",
-                .object([
-                    (
-                        "schemas",
-                        .object(
-                            APISchema.all + routes.schemas)
-                    ),
-                    (
-                        "securitySchemes",
-                        .object([
-                            (
-                                "bearer",
-                                .object([
-                                    ("type", .text("http")), ("scheme", .text("bearer")),
-                                    (
-                                        "description",
-                                        .text(
-                                            "A token from POST /api/v1/tokens. A request "
-                                                + "signature (RFC 9421) with the user's own key is "
-                                                + "also accepted, and is required where stated.")
-                                    ),
-                                ])
-                            )
-                        ])
-                    ),
-                ])
-            ),
-        ])
-    }
-
-    private static func paths(_ table: RouteTable) -> [(String, JSONTree)] {
+    private static func paths(_ table: RouteTable) -> [(String, JSONValue)] {
         var order = [String]()
-        var operations: [String: [(String, JSONTree)]] = [:]
+        var operations: [String: [(String, JSONValue)]] = [:]
         for route in table.routes {
             let path = plain(route.pattern)
             if operations[path] == nil { order.append(path) }
             operations[path, default: []].append(
                 (route.method.rawValue.lowercased(), operation(route)))
         }
-        return order.map { ($0, .object(operations[$0] ?? [])) }
+        return order.map { ($0, .members(operations[$0] ?? [])) }
     }
 
     /// A pattern as OpenAPI writes it.
     static func plain(_ pattern: String) -> String { pattern.replacing("...}", with: "}") }
 
-    private static func operation(_ route: Endpoint) -> JSONTree {
+    private static func operation(_ route: Endpoint) -> JSONValue {
         let said = route.documentation()
         let rule = route.permission
-        var members: [(String, JSONTree)] = [
-            ("operationId", .text(route.operation)), ("summary", .text(said.summary)),
-            ("tags", .list([.text(tag(route.pattern))])),
-        ]
         let parameters =
             pathParameters(route.pattern)
             + said.query.map { parameter($0, in: "query") }
             + said.headers.map { parameter($0, in: "header") }
-        if !parameters.isEmpty { members.append(("parameters", .list(parameters))) }
-        if !said.body.isEmpty {
-            members.append(
-                (
-                    "requestBody",
-                    .object([
-                        ("required", .flag(said.bodyIsRequired)), ("content", content(said.body)),
-                    ])
-                ))
-        }
-        if rule != .open {
-            members.append(
-                ("security", .list([.object([("bearer", .list([]))])])))
-        }
+        let body: JSONValue = [
+            "required": .boolean(said.bodyIsRequired), "content": content(said.body),
+        ]
+        let security = [JSONValue.members([("bearer", [])])]
         // Reads write audit events, so they can fail like writes.
         let kept = route.traits.contains(.onRecords) ? [429, 503, 507] : []
-        members.append(
-            ("responses", .object(responses(said, kept, isOpen: rule == .open))))
-        return .object(members)
+        return JSONObject([
+            "operationId": route.operation, "summary": said.summary, "tags": [tag(route.pattern)],
+            "parameters": parameters, "requestBody": said.body.isEmpty ? nil : body,
+            "security": rule == .open ? nil : security,
+            "responses": JSONValue.members(responses(said, kept, isOpen: rule == .open)),
+        ]).jsonValue
     }
 
     private static func tag(_ pattern: String) -> String {
@@ -118,22 +80,21 @@ enum APIDocument {
 
     private static func responses(
         _ said: APIOperation, _ problems: [Int], isOpen: Bool
-    ) -> [(String, JSONTree)] {
+    ) -> [(String, JSONValue)] {
         var all = said.answers.map { status, forms in (status, forms) }
         let failures: [Int] = (isOpen ? [400] : [400, 401, 403]) + said.problems + problems
         for status in failures where !all.contains(where: { $0.0 == status }) {
             all.append((status, problem(said.form)))
         }
         return all.sorted { $0.0 < $1.0 }.map { status, forms in
-            var members = [("description", JSONTree.text(APIOperation.words(status)))]
-            if !forms.isEmpty { members.append(("content", content(forms))) }
-            return (String(status), .object(members))
+            let words = JSONValue.string(APIOperation.words(status))
+            return (String(status), ["description": words, "content": content(forms)])
         }
     }
 
     private static func problem(
         _ form: APIOperation.ProblemForm
-    ) -> [(type: String, schema: JSONTree)] {
+    ) -> [(type: String, schema: JSONSchema)] {
         switch form {
         case .error: [("application/json", APISchema.named("Error"))]
         case .outcome: [("application/fhir+json", APISchema.named("Resource"))]
@@ -151,33 +112,28 @@ enum APIDocument {
         }
     }
 
-    private static func content(_ forms: [(type: String, schema: JSONTree)]) -> JSONTree {
-        .object(forms.map { ($0.type, .object([("schema", $0.schema)])) })
+    private static func content(_ forms: [(type: String, schema: JSONSchema)]) -> JSONValue {
+        .members(forms.map { ($0.type, .members([("schema", $0.schema.json)])) })
     }
 
-    private static func parameter(_ parameter: APIOperation.Parameter, in place: String) -> JSONTree
+    private static func parameter(_ parameter: APIOperation.Parameter, in place: String)
+        -> JSONValue
     {
-        .object([
-            ("name", .text(parameter.name)), ("in", .text(place)),
-            ("required", .flag(parameter.isRequired)),
-            ("description", .text(parameter.summary)), ("schema", parameter.schema),
-        ])
+        [
+            "name": .string(parameter.name), "in": .string(place),
+            "required": .boolean(parameter.isRequired), "description": .string(parameter.summary),
+            "schema": .keeping(parameter.schema.json),
+        ]
     }
 
-    private static func pathParameters(_ pattern: String) -> [JSONTree] {
-        plain(pattern).split(separator: "/").compactMap { part in
-            guard part.hasPrefix("{") else { return nil }
+    private static func pathParameters(_ pattern: String) -> [JSONValue] {
+        plain(pattern).split(separator: "/").filter { $0.hasPrefix("{") }.map { part in
             let name = String(part.dropFirst().dropLast())
-            return .object([
-                ("name", .text(name)), ("in", .text("path")), ("required", .flag(true)),
-                ("schema", name == "channel" ? channel : APISchema.string),
-            ])
+            let schema = name == "channel" ? APISchema.words([CairnNode.channel]) : APISchema.string
+            return parameter(
+                .init(name: name, summary: "", schema: schema, isRequired: true), in: "path")
         }
     }
-
-    private static let channel = JSONTree.object([
-        ("type", .text("string")), ("enum", .list([.text(CairnNode.channel)])),
-    ])
 }
 
 extension Handlers {

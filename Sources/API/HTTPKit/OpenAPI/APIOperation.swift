@@ -4,18 +4,18 @@ package struct APIOperation: Sendable {
     package var query: [Parameter] = []
     package var headers: [Parameter] = []
     /// Media types that the body may have, each with its schema; empty for no body.
-    package var body: [(type: String, schema: JSONTree)] = []
+    package var body: [(type: String, schema: JSONSchema)] = []
     package var bodyIsRequired = true
     /// By status: media types with their schemas; none for an answer without a body.
-    package var answers: [(status: Int, forms: [(type: String, schema: JSONTree)])]
+    package var answers: [(status: Int, forms: [(type: String, schema: JSONSchema)])]
     /// Error statuses besides the common ones: 400 and, unless the route is open, 401 and 403.
     package var problems: [Int] = []
     package var form = ProblemForm.error
 
     package init(
         summary: String, query: [Parameter] = [], headers: [Parameter] = [],
-        body: [(type: String, schema: JSONTree)] = [], bodyIsRequired: Bool = true,
-        answers: [(status: Int, forms: [(type: String, schema: JSONTree)])], problems: [Int] = [],
+        body: [(type: String, schema: JSONSchema)] = [], bodyIsRequired: Bool = true,
+        answers: [(status: Int, forms: [(type: String, schema: JSONSchema)])], problems: [Int] = [],
         form: ProblemForm = .error
     ) {
         self.summary = summary
@@ -44,10 +44,10 @@ package struct APIOperation: Sendable {
     package struct Parameter: Sendable {
         package let name: String
         package let summary: String
-        package let schema: JSONTree
+        package let schema: JSONSchema
         package var isRequired = false
 
-        package init(name: String, summary: String, schema: JSONTree, isRequired: Bool = false) {
+        package init(name: String, summary: String, schema: JSONSchema, isRequired: Bool = false) {
             self.name = name
             self.summary = summary
             self.schema = schema
@@ -57,7 +57,7 @@ package struct APIOperation: Sendable {
 
     /// One answer, of one media type.
     package static func one(
-        _ summary: String, _ type: String, _ schema: JSONTree, status: Int = 200,
+        _ summary: String, _ type: String, _ schema: JSONSchema, status: Int = 200,
         query: [Parameter] = [], problems: [Int] = [], form: ProblemForm = .error
     ) -> APIOperation {
         APIOperation(
@@ -116,5 +116,5 @@ extension APIOperation {
     /// `wait=final` of every write.
     package static let wait = Parameter(
         name: "wait", summary: "Wait until a quorum has cosigned the write.",
-        schema: .object([("type", .text("string")), ("enum", .list([.text("final")]))]))
+        schema: APISchema.words(["final"]))
 }

@@ -1,38 +1,19 @@
 import FHIR
 
-/// A JSON value that is put together before it is written.
-package indirect enum JSONTree: Sendable, Equatable {
-    case text(String)
-    case number(Int)
-    case flag(Bool)
-    case list([JSONTree])
-    /// In this order.
-    case object([(String, JSONTree)])
+/// The former name of `JSONSchema`.
+package typealias JSONTree = JSONSchema
 
-    package static func == (left: JSONTree, right: JSONTree) -> Bool { left.bytes == right.bytes }
-
-    var bytes: [UInt8] {
-        var writer = JSONWriter(capacityBytes: 4_096)
-        write(to: &writer)
-        return writer.bytes
-    }
-
-    private func write(to writer: inout JSONWriter) {
-        switch self {
-        case .text(let text): writer.string(text)
-        case .number(let number): writer.integer(number)
-        case .flag(let flag): writer.boolean(flag)
-        case .list(let values):
-            writer.beginArray()
-            for value in values { value.write(to: &writer) }
-            writer.endArray()
-        case .object(let members):
-            writer.beginObject()
-            for (name, value) in members {
-                writer.key(name)
-                value.write(to: &writer)
-            }
-            writer.endObject()
-        }
+extension JSONSchema {
+    /// A JSON string.
+    package static func text(_ text: String) -> Self { Self(.string(text)) }
+    /// A JSON number.
+    package static func number(_ number: Int) -> Self { Self(number.jsonValue) }
+    /// A JSON boolean.
+    package static func flag(_ flag: Bool) -> Self { Self(.boolean(flag)) }
+    /// A JSON array.
+    package static func list(_ items: [Self]) -> Self { Self(.array(items.map(\.json))) }
+    /// A JSON object.
+    package static func object(_ members: [(String, Self)]) -> Self {
+        Self(.members(members.map { ($0, $1.json) }))
     }
 }

@@ -9,10 +9,9 @@ import Replication
 /// GET /api/v1/ledger/{channel}/audit: the blocks between two states of the log. `from` and `to`
 /// are heights, `fromSize` and `toSize` sizes of the log; without a second one, up to the newest
 /// checkpoint.
-extension Handlers {
-    func audit(_ call: Call) throws -> Response {
-        try requireChannel(call)
-        let parameters = FHIRParameters(try call.parameters())
+extension LedgerHandler {
+    func audit() throws -> Response {
+        let parameters = try parameters
         try parameters.requireOnly(["from", "fromSize", "to", "toSize"])
         func place(_ height: String, _ size: String) throws -> AuditSource.Place? {
             let texts = (parameters.value(height), parameters.value(size))

@@ -1,75 +1,62 @@
 import Contracts
 import FHIR
 import FeatureKit
-package import HTTPKit
+import HTTPKit
 import Hummingbird
 import LedgerCore
 package import LedgerRuntime
 import NodeSupport
+import Replication
 
 /// The chain, block by block, for whoever explores it.
-extension Handlers {
+extension LedgerHandler {
+    /// The file that founded the network.
+    func genesis() -> Response {
+        Response.bytes(node.identity.genesis.bytes, mediaType: Response.octets)
+    }
+
+    /// The channel's newest block and checkpoint.
+    func head() throws -> HeadReport {
+        let head = try node.head()
+        let cosigned = try node.finality.cosignedTime()
+        return HeadReport(
+            height: head.header.height, timeMs: head.header.timeMs, logSize: head.tip.log.size,
+            hash: BlockHash.of(header: head.header.bytes), logRoot: head.tip.log.root,
+            stateRoot: head.header.stateRoot, stateHeight: head.header.stateHeight,
+            finalSize: cosigned?.0,
+            cosignedMs: cosigned.map { Int(clamping: CosignedTime.milliseconds($0.1)) },
+            checkpoint: head.checkpoint.note)
+    }
+
     /// Blocks, the newest first: what `before` names and all above it are left out.
-    func blocks(_ call: Call) throws -> Response {
-        try requireChannel(call)
+    func blocks() throws -> BlockList {
         let query = try LedgerQuery(call, ["before", "count"])
         let count = try query.count(usual: 20, atMost: GatewayLimits.pageItemsMax)
         let newest = node.engine.head.tip.height
         let end = min(try query.number("before") ?? .max, newest + 1)
         let start = end - min(end, UInt64(count))
-        var writer = JSONWriter(capacityBytes: 16_384)
-        writer.beginObject()
-        writer.key("blocks")
-        writer.beginArray()
-        for height in (start..<end).reversed() {
-            writer.raw(try BlockSummary(height, node.reader).json)
-        }
-        writer.endArray()
-        if start > 0 {
-            writer.key("before")
-            writer.integer(Int(clamping: start))
-        }
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        return BlockList(
+            blocks: try (start..<end).reversed().map { try BlockSummary($0, node.reader) },
+            before: start > 0 ? start : nil)
     }
 
     /// One block's header: its fields, and its exact bytes, of which the hash is made.
-    func block(_ call: Call) throws -> Response {
-        try requireChannel(call)
-        try requireNoQuery(call)
-        let block = try BlockSummary(try height(of: call.argument(1)), node.reader)
-        let header = block.header
-        var writer = JSONWriter(capacityBytes: 4_096)
-        writer.beginObject()
-        for (name, value) in [
-            ("height", Int(clamping: header.height)), ("timeMs", Int(clamping: header.timeMs)),
-            ("accepted", header.acceptedCount), ("refused", header.refusedCount),
-            ("logSize", Int(clamping: header.logSize) + 1),
-        ] {
-            writer.key(name)
-            writer.integer(value)
-        }
-        writer.member("hash", "\(block.hash)")
-        writer.member("previous", "\(header.previous)")
-        writer.member("acceptedRoot", "\(header.acceptedRoot)")
-        writer.member("refusedRoot", "\(header.refusedRoot)")
-        writer.member("logRootBeforeSeal", "\(header.logRoot)")
-        writer.member("stateWrites", "\(header.stateWrites)")
-        if let root = header.stateRoot {
-            writer.member("stateRoot", "\(root)")
-            writer.key("stateHeight")
-            writer.integer(Int(clamping: header.height - header.stateLag))
-        }
-        writer.member("batch", "\(header.batch)")
-        writer.member("header", Base64.encode(block.headerBytes))
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+    func block() throws -> BlockReport {
+        let bytes = try node.reader.requireHeaderBytes(try height(of: call.argument(1)))
+        let header = try Header(bytes: bytes)
+        return BlockReport(
+            height: header.height, timeMs: header.timeMs, logSize: header.logSize + 1,
+            accepted: header.acceptedCount, refused: header.refusedCount,
+            hash: BlockHash.of(header: bytes), previous: header.previous,
+            acceptedRoot: header.acceptedRoot, refusedRoot: header.refusedRoot,
+            logRootBeforeSeal: header.logRoot, stateWrites: header.stateWrites,
+            batch: header.batch, stateRoot: header.stateRoot, stateHeight: header.stateHeight,
+            header: Base64.encode(bytes))
     }
 
     /// A block's transactions in order, refused ones with their reason; 410 for a block before the
     /// snapshot that this node started from.
-    func blockTransactions(_ call: Call) throws -> Response {
-        try requireChannel(call)
+    func blockTransactions() throws -> BlockTransactions {
         let query = try LedgerQuery(call, ["from", "count"])
         let count = try query.count(usual: 100, atMost: GatewayLimits.pageTransactionsMax)
         let from = Int(clamping: try query.number("from") ?? 0)
@@ -82,35 +69,15 @@ extension Handlers {
         let end = start + min(count, all.count - start)
         var leaf = header.logSize - UInt64(header.acceptedCount)
         leaf += UInt64(start - block.refusals.count { $0.index < start })
-        var writer = JSONWriter(capacityBytes: 256 * (end - start) + 256)
-        writer.beginObject()
-        writer.key("height")
-        writer.integer(Int(clamping: header.height))
-        writer.key("transactions")
-        writer.beginArray()
-        for index in start..<end {
-            writer.beginObject()
-            writer.key("index")
-            writer.integer(index)
-            writer.member("id", "\(all[index].id)")
-            writer.member("contract", all[index].intent.contract)
-            writer.member("author", "\(all[index].intent.author)")
-            if let reason = reasons[index] {
-                writer.member("refused", reason)
-            } else {
-                writer.key("leaf")
-                writer.integer(Int(clamping: leaf))
-                leaf += 1
-            }
-            writer.endObject()
+        let items = (start..<end).map { index in
+            defer { if reasons[index] == nil { leaf += 1 } }
+            return BlockTransactions.Item(
+                index: index, id: all[index].id, contract: all[index].intent.contract,
+                author: all[index].intent.author, leaf: reasons[index] == nil ? leaf : nil,
+                refused: reasons[index])
         }
-        writer.endArray()
-        if end < all.count {
-            writer.key("from")
-            writer.integer(end)
-        }
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        return BlockTransactions(
+            height: header.height, transactions: items, from: end < all.count ? end : nil)
     }
 
     /// The height of the block that a height or a hash names.
@@ -133,76 +100,74 @@ extension Handlers {
     }
 }
 
-/// What a block's header says, also of one before the snapshot that this node began with.
-package struct BlockSummary {
-    let headerBytes: [UInt8]
-    let header: Header
-    let hash: Digest
+struct HeadReport: Codable, APIDescribed {
+    static let schemaName: String? = "Head"
+    let height, timeMs, logSize: UInt64
+    let hash, logRoot: Digest
+    let stateRoot: Digest?
+    let stateHeight, finalSize: UInt64?
+    let cosignedMs: Int?
+    let checkpoint: String
+}
 
-    package init(_ height: UInt64, _ reader: LedgerReader) throws {
-        guard let bytes = try reader.headerBytes(height) else {
-            throw NodeError(.damaged, "the header of block \(height) is missing from the chain")
-        }
-        headerBytes = bytes
-        header = try Header(bytes: bytes)
-        hash = BlockHash.of(header: bytes)
-    }
+struct BlockList: Codable, APIDescribed {
+    static let schemaName: String? = "Blocks"
+    let blocks: [BlockSummary]
+    let before: UInt64?
+}
 
-    /// The JSON used in block lists and events.
-    package var json: [UInt8] {
-        var writer = JSONWriter(capacityBytes: 512)
-        writer.beginObject()
-        writer.key("height")
-        writer.integer(Int(clamping: header.height))
-        writer.member("hash", "\(hash)")
-        writer.member("previous", "\(header.previous)")
-        for (name, value) in [
-            ("timeMs", Int(clamping: header.timeMs)), ("accepted", header.acceptedCount),
-            ("refused", header.refusedCount), ("logSize", Int(clamping: header.logSize) + 1),
-        ] {
-            writer.key(name)
-            writer.integer(value)
-        }
-        writer.endObject()
-        return writer.bytes
+struct BlockReport: Codable, APIDescribed {
+    static let schemaName: String? = "Block"
+    let height, timeMs, logSize: UInt64
+    let accepted, refused: Int
+    let hash, previous, acceptedRoot, refusedRoot, logRootBeforeSeal, stateWrites, batch: Digest
+    let stateRoot: Digest?
+    let stateHeight: UInt64?
+    let header: String
+}
+
+struct BlockTransactions: Codable, APIDescribed {
+    static let schemaName: String? = "BlockTransactions"
+    let height: UInt64
+    let transactions: [Item]
+    let from: Int?
+
+    struct Item: Codable {
+        let index: Int
+        let id: Digest
+        let contract: String
+        let author: Identifier
+        let leaf: UInt64?
+        let refused: String?
     }
 }
 
-/// The query of a ledger route: numbers, each at most once.
-package struct LedgerQuery {
-    private let parameters: FHIRParameters
+/// What a block's header says, also of one before the snapshot that this node began with.
+package struct BlockSummary: Codable, APIDescribed {
+    package static let schemaName: String? = "BlockSummary"
+    let height, timeMs, logSize: UInt64
+    let accepted, refused: Int
+    let hash, previous: Digest
 
-    package init(_ call: Call, _ names: Set<String>) throws {
-        parameters = FHIRParameters(try call.parameters())
-        try parameters.requireOnly(names)
-        guard Set(parameters.rest.map(\.name)).count == parameters.rest.count else {
-            throw NodeError(.badRequest, "a parameter is repeated", hint: "send it once")
-        }
+    package init(_ height: UInt64, _ reader: LedgerReader) throws {
+        let bytes = try reader.requireHeaderBytes(height)
+        let header = try Header(bytes: bytes)
+        (self.height, timeMs, logSize) = (header.height, header.timeMs, header.logSize + 1)
+        (accepted, refused) = (header.acceptedCount, header.refusedCount)
+        (hash, previous) = (BlockHash.of(header: bytes), header.previous)
     }
+}
 
-    /// - Throws: `NodeError.badRequest` for what is no decimal number of 63 bits.
-    package func number(_ name: String) throws -> UInt64? {
-        try parameters.value(name).map { text in
-            guard let number = UInt64(text), String(number) == text, number <= UInt64(Int64.max)
-            else {
-                throw NodeError(.badRequest, "\(name) must be a non-negative integer")
-            }
-            return number
+extension LedgerReader {
+    fileprivate func requireHeaderBytes(_ height: UInt64) throws -> [UInt8] {
+        guard let bytes = try headerBytes(height) else {
+            throw NodeError(.damaged, "the header of block \(height) is missing from the chain")
         }
+        return bytes
     }
+}
 
-    func required(_ name: String) throws -> UInt64 {
-        guard let number = try number(name) else {
-            throw NodeError(.badRequest, "the parameter \(name) is missing", hint: "add it")
-        }
-        return number
-    }
-
-    func count(usual: Int, atMost limit: Int) throws -> Int {
-        guard let count = try number("count") else { return usual }
-        guard (1...UInt64(limit)).contains(count) else {
-            throw NodeError(.badRequest, "count must be a number from 1 to \(limit)")
-        }
-        return Int(count)
-    }
+extension Header {
+    /// The height whose state `stateRoot` is of.
+    fileprivate var stateHeight: UInt64? { stateRoot == nil ? nil : height - stateLag }
 }

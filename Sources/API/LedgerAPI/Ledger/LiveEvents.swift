@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import FHIR
 import FeatureKit
@@ -17,9 +18,8 @@ import Synchronization
 /// `block` events have the height as their id. The stream starts with the newest block, or the
 /// newest N with `missed=N`. A client that reconnects with `Last-Event-ID` gets every block after
 /// that one, or the newest N of them. `checkpoint` events say which members signed.
-extension Handlers {
-    func events(_ call: Call) throws -> Response {
-        try requireChannel(call)
+extension LedgerHandler {
+    func events() throws -> Response {
         let query = try LedgerQuery(call, ["blocks", "missed"])
         let blocks = try query.number("blocks")
         guard blocks != 0 else {
@@ -34,13 +34,13 @@ extension Handlers {
             }
             next = max(min(height, newest) + 1, missed == nil ? 0 : next)
         }
-        let tenant = try call.requireCaller().tenant(at: node.identity.member)
-        guard let place = live.enter(tenant) else {
+        let tenant = try caller.tenant(at: node.identity.member)
+        guard let place = handlers.live.enter(tenant) else {
             throw NodeError(.busy, "too many live streams are open", hint: "try again later")
         }
         let follower = LiveFollower(
-            node: node, lifecycle: lifecycle, place: place, next: next, blocksLeft: blocks,
-            caller: try call.requireCaller(), session: call.session, clock: clock)
+            node: node, lifecycle: handlers.lifecycle, place: place, next: next, blocksLeft: blocks,
+            caller: try caller, session: call.session, clock: handlers.clock)
         return Response(
             status: .ok,
             headers: [
@@ -73,7 +73,7 @@ struct LiveFollower: Sendable {
     /// Idle polls between keep-alive comments, so that proxies keep the stream open.
     private static let quietLooksMax = 75
     /// A stream ends after this long, so that the client reconnects and is authorised again.
-    private static let lifetimeMs: UInt64 = 900_000
+    private static let lifetimeMs = Duration.minutes(15).ms
     /// Most blocks sent per poll. They are read one at a time, so catching up uses constant memory.
     private static let pageBlocks: UInt64 = 64
 
@@ -118,39 +118,26 @@ struct LiveFollower: Sendable {
     }
 
     private func event(_ height: UInt64) throws -> String {
-        let data = String(decoding: try BlockSummary(height, node.reader).json, as: UTF8.self)
-        return "event: block\nid: \(height)\ndata: \(data)\n\n"
+        let data = try Response.jsonBytes(BlockSummary(height, node.reader))
+        return "event: block\nid: \(height)\ndata: \(String(decoding: data, as: UTF8.self))\n\n"
     }
 
     private func checkpoint(_ head: ChannelHead) throws -> String {
         let checkpoint = head.checkpoint
         let cosigners = checkpoint.cosigners(try node.reader.directory.members())
         let behind = try node.finality.blocksBehind()
-        var writer = JSONWriter(capacityBytes: 1_024)
-        writer.beginObject()
-        writer.key("height")
-        writer.integer(Int(clamping: head.header.height))
-        writer.key("size")
-        writer.integer(Int(clamping: checkpoint.size))
-        writer.member("root", "\(checkpoint.root)")
         let quorum = try Consensus.quorum(node.engine.state.overlay)
-        writer.key("required")
-        writer.integer(quorum.required(of: cosigners.count))
-        writer.key("members")
-        writer.beginArray()
-        for cosigner in cosigners {
-            writer.beginObject()
-            writer.member("id", "\(cosigner.member.id)")
-            writer.member("name", cosigner.member.name)
-            writer.member("lag", FollowWords.cosignature(behind[cosigner.member.id]))
-            if let seconds = cosigner.atSeconds {
-                writer.key("atMs")
-                writer.integer(Int(clamping: CosignedTime.milliseconds(seconds)))
-            }
-            writer.endObject()
+        let members = cosigners.map { cosigner in
+            JSONObject([
+                "id": "\(cosigner.member.id)", "name": JSONValue.keeping(cosigner.member.name),
+                "lag": JSONValue.keeping(FollowWords.cosignature(behind[cosigner.member.id])),
+                "atMs": cosigner.atSeconds.map { Int(clamping: CosignedTime.milliseconds($0)) },
+            ])
         }
-        writer.endArray()
-        writer.endObject()
-        return "event: checkpoint\ndata: \(String(decoding: writer.bytes, as: UTF8.self))\n\n"
+        let event = JSONObject([
+            "height": head.header.height, "size": checkpoint.size, "root": "\(checkpoint.root)",
+            "required": quorum.required(of: cosigners.count), "members": JSONValue.keeping(members),
+        ])
+        return "event: checkpoint\ndata: \(String(decoding: event.bytes, as: UTF8.self))\n\n"
     }
 }

@@ -12,19 +12,17 @@ import Replication
 
 /// The channel's log as C2SP tlog-tiles, plus ready-made proofs. Hashes and signatures over hashes
 /// are public; transaction digests require authentication.
-extension Handlers {
+extension LedgerHandler {
     /// The newest published checkpoint, with the cosignatures of members and outside witnesses.
-    func logCheckpoint(_ call: Call) throws -> Response {
-        try requireChannel(call)
-        try requireNoQuery(call)
+    func logCheckpoint() throws -> Response {
+        try requireNoQuery()
         return Response.bytes(
             Array(try node.publication.newest().note.utf8), mediaType: Response.text)
     }
 
     /// A tile of the tree: leaf hashes at level 0, hashes of full lower tiles above that.
-    func logTile(_ call: Call) throws -> Response {
-        try requireChannel(call)
-        try requireNoQuery(call)
+    func logTile() throws -> Response {
+        try requireNoQuery()
         guard let level = UInt8(call.argument(1)), String(level) == call.argument(1), level < 64,
             let path = TilePath(segments: LogPath.segments(call.argument(2)))
         else { throw LogPath.malformed }
@@ -35,9 +33,8 @@ extension Handlers {
     }
 
     /// What the leaves are: digests of transactions and hashes of blocks.
-    func logEntries(_ call: Call) throws -> Response {
-        try requireChannel(call)
-        try requireNoQuery(call)
+    func logEntries() throws -> Response {
+        try requireNoQuery()
         guard let path = TilePath(segments: LogPath.segments(call.argument(1))) else {
             throw LogPath.malformed
         }
@@ -54,8 +51,7 @@ extension Handlers {
     }
 
     /// The consistency proof between the log sizes `from` and `to` (RFC 6962 section 2.1.2).
-    func logConsistency(_ call: Call) throws -> Response {
-        try requireChannel(call)
+    func logConsistency() throws -> ConsistencyReport {
         let query = try LedgerQuery(call, ["from", "to"])
         let from = try query.required("from")
         let to = try query.number("to") ?? node.publication.newest().size
@@ -67,22 +63,13 @@ extension Handlers {
         guard let path = try node.reader.tiles(size: to).consistency(from: from) else {
             throw NodeError(.damaged, "a tile of the log is missing")
         }
-        var writer = JSONWriter(capacityBytes: 4_096)
-        writer.beginObject()
-        writer.key("from")
-        writer.integer(Int(clamping: from))
-        writer.key("to")
-        writer.integer(Int(clamping: to))
-        writer.member("fromRoot", Base64.encode(try self.root(from).bytes))
-        writer.member("toRoot", Base64.encode(root.bytes))
-        LogPath.write(path, to: &writer)
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        return ConsistencyReport(
+            from: from, to: to, fromRoot: try self.root(from).base64, toRoot: root.base64,
+            path: path.map(\.base64))
     }
 
     /// The inclusion proof of a leaf in the log of `size` leaves (RFC 6962 section 2.1.1).
-    func logInclusion(_ call: Call) throws -> Response {
-        try requireChannel(call)
+    func logInclusion() throws -> InclusionReport {
         let query = try LedgerQuery(call, ["leaf", "size"])
         let leaf = try query.required("leaf")
         let size = try query.number("size") ?? node.publication.newest().size
@@ -91,24 +78,14 @@ extension Handlers {
             throw NodeError(.notFound, "a log of \(size) leaves has no leaf \(leaf)")
         }
         let (hash, path) = try place(of: leaf, in: size)
-        var writer = JSONWriter(capacityBytes: 4_096)
-        writer.beginObject()
-        writer.key("leaf")
-        writer.integer(Int(clamping: leaf))
-        writer.key("size")
-        writer.integer(Int(clamping: size))
-        writer.member("leafHash", Base64.encode(hash.bytes))
-        writer.member("root", Base64.encode(root.bytes))
-        LogPath.write(path, to: &writer)
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        return InclusionReport(
+            leaf: leaf, size: size, leafHash: hash.base64, root: root.base64,
+            path: path.map(\.base64))
     }
 
     /// An accepted transaction's inclusion proof against a final checkpoint. For one older than
     /// this node's snapshot the digest is omitted: only its writer's receipt has it.
-    func transactionProof(_ call: Call) async throws -> Response {
-        try requireChannel(call)
-        try requireNoQuery(call)
+    func transactionProof() async throws -> TransactionProofReport {
         guard let id = Digest(hex: call.argument(1)) else {
             throw NodeError(
                 .badRequest, "invalid transaction id", hint: "expected 64 lowercase hex digits")
@@ -118,17 +95,9 @@ extension Handlers {
         }
         let checkpoint = try await checkpoint(covering: leaf)
         let (hash, path) = try place(of: leaf, in: checkpoint.size)
-        var writer = JSONWriter(capacityBytes: 4_096)
-        writer.beginObject()
-        writer.member("id", "\(id)")
-        if let digest = try digest(of: id) { writer.member("digest", "\(digest)") }
-        writer.key("leaf")
-        writer.integer(Int(clamping: leaf))
-        writer.member("leafHash", Base64.encode(hash.bytes))
-        LogPath.write(path, to: &writer)
-        writer.member("checkpoint", checkpoint.note)
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        return TransactionProofReport(
+            id: id, digest: try digest(of: id), leaf: leaf, leafHash: hash.base64,
+            path: path.map(\.base64), checkpoint: checkpoint.note)
     }
 
     /// The published checkpoint, or, for a newer leaf, the next one that a quorum cosigns.
@@ -192,11 +161,33 @@ enum LogPath {
             (shared ? "public" : "private") + ", max-age=31536000, immutable"
         return response
     }
+}
 
-    static func write(_ path: [Digest], to writer: inout JSONWriter) {
-        writer.key("path")
-        writer.beginArray()
-        for hash in path { writer.string(Base64.encode(hash.bytes)) }
-        writer.endArray()
-    }
+struct ConsistencyReport: Codable, APIDescribed {
+    static let schemaName: String? = "Consistency"
+    let from, to: UInt64
+    let fromRoot, toRoot: String
+    let path: [String]
+}
+
+struct InclusionReport: Codable, APIDescribed {
+    static let schemaName: String? = "Inclusion"
+    let leaf, size: UInt64
+    let leafHash, root: String
+    let path: [String]
+}
+
+struct TransactionProofReport: Codable, APIDescribed {
+    static let schemaName: String? = "TransactionProof"
+    let id: Digest
+    let digest: Digest?
+    let leaf: UInt64
+    let leafHash: String
+    let path: [String]
+    let checkpoint: String
+}
+
+extension Digest {
+    /// As C2SP writes a hash.
+    fileprivate var base64: String { Base64.encode(bytes) }
 }

@@ -19,7 +19,9 @@ struct AdmissionHandler: RouteHandler {
 
     struct JoinRequests: Codable, APIDescribed {
         struct Request: Codable {
-            let member, name, authorityFingerprint, invitation, admit: String
+            let member: Identifier
+            let authorityFingerprint: Digest
+            let name, invitation, admit: String
         }
 
         static let schemaName: String? = "JoinRequests"
@@ -62,8 +64,7 @@ struct AdmissionHandler: RouteHandler {
         JoinRequests(
             requests: try node.invitations.requests().map {
                 .init(
-                    member: "\($0.member)", name: $0.name,
-                    authorityFingerprint: "\($0.authorityFingerprint)",
+                    member: $0.member, authorityFingerprint: $0.authorityFingerprint, name: $0.name,
                     invitation: "\($0.invitation)", admit: Base64.encode($0.admit))
             })
     }

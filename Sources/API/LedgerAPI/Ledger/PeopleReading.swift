@@ -9,28 +9,18 @@ import LedgerRuntime
 import NodeSupport
 
 /// People with their roles and keys, as the ledger has them.
-extension Handlers {
-    func people(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
-        var writer = JSONWriter(capacityBytes: 4_096)
-        writer.beginObject()
-        writer.key("people")
-        writer.beginArray()
+extension LedgerHandler {
+    func people() throws -> PeopleList {
         let names = try memberNames()
-        for person in try node.people.all() { write(person, names, to: &writer) }
-        writer.endArray()
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        return PeopleList(people: try node.people.all().map { report($0, names) })
     }
 
-    func oneself(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
-        let caller = try call.requireCaller()
+    func oneself() throws -> PersonReport {
+        let caller = try caller
         return try one(caller.person, try node.engine.state.accessPolicy(of: caller.member))
     }
 
-    func person(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
+    func person() throws -> PersonReport {
         guard let id = Identifier(hex: call.argument(0)) else {
             throw NodeError(
                 .badRequest, "invalid person id", hint: "expected 32 lowercase hex digits")
@@ -39,13 +29,11 @@ extension Handlers {
     }
 
     /// - Parameter policy: their member's staff access policy, if it is to be included.
-    private func one(_ id: Identifier, _ policy: WireAccessPolicy? = nil) throws -> Response {
+    private func one(_ id: Identifier, _ policy: WireAccessPolicy? = nil) throws -> PersonReport {
         guard let person = try node.people.person(id) else {
             throw NodeError(.notFound, "person not found on the ledger")
         }
-        var writer = JSONWriter(capacityBytes: 1_024)
-        write(person, try memberNames(), policy, to: &writer)
-        return Response.json(writer.bytes, isFHIR: false)
+        return report(person, try memberNames(), policy)
     }
 
     private func memberNames() throws -> [Identifier: String] {
@@ -53,72 +41,66 @@ extension Handlers {
     }
 
     /// - Parameter names: of members, by their ids.
-    private func write(
+    private func report(
         _ person: PeopleDirectory.Person, _ names: [Identifier: String],
-        _ policy: WireAccessPolicy? = nil, to writer: inout JSONWriter
-    ) {
-        writer.beginObject()
-        writer.member("id", "\(person.id)")
-        writer.member("member", "\(person.member)")
-        if let policy { writer.member("memberPolicy", Hex.encode(Wire.encode(policy))) }
-        writer.key("roles")
-        writer.beginArray()
-        for role in person.roles { writer.string(role) }
-        writer.endArray()
-        writer.key("attributes")
-        writer.beginArray()
-        for vouched in person.vouched {
-            writer.beginObject()
-            writer.member("attribute", vouched.text)
-            writer.member("member", "\(vouched.member)")
-            writer.member("memberName", names[vouched.member] ?? "")
-            writer.endObject()
-        }
-        writer.endArray()
-        writer.key("keys")
-        writer.beginArray()
-        for key in person.keys {
-            writer.beginObject()
-            writer.member("id", "\(key.id)")
-            writer.member("scheme", Wording.scheme(key.scheme))
-            if let did = key.did { writer.member("did", did) }
-            writer.key("revoked")
-            writer.boolean(key.revoked)
-            if key.fromMs > 0 {
-                writer.key("goodFromMs")
-                writer.integer(Int(clamping: key.fromMs))
-            }
-            writer.endObject()
-        }
-        writer.endArray()
+        _ policy: WireAccessPolicy? = nil
+    ) -> PersonReport {
         let (entry, nowMs) = (person.entry, clock())
-        if let recovery = entry.recovery(atMs: nowMs) { write(recovery, "recovery", to: &writer) }
-        if entry.nextRecoveryMs > nowMs {
-            write(entry.nextRecovery, "nextRecovery", to: &writer)
-            writer.key("nextRecoveryMs")
-            writer.integer(Int(clamping: entry.nextRecoveryMs))
-        }
-        writer.endObject()
+        let isChanging = entry.nextRecoveryMs > nowMs
+        return PersonReport(
+            id: person.id, member: person.member,
+            memberPolicy: policy.map { Hex.encode(Wire.encode($0)) }, roles: person.roles,
+            attributes: person.vouched.map {
+                .init(attribute: $0.text, member: $0.member, memberName: names[$0.member] ?? "")
+            },
+            keys: person.keys.map {
+                .init(
+                    id: $0.id, scheme: Wording.scheme($0.scheme), did: $0.did, revoked: $0.revoked,
+                    goodFromMs: $0.fromMs > 0 ? Int(clamping: $0.fromMs) : nil)
+            },
+            recovery: entry.recovery(atMs: nowMs).map { PersonReport.Recovery($0) },
+            nextRecovery: isChanging ? PersonReport.Recovery(entry.nextRecovery) : nil,
+            nextRecoveryMs: isChanging ? Int(clamping: entry.nextRecoveryMs) : nil)
+    }
+}
+
+struct PeopleList: Codable, APIDescribed {
+    static let schemaName: String? = "People"
+    let people: [PersonReport]
+}
+
+struct PersonReport: Codable, APIDescribed {
+    static let schemaName: String? = "Person"
+    let id, member: Identifier
+    let memberPolicy: String?
+    let roles: [String]
+    let attributes: [Attribute]
+    let keys: [Key]
+    let recovery, nextRecovery: Recovery?
+    let nextRecoveryMs: Int?
+
+    struct Attribute: Codable {
+        let attribute: String
+        let member: Identifier
+        let memberName: String
+    }
+    struct Key: Codable {
+        let id: Digest
+        let scheme: String
+        let did: String?
+        let revoked: Bool
+        let goodFromMs: Int?
     }
 
-    /// Writes a recovery plan: who may give the person a new key if they lose theirs.
-    private func write(
-        _ recovery: WirePlanRecovery, _ key: String, to writer: inout JSONWriter
-    ) {
-        writer.key(key)
-        writer.beginObject()
-        writer.key("trustees")
-        writer.beginArray()
-        for trustee in recovery.trustees { writer.string(Hex.encode([UInt8](trustee))) }
-        writer.endArray()
-        writer.key("members")
-        writer.beginArray()
-        for member in recovery.members { writer.string(Hex.encode([UInt8](member))) }
-        writer.endArray()
-        writer.key("needed")
-        writer.integer(Int(recovery.threshold))
-        writer.key("delayMs")
-        writer.integer(Int(clamping: recovery.delayMs))
-        writer.endObject()
+    /// Who may give the person a new key if they lose theirs.
+    struct Recovery: Codable {
+        let trustees, members: [String]
+        let needed, delayMs: Int
+
+        init(_ plan: WirePlanRecovery) {
+            trustees = plan.trustees.map { Hex.encode([UInt8]($0)) }
+            members = plan.members.map { Hex.encode([UInt8]($0)) }
+            (needed, delayMs) = (Int(plan.threshold), Int(clamping: plan.delayMs))
+        }
     }
 }

@@ -11,24 +11,23 @@ import Proofs
 import StandardContracts
 
 /// Self-contained proofs of a record's versions.
-extension Handlers {
-    func proofOfRecord(_ call: Call) async throws -> Response {
+extension LedgerHandler {
+    func proofOfRecord() async throws -> Response {
         guard let record = Identifier(hex: call.argument(0)) else {
             throw NodeError(
                 .badRequest, "invalid record id", hint: "expected 32 lowercase hex digits")
         }
-        return try await proof(of: record, call)
+        return try await proof(of: record)
     }
 
-    func proofOfResource(_ call: Call) async throws -> Response {
+    func proofOfResource() async throws -> Response {
         let (type, id) = (try call.resourceType(), try call.resourceID())
-        return try await proof(of: try reader(call).record(type: type, id: id), call)
+        return try await proof(of: try reader.record(type: type, id: id))
     }
 
     /// What the state holds under a key, or that it holds nothing there.
-    func stateProof(_ call: Call) async throws -> Response {
-        try requireChannel(call)
-        let parameters = FHIRParameters(try call.parameters())
+    func stateProof() async throws -> Response {
+        let parameters = try parameters
         try parameters.requireOnly(["height", "since"])
         let height = try number("height", parameters)
         let since = try number("since", parameters)
@@ -60,8 +59,8 @@ extension Handlers {
         }
     }
 
-    private func proof(of record: Identifier, _ call: Call) async throws -> Response {
-        let parameters = FHIRParameters(try call.parameters())
+    private func proof(of record: Identifier) async throws -> Response {
+        let parameters = try parameters
         try parameters.requireOnly(["version", "opening", "state", "since"])
         let version = try parameters.value("version").map { text in
             guard let number = UInt32(text), number > 0, String(number) == text else {
@@ -70,13 +69,13 @@ extension Handlers {
             return number
         }
         let opening = parameters.value("opening") == "true"
-        let caller = try call.requireCaller()
+        let caller = try caller
         if opening, !caller.roles.contains(where: Permissions.authors.contains) {
             throw NodeError(
                 .forbidden, "your roles do not allow reading the record's content",
                 hint: "omit the opening parameter")
         }
-        try await reader(call).requireProvable(record, isOpened: opening, version: version)
+        try await reader.requireProvable(record, isOpened: opening, version: version)
         let bytes = try await node.proofs.proof(
             of: record, version: version, opening: opening,
             state: parameters.value("state") == "true", since: try number("since", parameters))

@@ -8,26 +8,13 @@ import LedgerRuntime
 import NodeSupport
 
 /// Proposals: commands that wait on the ledger for signatures, and their outcomes.
-extension Handlers {
+extension LedgerHandler {
     /// Pending proposals, and decided ones that are still in the ledger's state.
-    func proposals(_ call: Call) throws -> Response {
-        try requireChannel(call)
-        try requireNoQuery(call)
-        var writer = JSONWriter(capacityBytes: 4_096)
-        writer.beginObject()
-        writer.key("proposals")
-        writer.beginArray()
-        for (id, proposal) in try node.engine.state.proposals() {
-            try write(proposal, id, to: &writer)
-        }
-        writer.endArray()
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+    func proposals() throws -> ProposalList {
+        ProposalList(proposals: try node.engine.state.proposals().map { try report($0.1, $0.0) })
     }
 
-    func proposal(_ call: Call) throws -> Response {
-        try requireChannel(call)
-        try requireNoQuery(call)
+    func proposal() throws -> ProposalReport {
         guard let id = Digest(hex: call.argument(1)) else {
             throw NodeError(
                 .badRequest, "invalid proposal id",
@@ -38,59 +25,65 @@ extension Handlers {
                 .notFound, "proposal not found on the ledger",
                 hint: "proposals are removed some time after their deadline")
         }
-        var writer = JSONWriter(capacityBytes: 2_048)
-        try write(proposal, id, to: &writer)
-        return Response.json(writer.bytes, isFHIR: false)
+        return try report(proposal, id)
     }
 
-    private func write(
-        _ proposal: WireProposalState, _ id: Digest, to writer: inout JSONWriter
-    ) throws {
-        writer.beginObject()
-        writer.member("id", "\(id)")
-        writer.member("standing", try standing(proposal))
-        writer.member("proposer", Hex.encode([UInt8](proposal.proposer)))
-        writer.key("sinceMs")
-        writer.integer(Int(clamping: proposal.sinceMs))
-        writer.key("deadlineMs")
-        writer.integer(Int(clamping: proposal.deadlineMs))
-        // Approvers need the exact bytes that the id is the hash of.
-        if !proposal.intent.isEmpty {
-            writer.member("intent", Base64.encode([UInt8](proposal.intent)))
-        }
-        if proposal.hasPolicy {
-            writer.member("policy", try SignaturePolicy(proposal.policy).text())
-        }
-        if !proposal.decided.isEmpty {
-            writer.member("decided", Hex.encode([UInt8](proposal.decided)))
-        }
-        if !proposal.reason.isEmpty { writer.member("reason", proposal.reason) }
-        writer.key("stamps")
-        writer.beginArray()
-        for stamp in proposal.stamps {
-            writer.beginObject()
-            writer.member("person", Hex.encode([UInt8](stamp.person)))
-            writer.member("key", Hex.encode([UInt8](stamp.key)))
-            writer.key("untilMs")
-            writer.integer(Int(clamping: stamp.untilMs))
-            if !stamp.refusal.isEmpty { writer.member("refusal", stamp.refusal) }
-            writer.endObject()
-        }
-        writer.endArray()
-        writer.endObject()
+    private func report(_ proposal: WireProposalState, _ id: Digest) throws -> ProposalReport {
+        ProposalReport(
+            id: id, standing: try standing(proposal),
+            proposer: Hex.encode([UInt8](proposal.proposer)),
+            sinceMs: Int(clamping: proposal.sinceMs),
+            deadlineMs: Int(clamping: proposal.deadlineMs),
+            intent: proposal.intent.isEmpty ? nil : Base64.encode([UInt8](proposal.intent)),
+            policy: proposal.hasPolicy ? try SignaturePolicy(proposal.policy).text() : nil,
+            decided: proposal.decided.isEmpty ? nil : Hex.encode([UInt8](proposal.decided)),
+            reason: proposal.reason.isEmpty ? nil : proposal.reason,
+            stamps: proposal.stamps.map {
+                .init(
+                    person: Hex.encode([UInt8]($0.person)), key: Hex.encode([UInt8]($0.key)),
+                    untilMs: Int(clamping: $0.untilMs),
+                    refusal: $0.refusal.isEmpty ? nil : $0.refusal)
+            })
     }
 
     /// A proposal's status. It is expired once its own deadline or that of a required part has
     /// passed, although it stays on the ledger for some time.
-    private func standing(_ proposal: WireProposalState) throws -> String {
+    private func standing(_ proposal: WireProposalState) throws -> ProposalReport.Standing {
         switch proposal.standing {
-        case .run: "carried-out"
-        case .refused: "refused"
+        case .run: .carriedOut
+        case .refused: .refused
         case .pending, .unspecified, .UNRECOGNIZED:
             // Use the clock too, because an idle ledger makes no blocks.
             try node.engine.state.isOpen(
                 proposal, atMs: max(clock(), try node.head().header.timeMs))
-                ? "waiting" : "expired"
+                ? .waiting : .expired
         }
+    }
+}
+
+struct ProposalList: Codable, APIDescribed {
+    static let schemaName: String? = "Proposals"
+    let proposals: [ProposalReport]
+}
+
+struct ProposalReport: Codable, APIDescribed {
+    static let schemaName: String? = "Proposal"
+    let id: Digest
+    let standing: Standing
+    let proposer: String
+    let sinceMs, deadlineMs: Int
+    /// Approvers need the exact bytes that the id is the hash of.
+    let intent: String?
+    let policy, decided, reason: String?
+    let stamps: [Signature]
+
+    enum Standing: String, Codable, CaseIterable {
+        case carriedOut = "carried-out"
+        case refused, expired, waiting
+    }
+    struct Signature: Codable {
+        let person, key: String
+        let untilMs: Int
+        let refusal: String?
     }
 }

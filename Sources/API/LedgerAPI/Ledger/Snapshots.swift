@@ -6,10 +6,9 @@ import NIOCore
 import Replication
 
 /// GET /api/v1/ledger/{channel}/snapshot: a snapshot of the ledger, made while it is sent.
-extension Handlers {
-    func snapshot(_ call: Call) async throws -> Response {
-        try requireChannel(call)
-        try requireNoQuery(call)
+extension LedgerHandler {
+    func snapshot() async throws -> Response {
+        try requireNoQuery()
         let prepared = try await node.snapshots.prepare()
         return Response(
             status: .ok, headers: [.contentType: Response.octets, .cacheControl: "no-store"],

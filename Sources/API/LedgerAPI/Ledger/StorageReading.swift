@@ -3,145 +3,131 @@ import FHIR
 import FeatureKit
 package import HTTPKit
 import Hummingbird
+import LedgerCore
 import NodeSupport
 package import RecordStore
 
 /// Where this node stores encrypted records, and the health of that storage.
-extension Handlers {
+extension LedgerHandler {
     /// The storage backends and the scrub status.
-    func storage(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
+    func storage() -> StorageStatus {
         let storage = StorageReport(node, counting: false)
-        var writer = JSONWriter(capacityBytes: 4_096)
-        writer.beginObject()
-        write("fragments", storage.fragments, to: &writer)
-        write("needed", storage.needed, to: &writer)
-        writer.key("providers")
-        writer.beginArray()
-        for provider in storage.providers { write(provider, to: &writer) }
-        writer.endArray()
         let scrub = storage.scrub
-        if let problem = scrub.fileProblem { writer.member("fileProblem", problem) }
-        if let problem = scrub.problem { writer.member("problem", problem) }
-        if let draining = scrub.draining {
-            writer.key("draining")
-            writer.beginObject()
-            write("percent", draining.percent, to: &writer)
-            write("moved", draining.moved, to: &writer)
-            writer.endObject()
-        }
-        for (name, round) in [("scrub", scrub.current), ("lastScrub", scrub.last)] {
-            guard let round else { continue }
-            writer.key(name)
-            write(round, to: &writer)
-        }
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        return StorageStatus(
+            fragments: storage.fragments, needed: storage.needed,
+            providers: storage.providers.map {
+                .init(
+                    name: $0.name, kind: $0.kind, jurisdiction: $0.jurisdiction,
+                    problem: $0.problem,
+                    state: .init($0), wrong: $0.wrong, missing: $0.missing, failures: $0.failures)
+            },
+            fileProblem: scrub.fileProblem, problem: scrub.problem,
+            draining: scrub.draining.map { .init(percent: $0.percent, moved: $0.moved) },
+            scrub: scrub.current.map { ScrubStatus($0) },
+            lastScrub: scrub.last.map { ScrubStatus($0) })
     }
 
     /// Starts a scrub now, instead of spreading it over days.
-    func scrub(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
+    func scrub() throws -> ScrubStart {
         try call.body.requireNone()
-        var writer = JSONWriter()
-        writer.beginObject()
-        write("beganMs", Int(clamping: node.upkeep.scrub()), to: &writer)
-        writer.endObject()
-        return Response.json(writer.bytes, status: .accepted, isFHIR: false)
+        return ScrubStart(beganMs: node.upkeep.scrub())
     }
 
     /// Where a record, or all of a patient's records, are stored.
-    func storagePlaces(_ call: Call) async throws -> Response {
-        let parameters = FHIRParameters(try call.parameters())
-        try parameters.requireOnly(["record", "subject"])
-        let target = try erasureTarget(parameters)
-        let rows = try await reader(call).erasureScope(target, all: true)
+    func storagePlaces() async throws -> PlacesReport {
+        let rows = try await reader.erasureScope(handlers.erasureTarget(parameters), all: true)
         let places = try await node.places(of: rows)
-        var writer = JSONWriter(capacityBytes: 2_048)
-        writer.beginObject()
-        write("records", places.records, to: &writer)
-        write("versions", places.versions, to: &writer)
-        write("packs", places.packs, to: &writer)
-        writer.key("keys")
-        writer.beginObject()
-        writer.member("member", "\(places.member)")
-        if let jurisdiction = places.jurisdiction { writer.member("jurisdiction", jurisdiction) }
-        writer.endObject()
-        writer.key("members")
-        writer.beginArray()
-        for holder in places.holders {
-            writer.beginObject()
-            writer.member("member", "\(holder.member)")
-            writer.member("has", holder.has)
-            if let jurisdiction = holder.jurisdiction {
-                writer.member("jurisdiction", jurisdiction)
-            }
-            writer.endObject()
+        return PlacesReport(
+            records: places.records, versions: places.versions, packs: places.packs,
+            keys: .init(member: places.member, jurisdiction: places.jurisdiction),
+            members: places.holders.map {
+                .init(member: $0.member, has: $0.has, jurisdiction: $0.jurisdiction)
+            },
+            providers: places.providers.map {
+                .init(
+                    name: $0.name, kind: $0.kind, jurisdiction: $0.jurisdiction,
+                    fragments: $0.fragments, bytes: $0.bytes)
+            })
+    }
+}
+
+struct StorageStatus: Codable, APIDescribed {
+    static let schemaName: String? = "Storage"
+    let fragments, needed: Int
+    let providers: [Backend]
+    let fileProblem, problem: String?
+    let draining: Draining?
+    let scrub, lastScrub: ScrubStatus?
+
+    struct Backend: Codable, APIDescribed {
+        static let fieldDescriptions = ["kind": "folder, bucket or node"]
+        let name, kind: String
+        let jurisdiction, problem: String?
+        let state: State
+        let wrong, missing, failures: Int
+    }
+    enum State: String, Codable, CaseIterable {
+        case there, away, draining, drained
+
+        init(_ backend: StorageReport.Backend) {
+            self =
+                backend.isDrained
+                ? .drained : backend.isDraining ? .draining : backend.isThere ? .there : .away
         }
-        writer.endArray()
-        writer.key("providers")
-        writer.beginArray()
-        for provider in places.providers {
-            writer.beginObject()
-            writer.member("name", provider.name)
-            writer.member("kind", provider.kind)
-            if let jurisdiction = provider.jurisdiction {
-                writer.member("jurisdiction", jurisdiction)
-            }
-            write("fragments", provider.fragments, to: &writer)
-            write("bytes", provider.bytes, to: &writer)
-            writer.endObject()
-        }
-        writer.endArray()
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+    }
+    struct Draining: Codable { let percent, moved: Int }
+}
+
+struct ScrubStart: Codable { let beganMs: UInt64 }
+
+struct ScrubStatus: Codable, APIDescribed {
+    static let schemaName: String? = "Scrub"
+    let beganMs: UInt64
+    let endedMs: UInt64?
+    let asked, whole: Bool
+    let percent, fragments, missing, rotten, misplaced, mended, unseen: Int
+    let findings: [Finding]
+
+    struct Finding: Codable, APIDescribed {
+        static let fieldDescriptions = ["kind": "missing, rotten or misplaced"]
+        let kind, provider, fragment: String
+        let mended: Bool
     }
 
-    private func write(_ provider: StorageReport.Backend, to writer: inout JSONWriter) {
-        writer.beginObject()
-        writer.member("name", provider.name)
-        writer.member("kind", provider.kind)
-        if let jurisdiction = provider.jurisdiction { writer.member("jurisdiction", jurisdiction) }
-        writer.member(
-            "state",
-            provider.isDrained
-                ? "drained" : provider.isDraining ? "draining" : provider.isThere ? "there" : "away"
-        )
-        write("wrong", provider.wrong, to: &writer)
-        write("missing", provider.missing, to: &writer)
-        write("failures", provider.failures, to: &writer)
-        if let problem = provider.problem { writer.member("problem", problem) }
-        writer.endObject()
-    }
-
-    private func write(_ round: ScrubReport.Round, to writer: inout JSONWriter) {
-        writer.beginObject()
-        write("beganMs", Int(clamping: round.beganMs), to: &writer)
-        if let endedMs = round.endedMs { write("endedMs", Int(clamping: endedMs), to: &writer) }
-        writer.key("asked")
-        writer.boolean(round.isAsked)
-        write("percent", round.percent, to: &writer)
-        writer.key("whole")
-        writer.boolean(round.isWhole)
-        for (name, count) in round.counts { write(name, count, to: &writer) }
-        writer.key("findings")
-        writer.beginArray()
-        for finding in round.findings {
-            writer.beginObject()
-            writer.member("kind", finding.kind)
-            writer.member("provider", finding.provider)
-            writer.member("fragment", finding.fragment)
-            writer.key("mended")
-            writer.boolean(finding.isMended)
-            writer.endObject()
+    init(_ round: ScrubReport.Round) {
+        func count(_ name: String) -> Int { round.counts.first { $0.name == name }?.count ?? 0 }
+        (beganMs, endedMs, percent) = (round.beganMs, round.endedMs, round.percent)
+        (asked, whole) = (round.isAsked, round.isWhole)
+        (fragments, missing, rotten) = (count("fragments"), count("missing"), count("rotten"))
+        (misplaced, mended, unseen) = (count("misplaced"), count("mended"), count("unseen"))
+        findings = round.findings.map {
+            Finding(
+                kind: $0.kind, provider: $0.provider, fragment: $0.fragment, mended: $0.isMended)
         }
-        writer.endArray()
-        writer.endObject()
     }
+}
 
-    private func write(_ name: String, _ number: Int, to writer: inout JSONWriter) {
-        writer.key(name)
-        writer.integer(number)
+struct PlacesReport: Codable, APIDescribed {
+    static let schemaName: String? = "Places"
+    let records, versions, packs: Int
+    let keys: Keys
+    let members: [Holder]
+    let providers: [Backend]
+
+    struct Keys: Codable {
+        let member: Identifier
+        let jurisdiction: String?
+    }
+    struct Holder: Codable, APIDescribed {
+        static let fieldDescriptions = ["has": "copies, keys or token index"]
+        let member: Identifier
+        let has: String
+        let jurisdiction: String?
+    }
+    struct Backend: Codable {
+        let name, kind: String
+        let jurisdiction: String?
+        let fragments, bytes: Int
     }
 }
 

@@ -10,11 +10,10 @@ import NodeSupport
 import RecordStore
 
 /// POST of intents that their authors built and stamped.
-extension Handlers {
-    func submit(_ call: Call) async throws -> Response {
-        try requireChannel(call)
-        try requireNoQuery(call)
-        let caller = try call.requireCaller()
+extension LedgerHandler {
+    func submit() async throws -> Response {
+        try requireNoQuery()
+        let caller = try caller
         let type = call.header(.contentType).flatMap { MediaRange.list($0).first }?.type
         guard type == Response.protobuf else {
             throw NodeError(
@@ -31,7 +30,7 @@ extension Handlers {
                     hint: "split it into several requests")
             }
             let items = try wire.items.map { try SubmissionReader.item($0) }
-            let answers = await carryOut(items, caller, try reader(call))
+            let answers = await carryOut(items, caller, try reader)
             return Response.bytes(Wire.encode(response(answers)), mediaType: Response.protobuf)
         }
     }

@@ -1,6 +1,6 @@
 import FHIR
 import FeatureKit
-package import HTTPKit
+import HTTPKit
 import HTTPTypes
 import Hummingbird
 import LedgerCore
@@ -8,10 +8,9 @@ package import LedgerRuntime
 import NodeSupport
 
 /// One accepted transaction: its exact bytes, or what they say.
-extension Handlers {
-    func transaction(_ call: Call) throws -> Response {
-        try requireChannel(call)
-        try requireNoQuery(call)
+extension LedgerHandler {
+    func transaction() throws -> Response {
+        try requireNoQuery()
         guard let id = Digest(hex: call.argument(1)) else {
             throw NodeError(
                 .badRequest, "invalid transaction id", hint: "expected 64 lowercase hex digits")
@@ -23,63 +22,50 @@ extension Handlers {
         if accept.contains(where: { $0.type == Response.protobuf }) {
             return Response.bytes(found.transaction.bytes, mediaType: Response.protobuf)
         }
-        return Response.json(try transactionJSON(found), isFHIR: false)
+        return try .json(encoding: TransactionReport(found, node.reader))
+    }
+}
+
+/// What an accepted transaction says.
+package struct TransactionReport: Codable, APIDescribed {
+    package static let schemaName: String? = "Transaction"
+    let id: Digest
+    let height, leaf, timeMs: UInt64
+    let index: Int
+    let contract: String
+    let author, node: Identifier
+    let stamps: [Signature]
+    let holder: String?
+    let writes: [Write]
+
+    struct Signature: Codable {
+        let scheme, purpose: String
+        let key: Digest
+        let receiver: Digest?
+    }
+    struct Write: Codable {
+        let record: Identifier
+        let previous: Int
+        let commitment: Digest
     }
 
-    /// What an accepted transaction says.
-    package func transactionJSON(_ found: AcceptedTransaction) throws -> [UInt8] {
-        let transaction = found.transaction
-        var writer = JSONWriter(capacityBytes: 2_048)
-        writer.beginObject()
-        writer.member("id", "\(transaction.id)")
-        writer.key("height")
-        writer.integer(Int(clamping: found.header.height))
-        writer.key("index")
-        writer.integer(found.index)
-        writer.key("leaf")
-        writer.integer(Int(clamping: found.leaf))
-        writer.key("timeMs")
-        writer.integer(Int(clamping: found.header.timeMs))
-        writer.member("contract", transaction.intent.contract)
-        writer.member("author", "\(transaction.intent.author)")
-        writer.key("stamps")
-        writer.beginArray()
-        for stamp in transaction.stamps {
-            writer.beginObject()
-            writer.member("scheme", Wording.scheme(stamp.scheme))
-            writer.member("purpose", Wording.purpose(stamp.purpose))
-            writer.member("key", "\(stamp.key)")
-            if let receiver = stamp.receiver { writer.member("receiver", "\(receiver)") }
-            writer.endObject()
+    package init(_ found: AcceptedTransaction, _ reader: LedgerReader) throws {
+        let (transaction, intent) = (found.transaction, found.transaction.intent)
+        (id, contract, author) = (transaction.id, intent.contract, intent.author)
+        (height, timeMs) = (found.header.height, found.header.timeMs)
+        (index, leaf, node) = (found.index, found.leaf, found.node)
+        stamps = transaction.stamps.map {
+            Signature(
+                scheme: Wording.scheme($0.scheme), purpose: Wording.purpose($0.purpose),
+                key: $0.key, receiver: $0.receiver)
         }
-        writer.endArray()
-        if transaction.intent.contractVersion > 1,
-            let key = (try? HandOverChain(transaction.stamps))?.holder,
-            let entry = try node.reader.state.keyState(key)
-        {
-            writer.member("holder", Hex.encode(entry.person))
+        let chain = intent.contractVersion > 1 ? try? HandOverChain(transaction.stamps) : nil
+        holder = try (chain?.holder).flatMap { try reader.state.keyState($0) }.map {
+            Hex.encode($0.person)
         }
-        writer.member("node", "\(found.node)")
-        try writeWrites(of: transaction, to: &writer)
-        writer.endObject()
-        return writer.bytes
-    }
-
-    private func writeWrites(
-        of transaction: UnverifiedTransaction, to writer: inout JSONWriter
-    ) throws {
-        writer.key("writes")
-        writer.beginArray()
-        if transaction.intent.contract == LedgerContract.records {
-            for write in try RecordsCommand.writes(transaction.intent.command) {
-                writer.beginObject()
-                writer.member("record", "\(write.record)")
-                writer.key("previous")
-                writer.integer(Int(write.previous))
-                writer.member("commitment", "\(write.commitment.value)")
-                writer.endObject()
-            }
+        let isWrite = intent.contract == LedgerContract.records
+        writes = (isWrite ? try RecordsCommand.writes(intent.command) : []).map {
+            Write(record: $0.record, previous: Int($0.previous), commitment: $0.commitment.value)
         }
-        writer.endArray()
     }
 }

@@ -8,11 +8,11 @@ import NodeSupport
 import Replication
 
 /// This node as a witness of other logs (C2SP tlog-witness), and the timestamps of its own.
-extension Handlers {
+extension LedgerHandler {
     /// `add-checkpoint`: cosigns a log's checkpoint if it is consistent with the previous one. The
     /// log's signature is the protocol's only credential.
-    func addCheckpoint(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
+    func addCheckpoint() async throws -> Response {
+        try requireNoQuery()
         return try await call.body.collect(limitBytes: WitnessRequest.bytesMax) { body in
             let request: WitnessRequest
             do throws(MalformedBytes) {
@@ -51,44 +51,31 @@ extension Handlers {
     }
 
     /// Which checkpoints have a timestamp, the newest first.
-    func logTimestamps(_ call: Call) throws -> Response {
-        try requireChannel(call)
+    func logTimestamps() throws -> TimestampList {
         let query = try LedgerQuery(call, ["before", "count"])
         let count = try query.count(usual: 20, atMost: GatewayLimits.pageItemsMax)
         let sizes = node.timestamps.sizes(
             below: try query.number("before") ?? .max, atMost: count)
-        var writer = JSONWriter(capacityBytes: 1_024)
-        writer.beginObject()
-        writer.key("sizes")
-        writer.beginArray()
-        for size in sizes { writer.integer(Int(clamping: size)) }
-        writer.endArray()
-        if sizes.count == count, let last = sizes.last {
-            writer.key("before")
-            writer.integer(Int(clamping: last))
-        }
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        return TimestampList(sizes: sizes, before: sizes.count == count ? sizes.last : nil)
     }
 
     /// The exact bytes of the signed note that was timestamped.
-    func stampedCheckpoint(_ call: Call) throws -> Response {
-        var response = Response.bytes(try kept(call).note, mediaType: Response.text)
+    func stampedCheckpoint() throws -> Response {
+        var response = Response.bytes(try kept().note, mediaType: Response.text)
         response.headers[.cacheControl] = "public, max-age=31536000, immutable"
         return response
     }
 
     /// The authority's response over the SHA-256 of that note (RFC 3161).
-    func timestamp(_ call: Call) throws -> Response {
+    func timestamp() throws -> Response {
         var response = Response.bytes(
-            try kept(call).response, mediaType: "application/timestamp-reply")
+            try kept().response, mediaType: "application/timestamp-reply")
         response.headers[.cacheControl] = "public, max-age=31536000, immutable"
         return response
     }
 
-    private func kept(_ call: Call) throws -> Timestamps.Kept {
-        try requireChannel(call)
-        try requireNoQuery(call)
+    private func kept() throws -> Timestamps.Kept {
+        try requireNoQuery()
         guard let size = UInt64(call.argument(1)), String(size) == call.argument(1) else {
             throw NodeError(.badRequest, "the size must be a non-negative integer")
         }
@@ -99,4 +86,10 @@ extension Handlers {
         }
         return kept
     }
+}
+
+struct TimestampList: Codable, APIDescribed {
+    static let schemaName: String? = "Timestamps"
+    let sizes: [UInt64]
+    let before: UInt64?
 }

@@ -4,21 +4,6 @@ extension APIOperation {
     private static let protobuf = "application/x-protobuf"
     private static let octets = "application/octet-stream"
 
-    private static func named(_ schema: String) -> JSONTree { APISchema.named(schema) }
-
-    private static func page(_ limit: Int, _ start: Parameter) -> [Parameter] {
-        [
-            start,
-            Parameter(
-                name: "count", summary: "Maximum number of results.",
-                schema: APISchema.number(1, limit)),
-        ]
-    }
-
-    private static let beforeHeight = Parameter(
-        name: "before", summary: "Only return blocks below this height.",
-        schema: APISchema.count)
-
     static var addCheckpoint: APIOperation {
         APIOperation(
             summary: "Cosigns another log's checkpoint (C2SP tlog-witness).",
@@ -28,10 +13,6 @@ extension APIOperation {
                 (409, [("text/x.tlog.size", APISchema.string)]),
             ],
             problems: [403, 404, 413, 422, 429, 503])
-    }
-
-    static var head: APIOperation {
-        one("The current head of the channel.", json, named("Head"), problems: [404])
     }
 
     static var events: APIOperation {
@@ -71,35 +52,9 @@ extension APIOperation {
     static var transaction: APIOperation {
         APIOperation(
             summary: "One accepted transaction.",
-            answers: [(200, [(json, named("Transaction")), (protobuf, APISchema.binary)])],
-            problems: [404, 410])
-    }
-
-    static var transactionProof: APIOperation {
-        one(
-            "A transaction's inclusion proof against a final checkpoint.", json,
-            named("TransactionProof"), problems: [404, 503])
-    }
-
-    static var blocks: APIOperation {
-        one(
-            "Blocks, newest first.", json, named("Blocks"),
-            query: page(GatewayLimits.pageItemsMax, beforeHeight), problems: [404])
-    }
-
-    static var block: APIOperation {
-        one(
-            "One block's header, by height or hash.", json, named("Block"), problems: [404])
-    }
-
-    static var blockTransactions: APIOperation {
-        one(
-            "A block's transactions, refused ones included.", json,
-            named("BlockTransactions"),
-            query: page(
-                GatewayLimits.pageTransactionsMax,
-                Parameter(
-                    name: "from", summary: "The first index.", schema: APISchema.count)),
+            answers: [
+                (200, [(json, APISchema.of(TransactionReport.self)), (protobuf, APISchema.binary)])
+            ],
             problems: [404, 410])
     }
 
@@ -121,17 +76,6 @@ extension APIOperation {
             "application/timestamp-reply", APISchema.binary, problems: [404])
     }
 
-    static var logTimestamps: APIOperation {
-        one(
-            "Sizes of timestamped checkpoints, newest first.", json,
-            named("Timestamps"),
-            query: page(
-                GatewayLimits.pageItemsMax,
-                Parameter(
-                    name: "before", summary: "Only return sizes below this one.",
-                    schema: APISchema.count)), problems: [404])
-    }
-
     static var logEntries: APIOperation {
         one(
             "A bundle of entries (C2SP tlog-tiles): digests of transactions and of headers.",
@@ -143,30 +87,35 @@ extension APIOperation {
             "A tile of hashes (C2SP tlog-tiles).", octets, APISchema.binary, problems: [404])
     }
 
-    static var logConsistency: APIOperation {
-        one(
-            "A consistency proof between the log sizes `from` and `to`.", json,
-            named("Consistency"),
-            query: [
-                Parameter(
-                    name: "from", summary: "The smaller size.", schema: APISchema.count,
-                    isRequired: true),
-                Parameter(
-                    name: "to", summary: "The larger size; the published checkpoint's by default.",
-                    schema: APISchema.count),
-            ], problems: [404])
+    private static func place(_ name: String, _ summary: String) -> Parameter {
+        Parameter(name: name, summary: summary, schema: APISchema.count)
     }
 
-    static var logInclusion: APIOperation {
+    static var snapshot: APIOperation {
         one(
-            "An inclusion proof for a leaf in the log of `size` leaves.", json, named("Inclusion"),
+            "A verifiable snapshot of the ledger state (docs/reference/file-formats.md).",
+            octets,
+            APISchema.binary, problems: [404, 409, 410, 429, 503])
+    }
+
+    static var audit: APIOperation {
+        one(
+            "The log entries between two states, with their proofs.", octets,
+            APISchema.binary,
             query: [
-                Parameter(
-                    name: "leaf", summary: "Zero-based leaf index.", schema: APISchema.count,
-                    isRequired: true),
-                Parameter(
-                    name: "size", summary: "Log size; the published checkpoint's by default.",
-                    schema: APISchema.count),
-            ], problems: [404])
+                place("from", "Height of the first state."),
+                place("fromSize", "Alternatively, the log size at that state."),
+                place("to", "Height of the second state; the newest by default."),
+                place("toSize", "Alternatively, the log size at that state."),
+            ],
+            problems: [404, 409, 410, 503])
+    }
+
+    static var stateProof: APIOperation {
+        one(
+            "A proof of a state entry (docs/reference/proof-format.md).", octets,
+            APISchema.binary,
+            query: [place("height", "A height; the newest state by default."), since],
+            problems: [404, 410, 503])
     }
 }

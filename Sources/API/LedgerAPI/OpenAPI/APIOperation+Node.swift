@@ -36,31 +36,17 @@ extension APIOperation {
         one("Prometheus metrics.", "text/plain", APISchema.string)
     }
 
-    static var discovery: APIOperation {
-        one("Network, node and keys.", json, APISchema.named("Discovery"))
-    }
-
     static var memberDocument: APIOperation {
-        one("The member's did:web document.", json, APISchema.any, problems: [404])
+        one(
+            "The member's did:web document.", json,
+            APISchema.standard("DID 1.0", "https://www.w3.org/TR/did-1.0/"), problems: [404])
     }
 
     static var issueToken: APIOperation {
         APIOperation(
             summary: "Issues a bearer token; requires a request signed with the caller's key.",
             body: [(json, APISchema.object([]))], bodyIsRequired: false,
-            answers: [(200, [(json, APISchema.named("Token"))])], problems: [413, 429, 503])
-    }
-
-    static var people: APIOperation {
-        one("All people registered on the ledger.", json, APISchema.named("People"))
-    }
-
-    static var oneself: APIOperation {
-        one("The authenticated person.", json, APISchema.named("Person"), problems: [404])
-    }
-
-    static var person: APIOperation {
-        one("One person.", json, APISchema.named("Person"), problems: [404])
+            answers: [(200, [(json, APISchema.of(TokenReport.self))])], problems: [413, 429, 503])
     }
 
     static var genesis: APIOperation {
@@ -70,7 +56,9 @@ extension APIOperation {
     }
 
     static var openAPI: APIOperation {
-        one("This document.", json, APISchema.any)
+        one(
+            "This document.", json,
+            APISchema.standard("OpenAPI 3.1", "https://spec.openapis.org/oas/v3.1.0"))
     }
 
     static var proofOfRecord: APIOperation {

@@ -52,13 +52,11 @@ extension Handlers {
             // SMART App Launch requires Pragma besides Cache-Control, and conformance tests check.
             return Response.json(body, isFHIR: false, headers: [.own("Pragma"): "no-cache"])
         } catch let error as OAuthError {
-            var writer = JSONWriter()
-            writer.beginObject()
-            writer.member("error", error.code.rawValue)
-            writer.member("error_description", error.message)
-            writer.endObject()
+            let body = JSONObject([
+                "error": error.code.rawValue, "error_description": error.message,
+            ])
             return Response.json(
-                writer.bytes, status: error.code == .busy ? .tooManyRequests : .badRequest,
+                body.bytes, status: error.code == .busy ? .tooManyRequests : .badRequest,
                 isFHIR: false)
         }
     }
@@ -103,41 +101,26 @@ extension Handlers {
                 "the user or key that authorised this grant is no longer active, or the "
                     + "client was registered again")
         }
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("access_token", issued.access)
-        writer.member("token_type", grant.key == nil ? "Bearer" : "DPoP")
-        writer.key("expires_in")
-        writer.integer(Int(clamping: (grant.endsMs - min(nowMs, grant.endsMs)) / 1_000))
-        writer.member("scope", grant.words.joined(separator: " "))
-        if let refresh = issued.refresh { writer.member("refresh_token", refresh) }
-        if let patient = grant.scope.patient { writer.member("patient", patient) }
-        if form["grant_type"] == "authorization_code", let token = try idToken(grant, call) {
-            writer.member("id_token", token)
-        }
-        writer.endObject()
-        return writer.bytes
+        return JSONObject([
+            "access_token": issued.access, "token_type": grant.key == nil ? "Bearer" : "DPoP",
+            "expires_in": (grant.endsMs - min(nowMs, grant.endsMs)) / 1_000,
+            "scope": JSONValue.keeping(grant.words.joined(separator: " ")),
+            "refresh_token": issued.refresh, "patient": grant.scope.patient,
+            "id_token": form["grant_type"] == "authorization_code" ? try idToken(grant, call) : nil,
+        ]).bytes
     }
 
     /// The ID token of a grant; `nil` if the application may not learn the user's identity.
     private func idToken(_ grant: ApplicationGrant, _ call: Call) throws -> String? {
         guard let introduction = grant.introduction else { return nil }
         let base = try publicBase(call)
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("iss", base)
-        writer.member("sub", "\(grant.person)")
-        writer.member("aud", grant.scope.client)
-        writer.key("iat")
-        writer.integer(Int(clamping: clock() / 1_000))
-        writer.key("exp")
-        writer.integer(Int(clamping: grant.endsMs / 1_000))
-        if let nonce = introduction.nonce { writer.member("nonce", nonce) }
-        if let profile = introduction.profile {
-            writer.member("fhirUser", "\(base)/fhir/\(profile)")
-        }
-        writer.endObject()
-        return try authenticator.idTokens.sign(writer.bytes)
+        let claims = JSONObject([
+            "iss": base, "sub": "\(grant.person)", "aud": grant.scope.client,
+            "iat": clock() / 1_000, "exp": grant.endsMs / 1_000,
+            "nonce": introduction.nonce.map { JSONValue.keeping($0) },
+            "fhirUser": introduction.profile.map { "\(base)/fhir/\($0)" },
+        ])
+        return try authenticator.idTokens.sign(claims.bytes)
     }
 
     /// The grant of a backend service, limited to the rights of the person it is registered with.
@@ -166,40 +149,23 @@ extension Handlers {
     func introspect(_ form: OAuthForm, _ call: Call) async throws -> [UInt8] {
         let client = try await introspectingClient(form, call)
         let grant = applications.grant(ofAccess: try form.require("token"), nowMs: clock())
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key("active")
         guard let grant, grant.scope.client == client.id || client.isConfidential,
             try authenticator.holder(of: grant, nowMs: clock()) != nil
-        else {
-            writer.boolean(false)
-            writer.endObject()
-            return writer.bytes
-        }
-        writer.boolean(true)
-        writer.member("client_id", grant.scope.client)
-        writer.member("token_type", grant.key == nil ? "Bearer" : "DPoP")
-        if let key = grant.key {
+        else { return JSONObject(["active": false]).bytes }
+        var answer = JSONObject([
+            "active": true, "client_id": grant.scope.client,
+            "token_type": grant.key == nil ? "Bearer" : "DPoP",
             // The resource server compares this with the DPoP proof's key (RFC 9449 section 6.2).
-            writer.key("cnf")
-            writer.beginObject()
-            writer.member("jkt", Base64.encodeURL(key.bytes))
-            writer.endObject()
-        }
-        writer.member("scope", grant.words.joined(separator: " "))
-        writer.member("sub", "\(grant.person)")
-        writer.key("exp")
-        writer.integer(Int(clamping: grant.endsMs / 1_000))
-        if let patient = grant.scope.patient { writer.member("patient", patient) }
+            "cnf": grant.key.map { JSONObject(["jkt": Base64.encodeURL($0.bytes)]) },
+            "scope": JSONValue.keeping(grant.words.joined(separator: " ")),
+            "sub": "\(grant.person)", "exp": grant.endsMs / 1_000, "patient": grant.scope.patient,
+        ])
         if let introduction = grant.introduction {
             let base = try publicBase(call)
-            writer.member("iss", base)
-            if let profile = introduction.profile {
-                writer.member("fhirUser", "\(base)/fhir/\(profile)")
-            }
+            answer.add("iss", base)
+            answer.add("fhirUser", introduction.profile.map { "\(base)/fhir/\($0)" })
         }
-        writer.endObject()
-        return writer.bytes
+        return answer.bytes
     }
 
     /// The client that calls introspect. It authenticates in the form or, as SMART App Launch 2.2

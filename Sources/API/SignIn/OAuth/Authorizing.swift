@@ -163,11 +163,7 @@ extension Handlers {
 
     /// Where the page is to go.
     private func place(_ location: String) -> Response {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("location", location)
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        Response.json(JSONObject(["location": location]).bytes, isFHIR: false)
     }
 
     /// The names and launch URLs of the applications that a patient's page offers.
@@ -206,7 +202,7 @@ extension Handlers {
         var name: String?
         if let patient {
             let stored = try await reader(call).read(type: "Patient", id: patient)
-            name = try JSONDocument(parsing: try stored.served()).root["name"]?.humanName
+            name = try stored.parsed()["name"]?.humanName
         }
         let profile = await profile(of: caller)
         // The node is not told when a single sign-on account ends, so offline access needs a key
@@ -231,7 +227,7 @@ extension Handlers {
     /// The resource that says who somebody is.
     private func profile(of caller: Caller) async -> String? {
         for type in ["Practitioner", "Patient", "RelatedPerson"] {
-            if let stored = try? await records.introduction(type, of: caller.person) {
+            if let stored = await introduction(type, of: caller.person) {
                 return stored.row.reference
             }
         }

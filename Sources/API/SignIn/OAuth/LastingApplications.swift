@@ -17,28 +17,13 @@ extension Handlers {
     func lastingApplications(_ call: Call) throws -> Response {
         try requireNoQuery(call)
         let all = try lastingApplications(of: try personOfApplications(call))
-        var writer = JSONWriter(capacityBytes: 1_024)
-        writer.beginObject()
-        writer.key("applications")
-        writer.beginArray()
-        for (name, lasting) in all {
-            writer.beginObject()
-            writer.member("id", "\(lasting.name)")
-            writer.member("client", lasting.grant.scope.client)
-            writer.member("name", name)
-            writer.member("scope", lasting.grant.words.joined(separator: " "))
-            for (key, ms) in [
-                ("sinceMs", lasting.sinceMs), ("usedMs", lasting.usedMs),
-                ("endsMs", lasting.endsMs),
-            ] {
-                writer.key(key)
-                writer.integer(Int(clamping: ms))
-            }
-            writer.endObject()
+        let applications = all.map { name, lasting in
+            ApplicationList.Grant(
+                id: "\(lasting.name)", client: lasting.grant.scope.client, name: name,
+                scope: lasting.grant.words.joined(separator: " "), sinceMs: lasting.sinceMs,
+                usedMs: lasting.usedMs, endsMs: lasting.endsMs)
         }
-        writer.endArray()
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        return try .json(encoding: ApplicationList(applications: applications))
     }
 
     /// DELETE /api/v1/people/{id}/applications/{grant}: revokes the grant immediately.
@@ -95,8 +80,13 @@ extension Handlers {
         while !Task.isCancelled {
             let changes = node.people.changes
             for one in applications.lasting() {
-                let isOver = (try? authenticator.isOver(one.grant)) ?? false
-                if isOver || one.endsMs <= clock() { try? applications.end(one.name) }
+                do {
+                    if try one.endsMs <= clock() || authenticator.isOver(one.grant) {
+                        try applications.end(one.name)
+                    }
+                } catch {
+                    logFailure("an application's grant could not be checked or removed", error)
+                }
                 await Task.yield()
             }
             for _ in 0..<Self.tendingSeconds {
@@ -105,4 +95,14 @@ extension Handlers {
             }
         }
     }
+}
+
+/// A person's offline access grants.
+struct ApplicationList: Codable {
+    struct Grant: Codable {
+        let id, client, name, scope: String
+        let sinceMs, usedMs, endsMs: UInt64
+    }
+
+    let applications: [Grant]
 }

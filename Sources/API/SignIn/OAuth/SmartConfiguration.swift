@@ -8,26 +8,15 @@ extension Handlers {
     func smartConfiguration(_ call: Call) throws -> Response {
         try call.body.requireNone()
         let base = try publicBase(call)
-        var writer = JSONWriter(capacityBytes: 2_048)
-        writer.beginObject()
-        writer.member("issuer", base)
-        for (name, path) in [
-            ("authorization_endpoint", "authorize"), ("token_endpoint", "token"),
-            ("introspection_endpoint", "introspect"), ("revocation_endpoint", "revoke"),
-            ("jwks_uri", "keys"),
-        ] {
-            writer.member(name, "\(base)/oauth/\(path)")
-        }
-        writer.key("authorization_response_iss_parameter_supported")
-        writer.boolean(true)
-        for (name, values) in Self.smartLists {
-            writer.key(name)
-            writer.beginArray()
-            for value in values { writer.string(value) }
-            writer.endArray()
-        }
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        var document = JSONObject([
+            "issuer": base, "authorization_endpoint": "\(base)/oauth/authorize",
+            "token_endpoint": "\(base)/oauth/token",
+            "introspection_endpoint": "\(base)/oauth/introspect",
+            "revocation_endpoint": "\(base)/oauth/revoke", "jwks_uri": "\(base)/oauth/keys",
+            "authorization_response_iss_parameter_supported": true,
+        ])
+        for (name, values) in Self.smartLists { document.add(name, values) }
+        return Response.json(document.bytes, isFHIR: false)
     }
 
     /// GET /oauth/keys: the JWK Set that verifies ID tokens.

@@ -29,15 +29,11 @@ extension Handlers {
         } catch {
             throw NodeError(.busy, "too many unused log-in links", hint: "try again soon")
         }
-        var writer = JSONWriter(capacityBytes: 512)
-        writer.beginObject()
-        writer.member("person", "\(person)")
         // Behind the #: browsers send it to no server, and no proxy logs it.
-        writer.member("path", "/#login=\(token)")
-        writer.key("expiresInSeconds")
-        writer.integer(Int(Sessions.linkLifetimeMs / 1_000))
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        return try .json(
+            encoding: LogInLink(
+                person: person, path: "/#login=\(token)",
+                expiresInSeconds: Int(Sessions.linkLifetimeMs / 1_000)))
     }
 
     /// Checks whom a caller may create a link for. A link for somebody else allows impersonating
@@ -255,4 +251,12 @@ package enum LogInPage {
         }
         return Response.page(html, status: problem == nil ? .ok : .unauthorized)
     }
+}
+
+/// A link that starts a session once.
+struct LogInLink: Codable, APIDescribed {
+    static let schemaName: String? = "Link"
+    let person: Identifier
+    let path: String
+    let expiresInSeconds: Int
 }

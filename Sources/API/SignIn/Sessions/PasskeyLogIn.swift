@@ -12,11 +12,9 @@ extension Handlers {
     /// GET /console/challenge
     func logInChallenge(_ call: Call) throws -> Response {
         try requireNoQuery(call)
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("challenge", Hex.encode(sessions.challenges.make(nowMs: clock())))
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
+        return try .json(encoding: [
+            "challenge": Hex.encode(sessions.challenges.make(nowMs: clock()))
+        ])
     }
 
     /// POST /console/passkey: starts a session from an assertion. Only a valid one consumes its
