@@ -1,5 +1,4 @@
 package import FeatureKit
-import FoundationEssentials
 import NodeSupport
 
 /// Patients' variants from VCF files, and a GA4GH Beacon that counts their carriers.
@@ -15,15 +14,4 @@ package enum GenomesFeature: NodeFeature, StoreOwner {
 extension CairnNode {
     var genomes: GenomeService { services[GenomeService.self] }
     var beacon: BeaconService { services[BeaconService.self] }
-}
-
-extension Encodable {
-    /// JSON that is equal for equal values.
-    var jsonBytes: [UInt8] {
-        get throws {
-            let encoder = JSONEncoder()
-            encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-            return [UInt8](try encoder.encode(self))
-        }
-    }
 }

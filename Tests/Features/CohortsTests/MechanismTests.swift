@@ -1,10 +1,16 @@
 @testable import Cohorts
 import Crypto
 import Foundation
+@testable import HTTPKit
 import NodeSupport
 import Testing
 
 @Suite struct MechanismTests {
+    private func plan(_ json: String) throws -> QueryPlan {
+        let request = try Call.decode(CohortRequest.self, from: Array(json.utf8), ignoring: [])
+        return try QueryPlan(request, budget: 1_000, day: "2026-01-01")
+    }
+
     /// SplitMix64, so that the frequencies are the same in every run.
     private struct Seeded: RandomNumberGenerator {
         var state: UInt64 = 1
@@ -168,8 +174,7 @@ import Testing
         #"{"by":["region"],"measure":"4548-4"}"#,
     ])
     func aQueryCostsATenthOfTheBudgetByDefault(json: String) throws {
-        let plan = try QueryPlan(
-            CohortRequest(json: Array(json.utf8)), budget: 1_000, day: "2026-01-01")
+        let plan = try plan(json)
         #expect((95...100).contains(plan.question.cost + (plan.regionQuestion?.cost ?? 0)))
     }
 
@@ -203,7 +208,7 @@ import Testing
         (#"{"exclude":["Patient?link:Patient.gender=male"]}"#, "references"),
         (#"{"criteria":["Patient?_filter=name eq Roe"]}"#, "_filter"),
         (#"{"criteria":["Patient?_list=l"]}"#, "references"),
-        (#"{"criteria":"Patient"}"#, "criteria has the wrong type"),
+        (#"{"criteria":"Patient"}"#, "wrong type for criteria"),
         (#"{"noise":false}"#, "unknown field"), (#"{"epsilon":1000}"#, "epsilon"),
         (#"{"epsilon":0}"#, "epsilon"), (#"{"by":["name"]}"#, "unknown breakdown"),
         (#"{"by":["gender,age,race,ethnicity,sdoh"]}"#, "5000 groups"),
@@ -212,8 +217,7 @@ import Testing
     ])
     func badQueriesAreRefusedWithTheirCause(json: String, words: String) {
         let error = #expect(throws: NodeError.self) {
-            let plan = try QueryPlan(
-                CohortRequest(json: Array(json.utf8)), budget: 1_000, day: "2026-01-01")
+            let plan = try plan(json)
             for statistic in plan.question.statistics { _ = try statistic.types() }
         }
         #expect(error?.message.contains(words) == true, "\(error?.message ?? "")")

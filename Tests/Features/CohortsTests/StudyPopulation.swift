@@ -3,6 +3,7 @@ import FHIR
 import FeatureKit
 import Foundation
 import LedgerCore
+import NodeSupport
 @testable import NodeTestSupport
 import RecordStore
 import Studies
@@ -131,7 +132,8 @@ struct StudyPopulation {
 
     func send(_ request: CohortRequest) async throws -> TestReply {
         try await researcher.post(
-            CohortsFeature.countPath, json: String(decoding: canonicalJSON(request), as: UTF8.self))
+            CohortsFeature.count.pattern,
+            json: String(decoding: canonicalJSON(request), as: UTF8.self))
     }
 
     func count(_ request: CohortRequest) async throws -> CohortResult {

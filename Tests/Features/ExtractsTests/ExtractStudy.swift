@@ -1,15 +1,14 @@
+@testable import Extracts
 import FHIR
 import FeatureKit
 import Foundation
 import LedgerCore
+@testable import NodeTestSupport
 import RecordStore
 import Studies
 import StudiesContract
 import SwiftProtobuf
 import Testing
-
-@testable import Extracts
-@testable import NodeTestSupport
 
 /// An approved study, and patients whose records say "secret" wherever text fits.
 struct ExtractStudy {
@@ -123,7 +122,7 @@ struct ExtractStudy {
 
     func allow(_ isAllowed: Bool, at member: TestMember) async throws {
         let reply = try await member.administrator.post(
-            ExtractsFeature.permitsPath, json: #"{"study":"Diabetes","allowed":\#(isAllowed)}"#)
+            "/api/v1/extract-permits", json: #"{"study":"Diabetes","allowed":\#(isAllowed)}"#)
         try #require(reply.status == 200, "\(reply.text)")
     }
 

@@ -1,4 +1,5 @@
 import CLIKit
+@testable import Extracts
 import FHIR
 import FeatureKit
 import Foundation
@@ -6,14 +7,12 @@ import Identity
 import LedgerCore
 import MemberCalls
 import NodeSupport
+@testable import NodeTestSupport
 import RecordStore
 import Studies
 import StudiesContract
 import SwiftProtobuf
 import Testing
-
-@testable import Extracts
-@testable import NodeTestSupport
 
 /// A researcher at one member, and patients at two. The steps share one network.
 @Suite struct ExtractsTests {
@@ -155,7 +154,7 @@ import Testing
         try folder.prepare()
         try folder.write(files)
         #expect(throws: CommandFailure.self) { try folder.prepare() }
-        let signers = ExtractsFeature.signersPath + "/"
+        let signers = "/api/v1/extract-signers/"
         let reader = study.hospital.administrator
         #expect(try await reader.get(signers + folder.verify().signer.keyId).shows("Institute"))
         let personal = try reader.wallet.defaultKey.signingKey.publicKey().id

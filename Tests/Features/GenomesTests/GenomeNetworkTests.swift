@@ -240,7 +240,7 @@ extension JSONView {
         let query = try VariantQuery(["referenceName": "9", "start": "1", "alternateBases": "T"])
         let part = try await node.beacon.summand(
             SumQuestion(
-                name: "beacon", body: try query.jsonBytes[...].text, milliEpsilon: 1_000,
+                name: "beacon", asking: query, milliEpsilon: 1_000,
                 length: 1),
             of: study, try node.studies.participants(of: study),
             NoiseShare(members: 1_000_000_000, coversAll: true))

@@ -2,13 +2,12 @@ import ArgumentParser
 import FHIR
 import FHIRAPI
 import Foundation
+@testable import Insurance
 import LedgerCore
 import NodeSupport
+@testable import NodeTestSupport
 import TestSupport
 import Testing
-
-@testable import Insurance
-@testable import NodeTestSupport
 
 /// Synthea's claims through `$submit` and `cairn claim submit`.
 struct SyntheaClaimTests {
@@ -80,7 +79,7 @@ struct SyntheaClaimTests {
                     + #""subject":{"reference":"Patient/\#(patient)"},"#
                     + #""medicationCodeableConcept":\#(String(decoding: medicine, as: UTF8.self))"#)
             try await expectDuplicate(
-                drug.replacing(["prescription": JSONObject.reference("MedicationRequest/m")]))
+                drug.setting(["prescription": JSONObject.reference("MedicationRequest/m")]).bytes)
         }
     }
 }

@@ -22,6 +22,24 @@ package struct SumRound: Sendable {
     package var dataVersion: String { offers.map(\.offer.dataVersion).joined(separator: " ") }
 }
 
+/// What a noisy answer cost, and how it was protected.
+package struct QueryPrivacy: Codable, Sendable {
+    var mechanism = "discrete-laplace"
+    var confidence = 0.95
+    /// What this query cost; 0 if all of it was answered before.
+    package let epsilonSpent: Double
+    /// What remains of the study's budget.
+    package let epsilonLeft: Double
+    /// Whether enough members took part to hide each one's share.
+    package let secureAggregation: Bool
+
+    /// - Parameter spent: in thousandths of epsilon.
+    package init(spent: UInt64, of study: Study, in round: SumRound) {
+        (epsilonSpent, epsilonLeft) = (Double(spent) / 1_000, Double(study.remaining) / 1_000)
+        secureAggregation = round.members.count >= SumRound.hidingMembersMin
+    }
+}
+
 /// Members failed between their key and their part. The masks do not cancel without them, so the
 /// sum and its payment are lost.
 package struct SumDropout: Error {
@@ -54,10 +72,27 @@ package final class SecureSums: Sendable {
             missing: study.approvers.filter { offers[$0] == nil })
     }
 
+    /// Runs `body` with a round, and again without the members that dropped out of it.
+    package func withRound<Result>(of study: Study, _ body: (SumRound) async throws -> Result)
+        async throws -> Result
+    {
+        var absent = Set<Identifier>()
+        while true {
+            let round = await open(study, without: absent)
+            try Task.checkCancellation()
+            do { return try await body(round) } catch let dropout as SumDropout {
+                absent.formUnion(dropout.members)
+            }
+        }
+    }
+
     /// Pays for a question and sums the members' parts. A round serves one question.
     ///
+    /// - Parameter magnitudeMax: what no true sum reaches, but a mask that did not cancel does.
     /// - Throws: `SumDropout`, or a `NodeError` if the ledger refuses the payment.
-    package func sum(_ question: SumQuestion, in round: SumRound) async throws -> Summand {
+    package func sum(_ question: SumQuestion, in round: SumRound, magnitudeMax: UInt64 = .max)
+        async throws -> Summand
+    {
         var order = SumOrder(
             study: "\(round.study)", question: question, offers: round.offers.map(\.offer))
         order.height = try await services[StudyService.self].spend(
@@ -71,10 +106,15 @@ package final class SecureSums: Sendable {
         guard failed.isEmpty else { throw SumDropout(members: failed) }
         var values = [Int64](repeating: 0, count: question.length)
         for part in parts.values { values = zip(values, part.values).map { $0 &+ $1 } }
+        guard values.allSatisfy({ $0.magnitude < magnitudeMax }) else {
+            throw NodeError(
+                .unavailable, "the members' answers do not add up",
+                hint: "try again; if it persists, a member's node is faulty")
+        }
         return Summand(values: values, labels: Set(parts.values.flatMap(\.labels)).sorted())
     }
 
-    /// The answers of those that give one.
+    /// The answers of those that give one. The callers report the others as missing.
     private func each<Answer: Sendable>(
         of members: [Identifier], _ ask: @escaping @Sendable (Identifier) async throws -> Answer
     ) async -> [Identifier: Answer] {

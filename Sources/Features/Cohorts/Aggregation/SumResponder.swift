@@ -5,6 +5,7 @@ import FeatureKit
 import FoundationEssentials
 import Identity
 import LedgerCore
+import struct LedgerCore.Digest
 import LedgerRuntime
 import MemberCalls
 import NodeSupport
@@ -15,7 +16,6 @@ import StudiesContract
 import SwiftProtobuf
 import Synchronization
 import Threads
-import struct LedgerCore.Digest
 
 /// Secure aggregation at a member that holds patients.
 final class SumResponder: MemberCallHandler {
@@ -64,10 +64,8 @@ final class SumResponder: MemberCallHandler {
         guard engine.heads.height >= opening.height, records.index.parameters.isComplete else {
             throw NodeError(.unavailable, "the member's node is catching up")
         }
-        guard let id = Identifier(hex: opening.study), let study = try? studies.study(id),
-            study.sponsor == member, study.status == .active,
-            study.approvers.contains(identity.member)
-        else { throw NodeError(.forbidden, "the study is not in force at this member") }
+        let study = try studies.study(opening.study, askedBy: member)
+        let id = study.id
         let version = try await BlockingPool.run { try self.dataVersion(study) }
         let secret = Curve25519.KeyAgreement.PrivateKey()
         let key = secret.publicKey.rawRepresentation

@@ -1,5 +1,6 @@
 import FoundationEssentials
 import LedgerCore
+import NodeSupport
 package import Studies
 import Threads
 
@@ -57,6 +58,21 @@ package struct SumQuestion: Codable, Sendable {
 
     package init(name: String, body: String, milliEpsilon: UInt64, length: Int) {
         (self.name, self.body, self.milliEpsilon, self.length) = (name, body, milliEpsilon, length)
+    }
+
+    /// A question whose body is a value in canonical JSON.
+    package init(name: String, asking value: some Encodable, milliEpsilon: UInt64, length: Int)
+        throws
+    {
+        let body = String(decoding: try canonicalJSON(value), as: UTF8.self)
+        self.init(name: name, body: body, milliEpsilon: milliEpsilon, length: length)
+    }
+
+    /// The value in its body.
+    package func decoded<Value: Decodable>() throws -> Value {
+        do { return try JSONDecoder().decode(Value.self, from: Data(body.utf8)) } catch {
+            throw NodeError(.badRequest, "the query is not in the expected format")
+        }
     }
 }
 

@@ -1,11 +1,11 @@
 package import ArgumentParser
 package import CLIKit
 import CairnClient
-import FoundationEssentials
+import NodeSupport
 
 extension CohortsFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .clinicians: [CohortCommand.self]
+        .researchers: [CohortCommand.self]
     ]
 }
 
@@ -97,17 +97,7 @@ struct CohortCommand: AsyncParsableCommand {
                 regions: regions.flatMap { $0.split(separator: ",").map(String.init) },
                 measure: measure, min: bounds?.first, max: bounds?.last, unit: unit, bins: bins,
                 epsilon: epsilon)
-            let request = ClientRequest(
-                .post, CohortsFeature.countPath,
-                headers: [(name: "Content-Type", value: "application/json")],
-                body: .bytes(try canonicalJSON(query), digest: nil))
-            let bytes = try await server.withClient { client, _ in
-                try await client.send(request).body
-            }
-            guard !output.json else { return Output.json(bytes) }
-            guard let result = try? JSONDecoder().decode(CohortResult.self, from: Data(bytes))
-            else { throw ClientError.unexpected(what: "the answer is not in the expected format") }
-            for line in result.lines { Output.line(line) }
+            try await server.show(CohortsFeature.count.call(body: query), output, \.lines)
         }
     }
 }
@@ -121,7 +111,8 @@ extension CohortResult {
         if !missing.isEmpty { lines.append("not counted: " + missing.joined(separator: ", ")) }
         if let first = groups.first {
             let head = first.labels.map(\.by.rawValue) + ["patients", "interval"]
-            lines += Self.table(
+            lines.append("")
+            lines += TextTable.lines(
                 [head + (mean == nil ? [] : ["mean"])]
                     + groups.map { group in
                         group.labels.map(\.name) + ["\(group.count)", group.interval.words]
@@ -130,8 +121,8 @@ extension CohortResult {
         }
         if let measure, let mean, let histogram {
             let unit = measure.unit.map { " in \($0)" } ?? ""
-            lines += ["", "mean of \(measure.code)\(unit): \(mean.words)"]
-            lines += Self.table(
+            lines += ["", "mean of \(measure.code)\(unit): \(mean.words)", ""]
+            lines += TextTable.lines(
                 [["from", "to", "patients", "interval"]]
                     + histogram.map {
                         [$0.from.short, $0.to.short, "\($0.count)", $0.interval.words]
@@ -142,17 +133,5 @@ extension CohortResult {
             "privacy budget: \(privacy.epsilonSpent.short) spent, "
                 + "\(privacy.epsilonLeft.short) left",
         ]
-    }
-
-    private static func table(_ rows: [[String]]) -> [String] {
-        let widths = (0..<(rows.first?.count ?? 0)).map { column in
-            rows.map { $0.dropFirst(column).first?.count ?? 0 }.max() ?? 0
-        }
-        return [""]
-            + rows.map { row in
-                zip(row.dropLast(), widths).map {
-                    $0 + String(repeating: " ", count: $1 + 2 - $0.count)
-                }.joined() + (row.last ?? "")
-            }
     }
 }

@@ -1,15 +1,9 @@
-import FHIR
-import FoundationEssentials
 import NodeSupport
 
 /// The body of POST /api/v1/cohorts/count.
 struct CohortRequest: Codable, Sendable {
     /// Several long lists of codes.
     static let bytesMax = 256 * 1_024
-    static let fields = [
-        "study", "criteria", "exclude", "by", "regions", "measure", "min", "max", "unit", "bins",
-        "epsilon",
-    ]
 
     var study: String?
     var criteria, exclude, by, regions: [String]?
@@ -22,28 +16,6 @@ struct CohortRequest: Codable, Sendable {
 }
 
 extension CohortRequest {
-    /// Refuses unknown fields: a misspelt exclusion would be paid for and silently ignored.
-    init(json bytes: [UInt8]) throws {
-        let hint = "its fields are " + Self.fields.joined(separator: ", ")
-        let root: JSONView
-        do { root = try JSONDocument(input: bytes).root } catch {
-            throw NodeError(.badRequest, error.description)
-        }
-        for (key, _) in root.members where !Self.fields.contains(key.string ?? "") {
-            throw NodeError(
-                .badRequest, "the query has an unknown field \"\(key.string?.prefix(40) ?? "")\"",
-                hint: hint)
-        }
-        do { self = try JSONDecoder().decode(Self.self, from: Data(root.rawBytes)) } catch {
-            var place = "the query"
-            if case DecodingError.typeMismatch(_, let context) = error {
-                place = context.codingPath.first?.stringValue ?? place
-            }
-            throw NodeError(
-                .badRequest, "\(place) has the wrong type", hint: "see docs/guides/cohorts.md")
-        }
-    }
-
     /// Of each statistic; `nil` for the default.
     func milliEpsilon() throws -> Int? {
         guard let epsilon else { return nil }
@@ -81,11 +53,4 @@ extension CohortRequest {
         }
         return Measure(code: code, min: min, max: max, unit: unit ?? known?.unit)
     }
-}
-
-/// JSON that is equal for equal values.
-package func canonicalJSON(_ value: some Encodable) throws -> [UInt8] {
-    let encoder = JSONEncoder()
-    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-    return [UInt8](try encoder.encode(value))
 }

@@ -1,3 +1,5 @@
+import NodeSupport
+
 /// The answer to a `CohortRequest`. Every interval holds the true value 19 times in 20, or more.
 struct CohortResult: Codable, Sendable {
     struct Interval<Value: Codable & Sendable>: Codable, Sendable {
@@ -25,26 +27,6 @@ struct CohortResult: Codable, Sendable {
         let interval: Interval<Int64>
     }
 
-    struct Privacy: Codable, Sendable {
-        var mechanism = "discrete-laplace"
-        var confidence = 0.95
-        /// What this query cost; 0 if all of it was answered before.
-        let epsilonSpent: Double
-        let epsilonLeft: Double
-        /// Whether enough members took part to hide each one's share.
-        let secureAggregation: Bool
-    }
-
-    /// Is written as `null`, not left out.
-    @propertyWrapper
-    struct Nullable: Codable, Sendable {
-        var wrappedValue: Int64?
-
-        init(wrappedValue: Int64?) { self.wrappedValue = wrappedValue }
-        init(from decoder: any Decoder) throws { wrappedValue = try Int64?(from: decoder) }
-        func encode(to encoder: any Encoder) throws { try wrappedValue.encode(to: encoder) }
-    }
-
     let study: String
     /// `nil` if no member answered.
     @Nullable var total: Int64? = nil
@@ -55,7 +37,7 @@ struct CohortResult: Codable, Sendable {
     var histogram: [Bin]?
     /// The names of the members that are counted, and of those that are not.
     let members, missing: [String]
-    let privacy: Privacy
+    let privacy: QueryPrivacy
 }
 
 extension CohortResult.Group: Codable {

@@ -1,3 +1,4 @@
+import CivilTime
 import FHIRSearch
 import NodeSupport
 import SearchIndex
@@ -13,7 +14,7 @@ extension Criterion {
     ]
     private static let lifeDates = ["birthdate", "death-date"]
     /// The shortest month.
-    private static let lifeDateSpanMinMs: Int64 = 28 * 86_400_000
+    private static let lifeDateSpanMinMs = Duration.days(28).signedMs
 
     static func requireImpersonal(_ clauses: [IndexClause], of type: String) throws {
         for clause in clauses.flatMap(\.leaves) {

@@ -19,8 +19,8 @@ struct CohortQuestion: Codable {
 
     var sumQuestion: SumQuestion {
         get throws {
-            SumQuestion(
-                name: Self.name, body: String(decoding: try canonicalJSON(self), as: UTF8.self),
+            try SumQuestion(
+                name: Self.name, asking: self,
                 milliEpsilon: cost, length: statistics.reduce(0) { $0 + $1.length })
         }
     }
@@ -37,12 +37,7 @@ struct CohortQuestion: Codable {
                     .forbidden, "the study is not approved for records of abuse and violence",
                     hint: "the breakdown violence needs a study proposed with --sensitive sdv")
             }
-            guard
-                let type = try statistic.types().sorted().first(where: { !study.covers(type: $0) })
-            else { continue }
-            throw NodeError(
-                .forbidden, "the study is not approved for \(type) records",
-                hint: "it covers " + study.types.joined(separator: ", "))
+            try study.requireCovers(statistic.types())
         }
     }
 }
@@ -53,9 +48,7 @@ extension CohortService: BlockingSummandSource {
     func compute(
         _ sum: SumQuestion, of study: Study, _ participants: Participants, _ share: NoiseShare
     ) throws -> Summand {
-        guard
-            let question = try? JSONDecoder().decode(CohortQuestion.self, from: Data(sum.body.utf8))
-        else { throw NodeError(.badRequest, "the query is not in the expected format") }
+        let question: CohortQuestion = try sum.decoded()
         try question.check(in: study)
         guard question.cost <= sum.milliEpsilon else {
             throw NodeError(.forbidden, "the query costs more than was paid")

@@ -58,14 +58,10 @@ final class CohortService: Sendable {
             plan.take(regions: found.estimates.first?.vector.labels ?? [])
         }
         let answers = try await answers(to: plan.question, study, &spent)
-        let members = answers.round.members
         var result = CohortResult(
-            study: "\(study.id)", members: try names(of: members),
-            missing: try names(of: answers.round.missing),
-            privacy: .init(
-                epsilonSpent: Double(spent) / 1_000,
-                epsilonLeft: Double(try studies.study(study.id).remaining) / 1_000,
-                secureAggregation: members.count >= SumRound.hidingMembersMin))
+            study: "\(study.id)", members: try studies.names(of: answers.round.members),
+            missing: try studies.names(of: answers.round.missing),
+            privacy: QueryPrivacy(spent: spent, of: try studies.study(study.id), in: answers.round))
         for estimate in answers.estimates { result.add(estimate) }
         return result
     }
@@ -74,10 +70,7 @@ final class CohortService: Sendable {
     private func answers(to question: CohortQuestion, _ study: Study, _ spent: inout UInt64)
         async throws -> Answers
     {
-        var absent = Set<Identifier>()
-        while true {
-            let round = await sums.open(study, without: absent)
-            try Task.checkCancellation()
+        try await sums.withRound(of: study) { round in
             guard !round.members.isEmpty else { return Answers(round: round) }
             var vectors: [Statistic: NoisyVector] = [:]
             for statistic in question.statistics where protection.withLock({ $0.reusesAnswers }) {
@@ -86,13 +79,8 @@ final class CohortService: Sendable {
             let rest = CohortQuestion(
                 statistics: question.statistics.filter { vectors[$0] == nil },
                 milliEpsilon: question.milliEpsilon)
-            do {
-                spent += rest.cost
-                vectors.merge(try await ask(rest, round)) { _, new in new }
-            } catch let dropout as SumDropout {
-                absent.formUnion(dropout.members)
-                continue
-            }
+            spent += rest.cost
+            vectors.merge(try await ask(rest, round)) { _, new in new }
             let estimates = question.statistics.compactMap { statistic in
                 vectors[statistic].map { Estimate(statistic: statistic, vector: $0) }
             }
@@ -115,12 +103,8 @@ final class CohortService: Sendable {
         -> [Statistic: NoisyVector]
     {
         guard !question.statistics.isEmpty else { return [:] }
-        let sum = try await sums.sum(try question.sumQuestion, in: round)
-        guard sum.values.allSatisfy({ $0.magnitude < NoisyVector.magnitudeMax }) else {
-            throw NodeError(
-                .unavailable, "the members' answers do not add up",
-                hint: "try again; if it persists, a member's node is faulty")
-        }
+        let sum = try await sums.sum(
+            try question.sumQuestion, in: round, magnitudeMax: NoisyVector.magnitudeMax)
         var (values, vectors) = (sum.values[...], [Statistic: NoisyVector]())
         for statistic in question.statistics {
             let vector = NoisyVector(
@@ -139,9 +123,5 @@ final class CohortService: Sendable {
     {
         let input = study.bytes + (try canonicalJSON(statistic)) + members.flatMap(\.bytes)
         return Identifier(Digest.sha256(input).bytes.prefix(Identifier.size)) ?? study
-    }
-
-    private func names(of members: [Identifier]) throws -> [String] {
-        try members.map { try records.state.member($0)?.description_p.name ?? "\($0)" }.sorted()
     }
 }

@@ -27,10 +27,7 @@ package struct Demographics {
     }
 
     private static func codes(of name: String, _ patient: JSONView) -> [String] {
-        func extensions(_ url: String, of parent: JSONView) -> [JSONView] {
-            parent["extension"]?.elements.filter { $0["url"]?.string == url } ?? []
-        }
-        return extensions(usCore + name, of: patient).flatMap { extensions("ombCategory", of: $0) }
+        patient.extensions(usCore + name).flatMap { $0.extensions("ombCategory") }
             .compactMap { $0["valueCoding"]?["code"]?.string }
     }
 

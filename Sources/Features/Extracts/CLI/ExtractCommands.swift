@@ -2,9 +2,9 @@ package import ArgumentParser
 import CLIKit
 import CairnClient
 import FHIR
-import FHIRAPI
 import FoundationEssentials
 import NIOCore
+import NodeSupport
 import Studies
 import Synchronization
 import Views
@@ -46,7 +46,8 @@ struct ExtractCommand: AsyncParsableCommand {
         try folder.prepare()
         let archive = Mutex<[UInt8]>([])
         try await server.withClient { client, _ in
-            try await client.download(.json(ExtractsFeature.extractsPath, body)) { piece in
+            try await client.download(.json(.post, ExtractsFeature.extractsPath, body.bytes)) {
+                piece in
                 archive.withLock { $0 += piece.readableBytesView }
             }
         }
@@ -68,8 +69,7 @@ struct ExtractCommand: AsyncParsableCommand {
                 .checkFailed, "invalid-view", "\(path): \(error)",
                 hint: "give --view one ViewDefinition in JSON for each table")
         }
-        var view = JSONObject([:])
-        for (key, value) in json.members { view.add(key.string ?? "", value) }
+        var view = JSONObject(copying: json)
         let stem = URL(filePath: path).deletingPathExtension().lastPathComponent
         if json["name"] == nil, ExtractRequest.isName(stem) { view.add("name", stem) }
         return view
@@ -91,13 +91,10 @@ struct AllowExtractsCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let body = JSONObject(["study": study, "allowed": !stop])
-        let answer = try await server.withClient { client, _ in
-            try await client.send(.json(ExtractsFeature.permitsPath, body)).body
+        let permit = ExtractPermit(study: study, allowed: !stop)
+        try await server.show(ExtractsFeature.permit.call(body: permit), output) {
+            ["study \($0.study): this member \(stop ? "allows no" : "allows") extracts"]
         }
-        guard !output.json else { return Output.json(answer) }
-        let id = try JSONDocument(parsing: answer).root["study"]?.string ?? study
-        Output.line("study \(id): this member \(stop ? "allows no" : "allows") extracts")
     }
 }
 
@@ -130,31 +127,18 @@ struct VerifyExtractCommand: AsyncParsableCommand {
     private func owner(of key: String) async throws -> String? {
         try await server.withClient { client, _ in
             do {
-                let request = ClientRequest(.get, ExtractsFeature.signersPath + "/" + key)
-                let answer = try await client.send(request).body
-                return try JSONDocument(parsing: answer).root["member"]?.string
+                return try await client.answer(to: ExtractsFeature.signer.call(key)).member
             } catch ClientError.notFound { return nil }
         }
     }
 }
 
-extension ClientRequest {
-    fileprivate static func json(_ path: String, _ body: JSONObject) -> ClientRequest {
-        ClientRequest(
-            .post, path, headers: [("Content-Type", "application/json")],
-            body: .bytes(body.bytes, digest: nil))
-    }
-}
-
 extension Manifest {
     fileprivate var lines: [String] {
-        func counted(_ count: Int, _ noun: String) -> String {
-            "\(count) \(noun)\(count == 1 ? "" : "s")"
-        }
-        return [
+        [
             ["extract of \(study.title), made \(FHIRTime.words(created)) UTC"],
-            files.map { "  \($0.name): \(counted($0.rows, "row"))" },
-            members.map { "\($0.name): \(counted($0.patients, "patient"))" },
+            files.map { "  \($0.name): \(Counted.text($0.rows, "row"))" },
+            members.map { "\($0.name): \(Counted.text($0.patients, "patient"))" },
             missing.map { "missing: \($0.name): \($0.reason)" },
             ["signed by \(signer.member) with key \(signer.keyId)"],
         ].flatMap { $0 }

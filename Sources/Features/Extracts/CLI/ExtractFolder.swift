@@ -18,14 +18,16 @@ struct ExtractFolder {
     /// Makes the folder. Files of an earlier extract could have patients who have since withdrawn.
     func prepare() throws {
         let files = FileManager.default
-        try? files.createDirectory(
-            atPath: path, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-        guard let names = try? files.contentsOfDirectory(atPath: path),
-            files.isWritableFile(atPath: path)
-        else {
-            throw CommandFailure.usage(
-                "\(path) is not a folder that can be written", hint: "check the path")
-        }
+        let unusable = CommandFailure.usage(
+            "\(path) is not a folder that can be written", hint: "check the path")
+        let names: [String]
+        do {
+            try files.createDirectory(
+                atPath: path, withIntermediateDirectories: true,
+                attributes: [.posixPermissions: 0o700])
+            names = try files.contentsOfDirectory(atPath: path)
+        } catch { throw unusable }
+        guard files.isWritableFile(atPath: path) else { throw unusable }
         guard names.isEmpty else {
             throw CommandFailure.usage("\(path) is not empty", hint: "give --out a new folder")
         }

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 
 extension Deidentifier {
     /// The extension that stands for the age, also where no year of birth is given.
@@ -40,11 +39,7 @@ extension Deidentifier {
 
     /// A US Core extension with its broad categories, without the detailed ones and the text.
     private static func categories(_ name: String, _ patient: JSONView) -> JSONObject? {
-        func extensions(_ url: String, of parent: JSONView) -> [JSONView] {
-            parent.items("extension").filter { $0["url"]?.string == url }
-        }
-        let parts = extensions(usCore + name, of: patient)
-            .flatMap { extensions("ombCategory", of: $0) }
+        let parts = patient.extensions(usCore + name).flatMap { $0.extensions("ombCategory") }
             .compactMap { $0["valueCoding"].flatMap(coding) }
             .map { JSONObject(["url": "ombCategory", "valueCoding": $0]) }
         return parts.isEmpty ? nil : JSONObject(["url": usCore + name, "extension": parts])

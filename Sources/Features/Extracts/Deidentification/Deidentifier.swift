@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import FHIRPath
 
 /// Rewrites one patient's resources from an allow-list of FHIR types. An element of any other type
@@ -37,7 +36,7 @@ struct Deidentifier {
     /// - Parameter medication: the Medication that it refers to, whose code takes the reference's
     ///   place.
     func resource(_ json: JSONView, medication: JSONView? = nil) -> JSONObject? {
-        guard let type = json["resourceType"]?.string, Self.types.contains(type),
+        guard let type = json.resourceType, Self.types.contains(type),
             let layout = TypeLayout(resourceType: type), let id = json["id"]?.string,
             json["modifierExtension"] == nil
         else { return nil }
@@ -54,7 +53,7 @@ struct Deidentifier {
     func members(_ json: JSONView, _ layout: TypeLayout, only names: Set<String>? = nil)
         -> JSONObject
     {
-        var result = JSONObject([:])
+        var result = JSONObject()
         // Without its modifier, the rest could say the opposite of what was meant.
         guard json["modifierExtension"] == nil else { return result }
         let hidesValue = layout.name.hasPrefix("Observation") && !hasPublicCode(json["code"])
@@ -65,7 +64,7 @@ struct Deidentifier {
             else { continue }
             let values = member.elementsOrSelf.compactMap { value($0, element.type) }
                 .filter { !$0.isEmptyJSON }
-            result.add(name, element.isList ? values.map(AnyJSON.init) : values.first)
+            result.add(name, element.isList ? values.map(\.jsonValue) : values.first)
         }
         return result
     }
@@ -88,10 +87,10 @@ struct Deidentifier {
     }
 
     static func coding(_ json: JSONView) -> JSONObject? {
-        guard let system = json["system"]?.string, let code = json["code"]?.string,
+        guard let coding = CodingView(json), let system = coding.system, let code = coding.code,
             Terminologies.admits(system: system, code: code)
         else { return nil }
-        return JSONObject(["system": system, "code": code])
+        return .coding(system, code)
     }
 
     /// Nobody can tell what the value of an observation without one is. It may be a phone number.
@@ -104,7 +103,7 @@ struct Deidentifier {
         switch ReferenceTarget(json["reference"]?.string ?? "") {
         case .relative(let type, let id, _), .absolute(_, let type?, let id?):
             guard records.contains("\(type)/\(id)") else { return nil }
-            return JSONObject(["reference": "\(type)/\(key.pseudonym(type: type, id: id))"])
+            return .reference("\(type)/\(key.pseudonym(type: type, id: id))")
         default: return nil
         }
     }
@@ -131,17 +130,6 @@ struct Deidentifier {
 
     /// For a number without a unit.
     private func mayBeOldAge(_ number: JSONView) -> Bool {
-        time.isOld && number.numberText.flatMap(Double.init).map((90...125).contains) == true
+        time.isOld && number.double.map((90...125).contains) == true
     }
-}
-
-/// An element of a list whose values have different Swift types.
-private struct AnyJSON: JSONWritable {
-    private let value: any JSONWritable
-
-    init(_ value: any JSONWritable) { self.value = value }
-
-    var isEmptyJSON: Bool { value.isEmptyJSON }
-
-    func write(to writer: inout JSONWriter) { value.write(to: &writer) }
 }

@@ -1,10 +1,10 @@
+import CivilTime
 import FHIR
 
 /// One patient's age, and their dates as an extract shows them.
 struct PatientTime {
     /// From this age on, people are too few to be told apart safely (45 CFR 164.514(b)(2)).
     static let oldAge = 90
-    private static let dayMs: Int64 = 86_400_000
     private static let yearMs: Int64 = 31_556_952_000
 
     /// The age at death, or else the one reached in this year, so that it hides the birthday.
@@ -16,7 +16,7 @@ struct PatientTime {
     init(_ patient: JSONView, shiftDays: Int64, nowMs: Int64) {
         let end = patient["deceasedDateTime"]?.string ?? FHIRTime.date(nowMs).prefix(4) + "-12-31"
         age = patient["birthDate"]?.string.flatMap { FHIRTime.years(from: $0, to: end) }
-        shiftMs = shiftDays * Self.dayMs
+        shiftMs = Duration.days(shiftDays).signedMs
         earliestMs = (FHIRTime.range(end)?.lowMs ?? nowMs) - Int64(Self.oldAge) * Self.yearMs
     }
 

@@ -1,6 +1,5 @@
 import Contracts
 import FHIR
-import FHIRAPI
 import LedgerCore
 import RecordStore
 import Studies
@@ -45,16 +44,14 @@ struct ChartReader {
     private func open(_ row: VersionRow) async throws -> JSONView? {
         guard let stored = try await records.open([row]).first, stored.sidecar.form == .fhirJSON
         else { return nil }
-        return try JSONDocument(parsing: stored.served()).root
+        return try stored.parsed()
     }
 
     private func medication(of json: JSONView) async throws -> JSONView? {
-        guard let reference = json["medicationReference"]?["reference"]?.string else { return nil }
-        switch ReferenceTarget(reference) {
-        case .contained(let id):
-            return json.items("contained").first {
-                $0["id"]?.string == id && $0["resourceType"]?.string == "Medication"
-            }
+        guard let reference = json.reference("medicationReference") else { return nil }
+        switch reference.target {
+        case .contained:
+            return json.contained(reference).flatMap { $0.resourceType == "Medication" ? $0 : nil }
         case .relative("Medication", let id, _):
             guard let found = try records.index.found(type: "Medication", fhirID: id),
                 !found.row.deleted, found.data.share == nil,

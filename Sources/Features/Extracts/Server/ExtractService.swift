@@ -34,14 +34,11 @@ final class ExtractService: Sendable {
     }
 
     private var source: ExtractSource { services[ExtractSource.self] }
-
-    func name(of member: Identifier) throws -> String {
-        try records.state.member(member)?.description_p.name ?? "\(member)"
-    }
+    private var studies: StudyService { services[StudyService.self] }
 
     /// The tables, the manifest and its signature, as a ZIP archive.
     func archive(_ request: ExtractRequest, by caller: Caller) async throws -> [UInt8] {
-        let study = try services[StudyService.self].study(for: caller, named: request.study)
+        let study = try studies.study(for: caller, named: request.study)
         let run = TableRun(try request.tables(for: study), request.format, nowMs: Int64(clock()))
         let turn = await turns.take(["extract"])
         defer { turn.end() }
@@ -76,7 +73,7 @@ final class ExtractService: Sendable {
             members: given.map { .init(name: $0.name, patients: $0.answer.patients) },
             missing: missing, files: files.map(\.entry),
             signer: .init(
-                member: try name(of: own), keyId: "\(key.id)", scheme: "\(key.scheme)",
+                member: try studies.name(of: own), keyId: "\(key.id)", scheme: "\(key.scheme)",
                 publicKey: Data(key.bytes))
         ).bytes
         let signature = try signingKey.sign(Manifest.signaturePrefix + manifest)
@@ -107,7 +104,7 @@ final class ExtractService: Sendable {
             let node = try Identifier(key.node).flatMap(records.state.node),
             let member = Identifier(node.description_p.member)
         else { throw NodeError(.notFound, "no node of this network has this key") }
-        return try name(of: member)
+        return try studies.name(of: member)
     }
 
     private func permitQuestion(_ study: Study) -> PermitQuestion {
@@ -145,7 +142,7 @@ final class ExtractService: Sendable {
     ) async throws -> [(name: String, answer: Answer)] {
         try await withThrowingTaskGroup(of: (name: String, answer: Answer).self) { group in
             for member in study.approvers {
-                group.addTask { (try self.name(of: member), try await ask(member)) }
+                group.addTask { (try self.studies.name(of: member), try await ask(member)) }
             }
             return try await group.reduce(into: []) { $0.append($1) }.sorted { $0.name < $1.name }
         }

@@ -1,6 +1,5 @@
 import Contracts
 import FHIR
-import FHIRAPI
 import FeatureKit
 import FoundationEssentials
 import Identity
@@ -76,12 +75,11 @@ final class ExtractSource: MemberCallHandler {
         {
             throw NodeError(.unavailable, "the member's node is catching up")
         }
-        guard let id = Identifier(hex: question.study), let study = try? studies.study(id),
-            study.sponsor == asker, study.status == .active, study.approvers.contains(member),
-            let person = try records.state.person(study.researcher),
+        let study = try studies.study(question.study, askedBy: asker)
+        guard let person = try records.state.person(study.researcher),
             try records.state.roles(of: person).contains(.researcher)
         else { throw NodeError(.forbidden, "the study is not in force at this member") }
-        guard let permit = try permits.permit(of: id), permit.isAllowed else {
+        guard let permit = try permits.permit(of: study.id), permit.isAllowed else {
             throw NodeError(.forbidden, "the member has not allowed extracts for this study")
         }
         return (study, PseudonymKey(permit.secret))

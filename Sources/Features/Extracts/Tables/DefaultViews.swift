@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 
 /// The tables of an extract for which no views are given.
 enum DefaultViews {

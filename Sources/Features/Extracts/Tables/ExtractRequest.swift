@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import NodeSupport
 import Studies
 import Views
@@ -33,8 +32,22 @@ struct ExtractRequest: Sendable {
     }
 
     init(json bytes: [UInt8]) throws {
-        let root = try JSONView(
-            request: bytes, fields: ["study": .string, "format": .string, "views": .array])
+        let fields: KeyValuePairs<String, JSONKind> = [
+            "study": .string, "format": .string, "views": .array,
+        ]
+        let root: JSONView
+        do { root = try JSONDocument(input: bytes).root } catch {
+            throw NodeError(.badRequest, "\(error)")
+        }
+        let isKnown = root.members.allSatisfy { member in
+            fields.contains { $0.key == member.key.string && $0.value == member.value.kind }
+        }
+        guard root.kind == .object, isKnown else {
+            throw NodeError(
+                .badRequest,
+                "the body must be a JSON object with only "
+                    + fields.map { "\($0) (\($1))" }.joined(separator: ", "))
+        }
         try self.init(
             study: root["study"]?.string, format: root["format"]?.string,
             views: root.items("views"))
@@ -70,11 +83,7 @@ struct ExtractRequest: Sendable {
                 .unprocessable, "\(type.prefix(nameBytesMax)) records cannot be de-identified",
                 hint: "an extract can have " + Deidentifier.types.joined(separator: ", "))
         }
-        guard study.covers(type: type) else {
-            throw NodeError(
-                .forbidden, "the study is not approved for \(type) records",
-                hint: "it covers " + study.types.joined(separator: ", "))
-        }
+        try study.requireCovers([type])
     }
 
     private static func table(_ json: JSONView) throws -> Table {
@@ -92,23 +101,5 @@ struct ExtractRequest: Sendable {
     static func isName(_ name: some StringProtocol) -> Bool {
         (1...nameBytesMax).contains(name.count) && name.first != "-"
             && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "_-".contains($0)) }
-    }
-}
-
-extension JSONView {
-    /// Parses a request's body: an object with no other members than these.
-    init(request bytes: [UInt8], fields: KeyValuePairs<String, JSONKind>) throws {
-        do { self = try JSONDocument(input: bytes).root } catch {
-            throw NodeError(.badRequest, "\(error)")
-        }
-        let isKnown = members.allSatisfy { member in
-            fields.contains { $0.key == member.key.string && $0.value == member.value.kind }
-        }
-        guard kind == .object, isKnown else {
-            throw NodeError(
-                .badRequest,
-                "the body must be a JSON object with only "
-                    + fields.map { "\($0) (\($1))" }.joined(separator: ", "))
-        }
     }
 }

@@ -1,6 +1,5 @@
 import Contracts
 import FHIR
-import FHIRAPI
 import FeatureKit
 import HTTPKit
 import HTTPTypes
@@ -9,6 +8,7 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
+import Studies
 
 /// Response bodies of the GA4GH Beacon v2 framework.
 struct BeaconDocuments {
@@ -33,28 +33,22 @@ struct BeaconDocuments {
         }
     }
 
-    /// JSON that `JSONObject` cannot make, or would leave out.
-    private struct Raw: JSONWritable {
-        let bytes: [UInt8]
-        var isEmptyJSON: Bool { false }
-
-        func write(to writer: inout JSONWriter) { writer.raw(bytes) }
-    }
-
+    /// What the OpenAPI document says of all of them.
+    static let jsonSchema = APISchema.standard("GA4GH Beacon v2", "https://docs.genomebeacons.org")
     static let apiVersion = "v2.0.0"
     private static let specification =
         "https://raw.githubusercontent.com/ga4gh-beacon/beacon-v2/main"
     private static let entryType = "genomicVariant"
     private static let schema = "ga4gh-beacon-variant-v2.0.0"
-    private static let none = Raw(bytes: Array("[]".utf8))
+    private static let none = JSONValue.keeping([String]())
 
     private let member: Identifier
     private let memberName, origin, version: String
 
-    init(_ handlers: Handlers, _ call: Call) throws {
-        member = handlers.node.identity.member
-        memberName = try handlers.records.state.member(member)?.description_p.name ?? "\(member)"
-        (origin, version) = (call.origin, handlers.configuration.version)
+    init(_ context: RouteContext) throws {
+        member = context.node.identity.member
+        memberName = try context.node.studies.name(of: member)
+        (origin, version) = (context.call.origin, context.handlers.configuration.version)
     }
 
     private var id: String { "cairn.\(member)" }
@@ -144,7 +138,7 @@ struct BeaconDocuments {
             "meta": meta(requested: request.granularity, returned: isBoolean ? "boolean" : "count"),
             "responseSummary": JSONObject([
                 "exists": count.exceedsNoise, "numTotalResults": shown.total.map { Int($0) },
-            ]), "info": Raw(bytes: try shown.jsonBytes),
+            ]), "info": JSONValue.raw(try canonicalJSON(shown)[...]),
         ])
     }
 

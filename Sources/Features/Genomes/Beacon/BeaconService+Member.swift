@@ -16,9 +16,10 @@ extension BeaconService: SummandSource {
         _ question: SumQuestion, of study: Study, _ participants: Participants, _ share: NoiseShare
     ) async throws -> Summand {
         try Self.requireGenomes(in: study)
-        guard Self.milliEpsilons.contains(question.milliEpsilon),
-            let query = try? JSONDecoder().decode(VariantQuery.self, from: Data(question.body.utf8))
-        else { throw NodeError(.badRequest, "the query is not in the expected format") }
+        guard Self.milliEpsilons.contains(question.milliEpsilon) else {
+            throw NodeError(.badRequest, "the query is not in the expected format")
+        }
+        let query: VariantQuery = try question.decoded()
         let genomes = try await BlockingPool.run { try self.genomes(of: participants) }
         let count = try await carriers(query, among: genomes)
         var random = SystemRandomNumberGenerator()

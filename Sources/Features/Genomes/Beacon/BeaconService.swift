@@ -16,23 +16,13 @@ struct CarrierCount: Codable, Sendable {
         let low, high: Int64
     }
 
-    struct Privacy: Codable, Sendable {
-        var mechanism = "discrete-laplace"
-        var confidence = 0.95
-        /// 0 if the query was answered before.
-        let epsilonSpent: Double
-        let epsilonLeft: Double
-        /// Whether enough members took part to hide each one's share.
-        let secureAggregation: Bool
-    }
-
     let study: String
     /// Both are left out of a boolean answer.
     var total: Int64?
     var interval: Interval?
     /// The names of the members that are counted, and of those that are not.
     let members, missing: [String]
-    let privacy: Privacy
+    let privacy: QueryPrivacy
 
     /// Whether the interval excludes zero. Without any carrier, that happens once in 40 at most.
     var exceedsNoise: Bool { interval?.low ?? 0 > 0 }
@@ -79,6 +69,8 @@ final class BeaconService: Sendable {
         kept = try FeatureStore(Self.declaration, context)
     }
 
+    private var studies: StudyService { services[StudyService.self] }
+
     static func requireGenomes(in study: Study) throws {
         guard !study.coversGenomes else { return }
         throw NodeError(
@@ -87,24 +79,23 @@ final class BeaconService: Sendable {
     }
 
     func count(_ request: BeaconRequest, by caller: Caller) async throws -> CarrierCount {
-        let (studies, sums) = (services[StudyService.self], services[SecureSums.self])
+        let sums = services[SecureSums.self]
         let study = try studies.study(for: caller, named: request.study)
         try Self.requireGenomes(in: study)
-        let question = SumQuestion(
-            name: sumName, body: try request.query.jsonBytes[...].text,
+        let question = try SumQuestion(
+            name: sumName, asking: request.query,
             milliEpsilon: request.milliEpsilon
                 ?? PrivacyBudget.share(
                     of: study.budget, parts: 1, atMost: Self.milliEpsilonDefaultMax), length: 1)
         let turn = await turns.take(["\(study.id)"])
         defer { turn.end() }
-        var (absent, spent) = (Set<Identifier>(), UInt64(0))
-        while true {
-            let round = await sums.open(study, without: absent)
-            try Task.checkCancellation()
+        var spent: UInt64 = 0
+        return try await sums.withRound(of: study) { round in
             guard !round.members.isEmpty else {
                 throw NodeError(
                     .unavailable,
-                    "no member answered: " + (try names(of: round.missing)).joined(separator: ", "),
+                    "no member answered: "
+                        + (try studies.names(of: round.missing)).joined(separator: ", "),
                     hint: "try again later")
             }
             let input = study.id.bytes + question.body.utf8 + round.members.flatMap(\.bytes)
@@ -114,26 +105,14 @@ final class BeaconService: Sendable {
             {
                 return try result(known, round, try studies.study(study.id), spent: spent)
             }
-            do {
-                spent += question.milliEpsilon
-                let answer = try await ask(question, round)
-                try kept.write(answer, as: name)
-                return try result(answer, round, try studies.study(study.id), spent: spent)
-            } catch let dropout as SumDropout {
-                absent.formUnion(dropout.members)
-            }
+            spent += question.milliEpsilon
+            let sum = try await sums.sum(question, in: round, magnitudeMax: Self.magnitudeMax)
+            let answer = Answer(
+                dataVersion: round.dataVersion, milliEpsilon: question.milliEpsilon,
+                sum: sum.values[0])
+            try kept.write(answer, as: name)
+            return try result(answer, round, try studies.study(study.id), spent: spent)
         }
-    }
-
-    private func ask(_ question: SumQuestion, _ round: SumRound) async throws -> Answer {
-        guard let sum = try await services[SecureSums.self].sum(question, in: round).values.first,
-            sum.magnitude < Self.magnitudeMax
-        else {
-            throw NodeError(
-                .unavailable, "the members' answers do not add up",
-                hint: "try again; if it persists, a member's node is faulty")
-        }
-        return Answer(dataVersion: round.dataVersion, milliEpsilon: question.milliEpsilon, sum: sum)
     }
 
     private func result(_ answer: Answer, _ round: SumRound, _ study: Study, spent: UInt64) throws
@@ -144,14 +123,9 @@ final class BeaconService: Sendable {
         return CarrierCount(
             study: "\(study.id)", total: max(0, answer.sum),
             interval: .init(low: max(0, answer.sum - margin), high: max(0, answer.sum) + margin),
-            members: try names(of: round.members), missing: try names(of: round.missing),
-            privacy: .init(
-                epsilonSpent: Double(spent) / 1_000, epsilonLeft: Double(study.remaining) / 1_000,
-                secureAggregation: round.members.count >= SumRound.hidingMembersMin))
-    }
-
-    private func names(of members: [Identifier]) throws -> [String] {
-        try members.map { try records.state.member($0)?.description_p.name ?? "\($0)" }.sorted()
+            members: try studies.names(of: round.members),
+            missing: try studies.names(of: round.missing),
+            privacy: QueryPrivacy(spent: spent, of: study, in: round))
     }
 }
 

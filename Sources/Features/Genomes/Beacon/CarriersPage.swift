@@ -9,17 +9,16 @@ import LedgerCore
 import Studies
 import StudiesContract
 
-extension Handlers {
+extension GenomeHandler {
     /// GET and POST /carriers
-    func carriersPage(_ call: Call) async throws -> Response {
-        let (caller, title) = (try call.requireCaller(), "Carriers")
+    func carriersPage() async throws -> Response {
+        let (caller, title) = (try caller, "Carriers")
         let studies = try node.studies.studies(of: caller.person)
             .filter { $0.status == .active && $0.coversGenomes }.map { ("\($0.id)", $0.title) }
         guard let first = studies.first else {
-            return await page(call, title: title) { html in
-                html.element(
-                    "p", [("class", "quiet")],
-                    "You have no active study that is approved for genetic data.")
+            return await page(title: title) { html in
+                html.paragraph(
+                    "You have no active study that is approved for genetic data.", style: "quiet")
             }
         }
         let fields = [
@@ -33,16 +32,16 @@ extension Handlers {
         ]
         let form = Form(
             title, action: GenomesFeature.carriersPath, fields: fields, button: "Count carriers")
-        return try await answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             let pairs =
                 try CarrierSearch.parameters(of: values["variant"] ?? "").map { ($0, $1) }
                 + ["study", "assemblyId"].map { ($0, values[$0] ?? "") }
             let count = try await node.beacon.count(try BeaconRequest(pairs), by: caller)
-            return await page(call, title: title, kind: "form") { html in
+            return await page(title: title, kind: "form") { html in
                 html.styleSheet("genomes.css")
                 html.element("div", [("class", "carrier-total"), ("role", "status")]) { html in
                     html.element("strong", count.headline)
-                    for line in count.details { html.element("p", [("class", "quiet")], line) }
+                    for line in count.details { html.paragraph(line, style: "quiet") }
                 }
                 form.write(&html, draft: values)
             }

@@ -1,13 +1,13 @@
 package import ArgumentParser
 package import CLIKit
 import CairnClient
-import FoundationEssentials
 import HTTPKit
 import NodeSupport
+import Studies
 
 extension GenomesFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .clinicians: [GenomeCommand.self]
+        .researchers: [GenomeCommand.self]
     ]
 }
 
@@ -44,8 +44,8 @@ struct GenomeCommand: AsyncParsableCommand {
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            guard var bytes = try? FileSystem.read(file, limitBytes: GenomeLimits.textBytesMax)
-            else {
+            var bytes: [UInt8]
+            do { bytes = try FileSystem.read(file, limitBytes: GenomeLimits.textBytesMax) } catch {
                 throw CommandFailure.usage(
                     "cannot read \(file)",
                     hint: "give a VCF file of at most \(GenomeLimits.textBytesMax >> 20) MiB")
@@ -58,22 +58,19 @@ struct GenomeCommand: AsyncParsableCommand {
                     "\(file) has more than \(GenomeLimits.fileBytesMax >> 20) MiB when compressed",
                     hint: "keep one sample and the regions of interest with `bcftools view`")
             }
-            let request = ClientRequest(
-                .post, target(patient, "genomes", ["sample": sample, "assembly": assembly]),
-                headers: [(name: "Content-Type", value: "application/octet-stream")],
+            var call = try GenomesFeature.add.call(
+                String(patient.trimmingPrefix("Patient/")),
+                query: ["sample": sample, "assembly": assembly])
+            call.request = ClientRequest(
+                .post, call.request.target, headers: [("Content-Type", "application/octet-stream")],
                 body: .bytes(bytes, digest: nil))
-            let answer = try await server.withClient { client, _ in
-                try await client.send(request).body
+            try await server.show(call, output) { added in
+                let stored = "\(added.created ? "stored" : "already stored") as DocumentReference/"
+                return [stored + "\(added.genome.id): \(added.genome.words)"]
+                    + (added.noCalls > 0
+                        ? [Counted.text(added.noCalls, "no-call") + " left out"] : [])
+                    + added.warnings.map { "warning: " + $0 }
             }
-            guard !output.json else { return Output.json(answer) }
-            let added: AddedGenome = try decoded(answer)
-            Output.line(
-                "\(added.created ? "stored" : "already stored") as DocumentReference/"
-                    + "\(added.genome.id): \(added.genome.words)")
-            if added.noCalls > 0 {
-                Output.line(Counted.text(added.noCalls, "no-call") + " left out")
-            }
-            for warning in added.warnings { Output.line("warning: " + warning) }
         }
     }
 
@@ -101,12 +98,13 @@ struct GenomeCommand: AsyncParsableCommand {
         func run() async throws {
             let found = try await server.withClient { client, _ in
                 func page(_ offset: Int) async throws -> VariantPage {
-                    let query = [
+                    let query: KeyValuePairs = [
                         "region": region ?? regionOption, "offset": "\(offset)",
                         "count": "\(VariantPage.countMax)",
                     ]
-                    let request = ClientRequest(.get, target(patient, "variants", query))
-                    return try decoded(try await client.send(request).body)
+                    let id = String(patient.trimmingPrefix("Patient/"))
+                    return try await client.answer(
+                        to: GenomesFeature.variants.call(id, query: query))
                 }
                 var found = try await page(0)
                 while let offset = found.next {
@@ -116,25 +114,17 @@ struct GenomeCommand: AsyncParsableCommand {
                 }
                 return found
             }
-            guard !output.json else { return Output.json(try found.jsonBytes) }
+            guard !output.json else { return Output.json(try canonicalJSON(found)) }
             guard !found.variants.isEmpty else {
                 return Output.line(found.genomes.isEmpty ? "no genome" : "no variants")
             }
             let rows = [VariantPage.Row.headings] + found.variants.map(\.cells)
-            let widths = rows[0].indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
-            for row in rows where !Output.isUnread {
-                let cells = zip(row.dropLast(), widths).map {
-                    $0 + String(repeating: " ", count: $1 + 2 - $0.count)
-                }
-                Output.line(cells.joined() + (row.last ?? ""))
-            }
+            for line in TextTable.lines(rows) where !Output.isUnread { Output.line(line) }
         }
     }
 
     struct Count: AsyncParsableCommand {
-        private struct Answer: Decodable {
-            let info: CarrierCount
-        }
+        private struct Answer: Codable, Sendable { let info: CarrierCount }
 
         static let configuration = CommandConfiguration(
             abstract: "Count a study's consenting patients who carry a variant.",
@@ -170,35 +160,22 @@ struct GenomeCommand: AsyncParsableCommand {
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            var query = [
-                "assemblyId": assembly, "variantType": type, "study": study, "epsilon": epsilon,
-            ]
-            do {
-                for (name, value) in try CarrierSearch.parameters(of: variant) {
-                    query[name] = value
-                }
-            } catch let error as NodeError {
+            let place: [String: String]
+            do { place = try CarrierSearch.parameters(of: variant) } catch let error as NodeError {
                 throw CommandFailure.usage(error.message, hint: error.hint ?? "")
             }
-            let request = ClientRequest(.get, GenomesFeature.variantsPath + queryString(query))
-            let bytes = try await server.withClient { client, _ in
-                try await client.send(request).body
+            let call = try Route<NoBody, Answer>(.get, GenomesFeature.variantsPath).call(query: [
+                "assemblyId": assembly, "variantType": type, "study": study, "epsilon": epsilon,
+                "referenceName": place["referenceName"], "start": place["start"],
+                "end": place["end"],
+                "referenceBases": place["referenceBases"],
+                "alternateBases": place["alternateBases"],
+            ])
+            let count = try await server.withClient { client, _ in
+                try await client.answer(to: call).info
             }
-            let count = try (decoded(bytes) as Answer).info
-            guard !output.json else { return Output.json(try count.jsonBytes) }
+            guard !output.json else { return Output.json(try canonicalJSON(count)) }
             for line in [count.headline] + count.details { Output.line(line) }
         }
     }
-}
-
-private func target(_ patient: String, _ last: String, _ query: [String: String?]) -> String {
-    "/api/v1/patients/\(percentEncoded(patient.trimmingPrefix("Patient/")))/\(last)"
-        + queryString(query)
-}
-
-private func decoded<Value: Decodable>(_ bytes: [UInt8]) throws -> Value {
-    guard let value = try? JSONDecoder().decode(Value.self, from: Data(bytes)) else {
-        throw ClientError.unexpected(what: "the answer is not in the expected format")
-    }
-    return value
 }

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import HTTPKit
 import LedgerCore
 import NodeSupport
@@ -31,19 +30,16 @@ struct GenomeRecord: Sendable {
 
     /// Any author can write such a resource, so nothing in it is relied on.
     init(_ stored: StoredVersion) throws {
-        let resource = try JSONDocument(parsing: try stored.served()).root
-        func parts(_ url: String, of element: JSONView) -> [JSONView] {
-            element.items("extension").filter { $0["url"]?.string == url }
-        }
+        let resource = try stored.parsed()
         func value(_ name: String) -> String? {
-            parts("\(Self.system):\(name)", of: resource).first?.choiceValue?.value.scalarText
+            resource.extensions("\(Self.system):\(name)").first?.choiceValue?.value.scalarText
         }
         (id, sample) = (stored.row.fhirID, value("sample"))
         assembly = value("assembly").flatMap { Assembly(rawValue: $0) }
         variantCount = value("variant-count").flatMap { Int($0) } ?? 0
-        blocks = parts("\(Self.system):block", of: resource).compactMap { block in
-            guard let regions = parts("regions", of: block).first?["valueString"]?.string,
-                let url = parts("variants", of: block).first?["valueAttachment"]?["url"]?.string,
+        blocks = resource.extensions("\(Self.system):block").compactMap { block in
+            guard let regions = block.extensions("regions").first?["valueString"]?.string,
+                let url = block.extensions("variants").first?["valueAttachment"]?["url"]?.string,
                 let file = Attachments.file(at: url)
             else { return nil }
             return Block(
@@ -123,7 +119,7 @@ struct GenomeRecord: Sendable {
             "DocumentReference",
             JSONObject([
                 "meta": JSONObject(["security": [label]]), "extension": extensions,
-                "identifier": [JSONObject(["system": system, "value": "\(genome.digest)"])],
+                "identifier": [JSONObject.identifier(system, "\(genome.digest)")],
                 "status": "current",
                 "type": JSONObject.concept(
                     "http://loinc.org", "51969-4", "Genetic analysis report"),

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import Intake
 import LedgerCore
 import NodeSupport
@@ -25,21 +24,20 @@ extension GenomeService: Refiler {
             else { return }
             variants += try GenomeRecord.variants(in: try await records.open(row), nil)
         }
-        let written = try await BlockingPool.run { [variants] in
+        var entries = try await BlockingPool.run { [variants] in
             let genome = Genome(anonymous: variants, assembly: record.assembly)
-            return JSONObject(["entry": try GenomeRecord.entries(of: genome, patient: "")]).bytes
+            return try GenomeRecord.entries(of: genome, patient: "")
         }
-        var entries = try JSONDocument(parsing: written).root.items("entry")
-        let fresh = entries.removeLast()["resource"]
-        let document = try JSONDocument(parsing: try refiling.stored.served()).root
+        let fresh = try entries.removeLast().parsed()["resource"]
+        let document = try refiling.stored.parsed()
         let foreign = document.items("extension").filter {
             $0["url"]?.string?.hasPrefix(GenomeRecord.system + ":") != true
         }
-        var next = document.dropping("extension", "content")
-        next.add("extension", foreign + (fresh?.items("extension") ?? []))
-        next.add("content", fresh?["content"])
+        let next = document.setting([
+            "extension": foreign + (fresh?.items("extension") ?? []), "content": fresh?["content"],
+        ])
         try await refiling.commit(
             next, dropping: refiling.files.sorted().map { "Binary/\($0)" },
-            adding: entries.map { $0.dropping() }, contents: [:])
+            adding: entries, contents: [:])
     }
 }

@@ -1,6 +1,5 @@
 import AccessPolicy
 import FHIR
-import FHIRAPI
 import FHIRSearch
 import LedgerCore
 import NodeSupport
@@ -71,10 +70,7 @@ final class GenomeService: Sendable {
         if known == nil {
             let bundle = try await BlockingPool.run {
                 let entries = try GenomeRecord.entries(of: genome, patient: patient.reference)
-                return JSONObject([
-                    "resourceType": "Bundle", "type": "transaction", "entry": entries,
-                ])
-                .bytes
+                return JSONObject.transaction(entries).bytes
             }
             let written = try await reader.records.bundle(bundle, request).entries.last
             if case .written(let outcome) = written { id = outcome.row?.fhirID }

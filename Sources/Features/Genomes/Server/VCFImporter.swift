@@ -1,7 +1,6 @@
 import AccessPolicy
 import CZlib
 import FHIR
-import FHIRAPI
 import Intake
 import NodeSupport
 import RecordStore
@@ -62,7 +61,7 @@ extension GenomeService: Importer {
             {
                 // Written back unchanged, so that the import's Provenance takes its genetic class.
                 let stored = try await reader.read(type: "DocumentReference", id: known.id)
-                let resource = try JSONDocument(parsing: try stored.served()).root
+                let resource = try stored.parsed()
                 return [.updating(stored.row.reference, with: resource, etag: stored.row.etag)]
             }
             return try GenomeRecord.entries(

@@ -2,7 +2,8 @@ import ArgumentParser
 import CLIKit
 import CairnClient
 import FHIR
-import FHIRAPI
+import HTTPKit
+import NodeSupport
 
 /// `cairn claim`
 struct ClaimCommand: ParsableCommand {
@@ -19,38 +20,46 @@ struct ClaimCommand: ParsableCommand {
             Appeal.self, Dispute.self, Proof.self,
         ])
 
-    private static func line(_ claim: JSONView) -> String {
-        let amounts = claim["billed"]?.string.map { "  \(claim.columns("benefit")) of \($0) " }
-        return claim.columns("id", "status", "patient", "provider", "insurer") + (amounts ?? "")
-            + claim.columns("currency", "reasons")
+    private static func words(_ reasons: [AdjudicationReason]?) -> String? {
+        reasons?.map(\.rawValue).joined(separator: "  ")
     }
 
-    private static func lines(_ claim: JSONView) -> [String] {
-        var lines = ["claim \(claim.columns("id")): \(claim.columns("status"))"]
-        lines += claim.items("summary").compactMap(\.string)
-        for name in ["patient", "provider", "insurer", "policy", "plan", "paid", "due", "reasons"]
-        where claim[name] != nil {
-            lines.append("\(name): \(claim.columns(name))")
-        }
-        lines += claim.items("lines").map {
-            "line \($0.columns("sequence", "date", "code", "display")): billed "
-                + "\($0.columns("billed")), insurer \($0.columns("benefit")), patient "
-                + $0.columns("patientShare", "reasons")
-        }
-        lines += claim.items("cited").enumerated().map { place, record in
-            "cited \(place + 1)  \(record.columns("reference")): "
-                + (record["verified"]?.bool == true ? "matches the ledger" : "NOT verified")
-        }
-        lines += claim.items("withheld").map { "withheld: " + $0.columns("text") }
-        return lines + claim.items("history").map { $0.columns("time", "event", "amount", "text") }
+    private static func line(_ claim: ClaimDocument) -> String {
+        let amounts = claim.billed.map { "  \(claim.benefit ?? "") of \($0) " }
+        return columns(
+            claim.id, claim.status.rawValue, claim.patient, claim.provider, claim.insurer)
+            + (amounts ?? "") + columns(claim.currency, words(claim.reasons))
     }
 
-    private static func step(
-        _ id: String, _ name: String, _ body: JSONObject,
-        _ options: InsuranceOptions
+    private static func lines(_ claim: ClaimDocument) -> [String] {
+        var lines = ["claim \(claim.id): \(claim.status.rawValue)", claim.summary].compactMap { $0 }
+        let facts: KeyValuePairs<String, String?> = [
+            "patient": claim.patient, "provider": claim.provider, "insurer": claim.insurer,
+            "policy": claim.policy, "plan": claim.plan, "paid": claim.paid, "due": claim.due,
+            "reasons": words(claim.reasons),
+        ]
+        for case (let name, let value?) in facts { lines.append("\(name): \(value)") }
+        for line in claim.lines ?? [] {
+            lines.append(
+                "line \(columns("\(line.sequence)", line.date, line.code, line.display)): billed "
+                    + "\(columns(line.billed)), insurer \(columns(line.benefit)), patient "
+                    + columns(line.patientShare, words(line.reasons)))
+        }
+        for (number, record) in zip(1..., claim.cited ?? []) {
+            let verdict = record.verified ? "matches the ledger" : "NOT verified"
+            lines.append("cited \(number)  \(record.reference): \(verdict)")
+        }
+        lines += claim.withheld?.map { "withheld: " + $0.text } ?? []
+        return lines + (claim.history ?? []).map { columns($0.time, $0.event, $0.amount, $0.text) }
+    }
+
+    /// Calls a route of one claim, and prints the claim.
+    private static func step<Input>(
+        _ route: Route<Input, ClaimDocument>, _ id: String, _ options: InsuranceOptions,
+        body: Input
     ) async throws {
-        let target = try InsuranceOptions.path("claims", id, "/" + name)
-        try await options.send(InsuranceOptions.post(target, body.bytes)) { lines($0) }
+        try await options.server.show(
+            route.call(InsuranceOptions.id(id), body: body), options.output, lines)
     }
 
     struct Submit: AsyncParsableCommand {
@@ -75,12 +84,10 @@ struct ClaimCommand: ParsableCommand {
         func run() async throws {
             var request = try InsuranceOptions.operation("Claim", file: file, insurer: insurer)
             request.headers.append(("Idempotency-Key", idempotencyKey ?? InsuranceService.salt()))
-            try await options.send(request) { answer in
+            try await options.server.show(.untyped(request), options.output) { answer in
                 let entries = answer.items("entry").compactMap { $0["resource"] }
                 return (entries.isEmpty ? [answer] : entries).map { response in
-                    let codes = response.items("adjudication").flatMap {
-                        $0["reason"]?.items("coding").compactMap { $0["code"]?.string } ?? []
-                    }
+                    let codes = response.items("adjudication").flatMap { $0.codes("reason") }
                     let reasons = codes.dropFirst().joined(separator: ", ")
                     return "Claim/\(response.columns("id"))  \(codes.first ?? "submitted")  "
                         + response.columns("disposition")
@@ -105,12 +112,12 @@ struct ClaimCommand: ParsableCommand {
         @OptionGroup var options: InsuranceOptions
 
         func run() async throws {
-            let query = InsuranceOptions.query([
+            let call = try InsuranceRoutes.claims.call(query: [
                 "status": status, "patient": patient, "count": "\(count)",
             ])
-            try await options.server.list(
-                "claims", at: "/api/v1/claims" + query, options.output, nothing: "no claims"
-            ) { line($0) }
+            try await options.server.show(call, options.output, nothing: "no claims") {
+                $0.claims.map(line)
+            }
         }
     }
 
@@ -122,8 +129,7 @@ struct ClaimCommand: ParsableCommand {
         @OptionGroup var options: InsuranceOptions
 
         func run() async throws {
-            let request = ClientRequest(.get, try InsuranceOptions.path("claims", id))
-            try await options.send(request) { lines($0) }
+            try await step(InsuranceRoutes.claim, id, options, body: NoBody())
         }
     }
 
@@ -153,16 +159,17 @@ struct ClaimCommand: ParsableCommand {
         }
 
         func run() async throws {
-            var lines = JSONObject([:])
+            var lines: [String: Lenient] = [:]
             for parts in line.map({ $0.split(separator: "=").map(String.init) }) {
-                lines.add(parts[0], parts[1])
+                guard lines.updateValue(Lenient(wrappedValue: parts[1]), forKey: parts[0]) == nil
+                else {
+                    throw ValidationError("--line names line \(parts[0]) twice")
+                }
             }
             guard amount?.isEmpty != true else { throw ValidationError("--amount is empty") }
-            let body = JSONObject([
-                "approve": !deny, "asBilled": asBilled, "lines": lines, "amount": amount,
-                "note": note,
-            ])
-            try await step(id, "decision", body, options)
+            let body = DecisionRequest(
+                approve: !deny, asBilled: asBilled, lines: lines, amount: amount, note: note)
+            try await step(InsuranceRoutes.decide, id, options, body: body)
         }
     }
 
@@ -177,8 +184,8 @@ struct ClaimCommand: ParsableCommand {
         @OptionGroup var options: InsuranceOptions
 
         func run() async throws {
-            try await step(
-                id, "payment", JSONObject(["reference": reference, "amount": amount]), options)
+            let body = PaymentRequest(reference: reference, amount: amount)
+            try await step(InsuranceRoutes.pay, id, options, body: body)
         }
     }
 
@@ -190,7 +197,9 @@ struct ClaimCommand: ParsableCommand {
         @Argument(help: "The claim's id.") var id: String
         @OptionGroup var options: InsuranceOptions
 
-        func run() async throws { try await step(id, "confirmation", JSONObject([:]), options) }
+        func run() async throws {
+            try await step(InsuranceRoutes.confirm, id, options, body: NoFields())
+        }
     }
 
     struct Cancel: AsyncParsableCommand {
@@ -200,7 +209,9 @@ struct ClaimCommand: ParsableCommand {
         @Argument(help: "The claim's id.") var id: String
         @OptionGroup var options: InsuranceOptions
 
-        func run() async throws { try await step(id, "cancellation", JSONObject([:]), options) }
+        func run() async throws {
+            try await step(InsuranceRoutes.cancel, id, options, body: NoFields())
+        }
     }
 
     struct Appeal: AsyncParsableCommand {
@@ -213,7 +224,8 @@ struct ClaimCommand: ParsableCommand {
         @OptionGroup var options: InsuranceOptions
 
         func run() async throws {
-            try await step(id, "appeal", JSONObject(["text": reason]), options)
+            try await step(
+                InsuranceRoutes.appeal, id, options, body: StatementRequest(text: reason))
         }
     }
 
@@ -227,7 +239,8 @@ struct ClaimCommand: ParsableCommand {
         @OptionGroup var options: InsuranceOptions
 
         func run() async throws {
-            try await step(id, "dispute", JSONObject(["text": reason]), options)
+            try await step(
+                InsuranceRoutes.dispute, id, options, body: StatementRequest(text: reason))
         }
     }
 
@@ -242,7 +255,7 @@ struct ClaimCommand: ParsableCommand {
         @OptionGroup var options: InsuranceOptions
 
         func run() async throws {
-            let target = try InsuranceOptions.path("claims", id, "/proofs/\(cited)")
+            let target = "/api/v1/claims/\(try InsuranceOptions.id(id))/proofs/\(cited)"
             let proof = try await options.server.withClient { client, _ in
                 try await client.send(ClientRequest(.get, target)).body
             }

@@ -1,11 +1,11 @@
 import ArgumentParser
 import CLIKit
 import CairnClient
-import InsuranceContract
 import Contracts
 import FHIR
-import FHIRAPI
+import InsuranceContract
 import LedgerCore
+import NodeSupport
 
 /// `cairn policy`
 struct PolicyCommand: ParsableCommand {
@@ -28,20 +28,29 @@ struct PolicyCommand: ParsableCommand {
             Plans.self, AddPlan.self, Insurers.self,
         ])
 
-    private static func lines(_ policy: JSONView) -> [String] {
-        let waiting = [
-            "issue": policy["signedByInsurer"], "sign": policy["signedByPatient"],
-        ].filter { $0.value?.bool == false && policy["status"]?.string != "ended" }.keys.sorted()
-        return [
-            "policy \(policy.columns("id")): \(policy.columns("status"))",
-            "\(policy.columns("patient")) at \(policy.columns("insurer")), plan "
-                + "\(policy.columns("planName")), from \(policy.columns("start"))"
-                + (policy["end"]?.string.map { " to \($0)" } ?? ""),
-        ] + policy.items("terms").compactMap(\.string)
-            + waiting.map {
-                "awaits the \($0 == "issue" ? "insurer" : "patient"): cairn policy \($0) "
-                    + policy.columns("id")
-            }
+    private static func lines(_ policy: PolicyDocument) -> [String] {
+        var lines = [
+            "policy \(policy.id): \(policy.status.rawValue)",
+            "\(policy.patient ?? "") at \(policy.insurer), plan \(policy.planName), "
+                + "from \(policy.start)" + (policy.end.map { " to \($0)" } ?? ""),
+        ]
+        lines += policy.terms
+        guard policy.status != .ended else { return lines }
+        if !policy.signedByInsurer {
+            lines.append("awaits the insurer: cairn policy issue \(policy.id)")
+        }
+        if !policy.signedByPatient {
+            lines.append("awaits the patient: cairn policy sign \(policy.id)")
+        }
+        return lines
+    }
+
+    /// Calls a route of one policy, and prints the policy.
+    private static func step(
+        _ route: Route<NoFields, PolicyDocument>, _ id: String, _ options: InsuranceOptions
+    ) async throws {
+        let call = try route.call(InsuranceOptions.id(id), body: NoFields())
+        try await options.server.show(call, options.output, lines)
     }
 
     struct Request: AsyncParsableCommand {
@@ -57,12 +66,10 @@ struct PolicyCommand: ParsableCommand {
         @OptionGroup var options: InsuranceOptions
 
         func run() async throws {
-            let body = JSONObject([
-                "patient": patient, "insurer": insurer, "plan": plan, "start": start, "end": end,
-            ])
-            try await options.send(InsuranceOptions.post("/api/v1/policies", body.bytes)) {
-                lines($0)
-            }
+            let body = NewPolicyRequest(
+                patient: patient, insurer: insurer, plan: plan, start: start, end: end)
+            try await options.server.show(
+                InsuranceRoutes.request.call(body: body), options.output, lines)
         }
     }
 
@@ -73,10 +80,7 @@ struct PolicyCommand: ParsableCommand {
         @Argument(help: "The policy's id.") var id: String
         @OptionGroup var options: InsuranceOptions
 
-        func run() async throws {
-            let target = try InsuranceOptions.path("policies", id, "/issue")
-            try await options.send(InsuranceOptions.post(target)) { lines($0) }
-        }
+        func run() async throws { try await step(InsuranceRoutes.issue, id, options) }
     }
 
     struct Sign: AsyncParsableCommand {
@@ -89,18 +93,16 @@ struct PolicyCommand: ParsableCommand {
         @OptionGroup var options: InsuranceOptions
 
         func run() async throws {
-            let request = ClientRequest(.get, try InsuranceOptions.path("policies", id))
-            let channel = channel.channel
-            let signed = try await options.server.withClient { client, wallet in
-                let body = try await client.send(request).body
-                let policy = try JSONDocument(parsing: body).root
-                guard policy["signedByPatient"]?.bool != true else { return body }
-                _ = try await client.submit(
-                    Hex.decode(policy.columns("signCommand")) ?? [],
-                    to: Contracts.Name.claims.rawValue, wallet, channel: channel)
-                return try await client.send(request).body
+            let call = try InsuranceRoutes.policy.call(InsuranceOptions.id(id))
+            try await options.server.withClient { client, wallet in
+                let policy = try await client.answer(to: call)
+                if !policy.signedByPatient {
+                    _ = try await client.submit(
+                        Hex.decode(policy.signCommand) ?? [], to: Contracts.Name.claims.rawValue,
+                        wallet, channel: channel.channel)
+                }
+                try await client.show(call, options.output, lines)
             }
-            try options.show(signed, lines)
         }
     }
 
@@ -111,10 +113,7 @@ struct PolicyCommand: ParsableCommand {
         @Argument(help: "The policy's id.") var id: String
         @OptionGroup var options: InsuranceOptions
 
-        func run() async throws {
-            let target = try InsuranceOptions.path("policies", id, "/end")
-            try await options.send(InsuranceOptions.post(target)) { lines($0) }
-        }
+        func run() async throws { try await step(InsuranceRoutes.end, id, options) }
     }
 
     struct List: AsyncParsableCommand {
@@ -126,12 +125,15 @@ struct PolicyCommand: ParsableCommand {
         @OptionGroup var options: InsuranceOptions
 
         func run() async throws {
-            let query = InsuranceOptions.query(["patient": patient, "count": "\(count)"])
-            try await options.server.list(
-                "policies", at: "/api/v1/policies" + query, options.output, nothing: "no policies"
-            ) {
-                $0.columns(
-                    "id", "status", "patient", "reference", "insurer", "plan", "start", "end")
+            let call = try InsuranceRoutes.policies.call(query: [
+                "patient": patient, "count": "\(count)",
+            ])
+            try await options.server.show(call, options.output, nothing: "no policies") { list in
+                list.policies.map {
+                    columns(
+                        $0.id, $0.status.rawValue, $0.patient, $0.reference, $0.insurer, $0.plan,
+                        $0.start, $0.end)
+                }
             }
         }
     }
@@ -144,8 +146,8 @@ struct PolicyCommand: ParsableCommand {
         @OptionGroup var options: InsuranceOptions
 
         func run() async throws {
-            let request = ClientRequest(.get, try InsuranceOptions.path("policies", id))
-            try await options.send(request) { lines($0) }
+            let call = try InsuranceRoutes.policy.call(InsuranceOptions.id(id))
+            try await options.server.show(call, options.output, lines)
         }
     }
 
@@ -163,7 +165,7 @@ struct PolicyCommand: ParsableCommand {
         @OptionGroup var options: InsuranceOptions
 
         func run() async throws {
-            try await options.send(try request()) { response in
+            try await options.server.show(.untyped(request()), options.output) { response in
                 let items = response.items("insurance").flatMap { $0.items("item") }
                 return [response.columns("disposition")]
                     + items.flatMap {
@@ -173,7 +175,7 @@ struct PolicyCommand: ParsableCommand {
         }
 
         private static func line(_ benefit: JSONView) -> String {
-            let kind = benefit["type"]?.items("coding").first?.columns("code") ?? ""
+            let kind = benefit["type"]?.code ?? ""
             let amounts = ["usedMoney", "allowedMoney"].compactMap { benefit[$0]?.columns("value") }
             return "  \(kind): " + amounts.joined(separator: " used of ")
         }
@@ -183,14 +185,12 @@ struct PolicyCommand: ParsableCommand {
             guard subject.hasPrefix("Patient/") else {
                 return try InsuranceOptions.operation(type, file: subject, insurer: insurer)
             }
-            let items = code.map {
-                JSONObject(["productOrService": JSONObject(["coding": [JSONObject(["code": $0])]])])
-            }
+            let items = code.map(JSONObject.item(code:))
             let body = JSONObject([
                 "resourceType": type, "patient": JSONObject.reference(subject),
                 "insurer": JSONObject(["display": insurer]), "servicedDate": date, "item": items,
             ])
-            return InsuranceOptions.post("/fhir/\(type)/$submit", body.bytes)
+            return .json(.post, "/fhir/\(type)/$submit", body.bytes)
         }
     }
 
@@ -203,8 +203,9 @@ struct PolicyCommand: ParsableCommand {
         @OptionGroup var options: InsuranceOptions
 
         func run() async throws {
-            let target = "/api/v1/insurance-plans" + InsuranceOptions.query(["insurer": insurer])
-            try await options.send(ClientRequest(.get, target)) { answer in
+            let target = InsuranceRoutes.plansPath + RequestTarget.query(["insurer": insurer])
+            try await options.server.show(.untyped(ClientRequest(.get, target)), options.output) {
+                answer in
                 answer.items("plans").flatMap { plan in
                     [plan.columns("id", "name")]
                         + ((try? InsurancePlan(plan))?.terms.map { "  " + $0 } ?? [])
@@ -223,7 +224,8 @@ struct PolicyCommand: ParsableCommand {
         func run() async throws {
             let plan = try FileWriting.read(file, bytesMax: InsurancePlan.bytesMax)
             try InsuranceOptions.requireJSON(plan, of: file)
-            try await options.send(InsuranceOptions.post("/api/v1/insurance-plans", plan)) {
+            let request = ClientRequest.json(.post, InsuranceRoutes.plansPath, plan)
+            try await options.server.show(.untyped(request), options.output) {
                 ["saved plan " + $0.columns("id")]
             }
         }
@@ -236,9 +238,10 @@ struct PolicyCommand: ParsableCommand {
         @OptionGroup var options: InsuranceOptions
 
         func run() async throws {
-            try await options.server.list(
-                "insurers", at: "/api/v1/insurers", options.output, nothing: "no insurers"
-            ) { $0.columns("id", "name") }
+            let call = try InsuranceRoutes.insurers.call()
+            try await options.server.show(call, options.output, nothing: "no insurers") {
+                $0.insurers.map { columns($0.id, $0.name) }
+            }
         }
     }
 }

@@ -76,7 +76,7 @@ struct CaseChange {
             guard entry.holder.isEmpty else { throw Refusal(.alreadyStamped) }
             entry.holder = person.bytes.field
         case .end:
-            if (try? requireOfficer(state)) == nil {
+            do { try requireOfficer(state) } catch is Refusal {
                 try require(Role.recordAuthors + [.patient, .guardian], at: entry.member, state)
             }
             entry.endedMs = context.timeMs

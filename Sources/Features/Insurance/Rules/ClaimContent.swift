@@ -1,5 +1,4 @@
 package import FHIR
-import FHIRAPI
 
 /// One item of a claim. Amounts are in the minor unit of the claim's currency.
 package struct ClaimLine: Sendable {
@@ -79,7 +78,7 @@ package struct ClaimContent: Sendable {
         let focal = Self.focalInsurance(of: claim)
         let order = claim.items("insurance").compactMap { Self.integer($0["sequence"]) }
         isSecondary = order.contains { $0 < Self.integer(focal?["sequence"]) ?? 0 }
-        preAuthRefs = focal?.items("preAuthRef").compactMap(\.string) ?? []
+        preAuthRefs = focal?.strings("preAuthRef") ?? []
         let stated = try Self.minor(claim["total"], "Claim.total", currency)
         (total, isRounded) = (stated?.value, stated?.isExact == false)
         var sequences: Set<Int> = []
@@ -138,11 +137,9 @@ package struct ClaimContent: Sendable {
         }
         let order = Self.prescribed(in: claim)
         let dispenses = claim.items("supportingInfo").compactMap { info -> (Int?, String)? in
-            let text = info["valueReference"]?["reference"]?.string ?? ""
-            guard case .relative("MedicationDispense", let id, _) = ReferenceTarget(text) else {
-                return nil
+            info.reference("valueReference")?.id(ofType: "MedicationDispense").map {
+                (Self.integer(info["sequence"]), $0)
             }
-            return (Self.integer(info["sequence"]), id)
         }
         var repeats: [String: Int] = [:]
         for (index, line) in lines.enumerated() where line.billed > 0 {
@@ -169,7 +166,7 @@ package struct ClaimContent: Sendable {
 
     /// The drug of the claim's prescription, else the prescription's id.
     private static func prescribed(in claim: JSONView) -> String? {
-        let drug = claim.items("extension").first { $0["url"]?.string == drugExtension }
+        let drug = claim.extensions(drugExtension).first
         if let code = ServiceCode.all(in: drug?["valueCodeableConcept"]).first { return code.code }
         let name = claim["prescription"].flatMap { $0["reference"] ?? $0["identifier"]?["value"] }
         return name?.string?.split { $0 == "/" || $0 == ":" }.prefix { $0 != "_history" }.last

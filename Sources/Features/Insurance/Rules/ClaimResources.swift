@@ -1,5 +1,4 @@
 package import FHIR
-import FHIRAPI
 
 /// Writes an adjudication as FHIR R4 resources.
 package struct ClaimResources {
@@ -91,13 +90,13 @@ package struct ClaimResources {
         }
         let isPayable = result.use == .claim && result.benefit > 0 && !isCancelled
         let payment = JSONObject([
-            "type": Self.coded(Self.hl7 + "ex-paymenttype", "complete"), "date": paidDay,
+            "type": JSONObject.concept(Self.hl7 + "ex-paymenttype", "complete"), "date": paidDay,
             "amount": result.money(result.benefit),
             "identifier": JSONObject(["value": paymentReference]),
         ])
         return JSONObject([
             "resourceType": type, "id": id, "status": isCancelled ? "cancelled" : "active",
-            "type": claim["type"] ?? Self.coded(Self.hl7 + "claim-type", "professional"),
+            "type": claim["type"] ?? JSONObject.concept(Self.hl7 + "claim-type", "professional"),
             "use": result.use.rawValue, "patient": patient, "created": created, "insurer": insurer,
             "outcome": result.status == .pending ? "queued" : "complete",
             "disposition": result.summary,
@@ -131,26 +130,25 @@ package struct ClaimResources {
 
     static let hl7 = "http://terminology.hl7.org/CodeSystem/"
 
-    static func coded(_ system: String, _ code: String, text: String? = nil) -> JSONObject {
-        JSONObject(["coding": [JSONObject(["system": system, "code": code])], "text": text])
-    }
-
     private static func category(_ code: String) -> JSONObject {
         let isStandard = ["submitted", "eligible", "deductible", "copay", "benefit"].contains(code)
-        return coded(isStandard ? hl7 + "adjudication" : "urn:cairn:adjudication", code)
+        return .concept(isStandard ? hl7 + "adjudication" : "urn:cairn:adjudication", code)
     }
 
     private static func decision(_ status: Adjudication.Status) -> JSONObject {
         JSONObject([
             "category": category("decision"),
-            "reason": coded("urn:cairn:claim-decision", status.rawValue),
+            "reason": JSONObject.concept("urn:cairn:claim-decision", status.rawValue),
         ])
     }
 
     private static func entry(_ reason: AdjudicationReason) -> JSONObject {
         JSONObject([
             "category": category(reason.isIndicator ? "indicator" : "reason"),
-            "reason": coded(AdjudicationReason.system, reason.rawValue, text: reason.words),
+            "reason": JSONObject([
+                "coding": [JSONObject.coding(AdjudicationReason.system, reason.rawValue)],
+                "text": reason.words,
+            ]),
         ])
     }
 }

@@ -1,11 +1,11 @@
+import CivilTime
 import FHIR
-import FHIRAPI
 
 /// Signs that an officer should look at a claim. None of them changes an amount.
 struct FraudIndicators {
     /// A visit's or a dispense's time is widened by this, since the claim may count days in another
     /// time zone.
-    private static let toleranceMs: Int64 = 86_400_000
+    private static let toleranceMs = Duration.days(1).signedMs
 
     private typealias Period = (startMs: Int64, endMs: Int64)
 
@@ -21,17 +21,17 @@ struct FraudIndicators {
     init(plan: InsurancePlan, claim: ClaimContent, facts: ClaimFacts) {
         (self.plan, self.claim, self.facts) = (plan, claim, facts)
         func cited(_ types: String...) -> [JSONView] {
-            facts.citedRecords.filter { types.contains($0["resourceType"]?.string ?? "") }
+            facts.citedRecords.filter { types.contains($0.resourceType ?? "") }
         }
         deathDay = ServiceDay.last(
             of: facts.deathDay ?? cited("Patient").first?["deceasedDateTime"]?.string)
         visits = cited("Encounter").filter {
             !["planned", "cancelled", "entered-in-error"].contains($0["status"]?.string ?? "")
         }.map { visit in
-            let start = visit["period"]?["start"]?.string.flatMap(FHIRTime.range)
-            let end = visit["period"]?["end"]?.string.flatMap(FHIRTime.range)
+            let period = visit.period("period")
+            let start = period?.start.flatMap(FHIRTime.range)
             let isOver = visit["status"]?.isString("finished") == true
-            return (start?.lowMs ?? .min, (end ?? (isOver ? start : nil))?.highMs ?? .max)
+            return (start?.lowMs ?? .min, period?.endMs ?? (isOver ? start?.highMs : nil) ?? .max)
         }
         supplies = cited("MedicationDispense", "MedicationAdministration").filter {
             $0["status"]?.isString("completed") == true
@@ -39,7 +39,7 @@ struct FraudIndicators {
             let time = supply["whenHandedOver"]?.string.flatMap(FHIRTime.range)
             return (
                 ServiceCode.all(in: supply["medicationCodeableConcept"]),
-                supply["quantity"]?["value"]?.numberText.flatMap { ExactDecimal($0) },
+                supply.quantity("quantity")?.digits.flatMap { ExactDecimal($0) },
                 (time?.lowMs ?? .min, time?.highMs ?? .max)
             )
         }

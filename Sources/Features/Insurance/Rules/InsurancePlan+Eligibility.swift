@@ -1,5 +1,4 @@
 package import FHIR
-import FHIRAPI
 
 extension InsurancePlan {
     /// The answer to a CoverageEligibilityRequest: whether the policy is in force on the day asked
@@ -46,7 +45,7 @@ extension InsurancePlan {
         func benefit(_ type: String, _ allowed: Int64?, _ used: Int64) -> JSONObject? {
             guard let allowed else { return nil }
             return JSONObject([
-                "type": ClaimResources.coded(ClaimResources.hl7 + "benefit-type", type),
+                "type": JSONObject.concept(ClaimResources.hl7 + "benefit-type", type),
                 "allowedMoney": money(allowed), "usedMoney": money(used),
             ])
         }
@@ -55,9 +54,9 @@ extension InsurancePlan {
             benefit("benefit", annualLimit, used.paid),
         ]
         return JSONObject([
-            "category": ClaimResources.coded(ClaimResources.hl7 + "ex-benefitcategory", "30"),
+            "category": JSONObject.concept(ClaimResources.hl7 + "ex-benefitcategory", "30"),
             "name": name,
-            "term": ClaimResources.coded(ClaimResources.hl7 + "benefit-term", "annual"),
+            "term": JSONObject.concept(ClaimResources.hl7 + "benefit-term", "annual"),
             "benefit": benefits.compactMap { $0 },
         ])
     }

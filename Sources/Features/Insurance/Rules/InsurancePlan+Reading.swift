@@ -1,5 +1,4 @@
 package import FHIR
-import FHIRAPI
 
 extension InsurancePlan {
     /// Room for some thousand tariffs. A policy carries its plan.

@@ -1,5 +1,4 @@
 package import FHIR
-import FHIRAPI
 
 /// Why a claim, a plan or an amount cannot be read. It names the element, never a patient's data.
 package struct RuleError: Error, Equatable, CustomStringConvertible {
@@ -61,15 +60,10 @@ package struct Money: Sendable, Hashable, Codable, CustomStringConvertible, JSON
     /// "129.16 USD".
     package var description: String { "\(decimalText) \(currency)" }
 
-    package var isEmptyJSON: Bool { false }
-
     /// Writes a FHIR Money.
     package func write(to writer: inout JSONWriter) {
-        writer.beginObject()
-        writer.key("value")
-        writer.raw(decimalText.utf8)
-        writer.member("currency", currency)
-        writer.endObject()
+        JSONObject(["value": JSONValue.number(decimalText), "currency": currency]).write(
+            to: &writer)
     }
 
     /// Divides `total` in proportion to `weights`. The parts add up to it exactly, and none

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 
 /// A coding, normalised for comparison.
 struct ServiceCode: Sendable, Hashable {

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 
 /// The bill is the part of a Claim that the insurer keeps: parties, lines and amounts.
 ///
@@ -25,7 +24,7 @@ extension JSONView {
             let named = bare.references
             return try bill(
                 containing: items("contained").filter {
-                    let type = $0["resourceType"]?.string ?? ""
+                    let type = $0.resourceType ?? ""
                     return (type == "Coverage" || Self.directoryTypes.contains(type))
                         && named.contains("#" + ($0["id"]?.string ?? ""))
                 })
@@ -52,14 +51,14 @@ extension JSONView {
             default: Self.billElements.contains(name) ? value : nil
             }
         }
-        return try JSONDocument(parsing: object.bytes).root
+        return try object.parsed()
     }
 
     /// An entry of `supportingInfo` that cites a dispense, without any words about it.
     private var citedDispense: JSONObject? {
-        guard let text = self["valueReference"]?["reference"]?.string,
-            ReferenceTarget(text).typeName == "MedicationDispense"
-        else { return nil }
+        guard reference("valueReference")?.target?.typeName == "MedicationDispense" else {
+            return nil
+        }
         return changing { name, value in
             switch name {
             case "valueReference": value.only("reference")
@@ -75,7 +74,7 @@ extension JSONView {
 
     /// An object with its members in their order; `nil` leaves one out.
     func changing(_ change: (String, JSONView) -> (any JSONWritable)?) -> JSONObject {
-        var object = JSONObject([:])
+        var object = JSONObject()
         for (key, value) in members {
             if let name = key.string { object.add(name, change(name, value)) }
         }

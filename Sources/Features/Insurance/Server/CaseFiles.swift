@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import FoundationEssentials
 import LedgerCore
 import RecordStore
@@ -20,19 +19,16 @@ struct Insured: Codable, Sendable {
 
     /// - Parameter reference: the claim's `patient`.
     init(_ patient: JSONView?, reference: JSONView? = nil) {
-        let first = patient?.items("name").first
-        let parts = ((first?.items("given") ?? []) + (first?.items("family") ?? []))
-            .compactMap(\.string)
+        let first = patient?.names.first
+        let parts = (first?.given ?? []) + [first?.family].compactMap { $0 }
         name =
-            first?["text"]?.string
+            first?.text
             ?? (parts.isEmpty ? reference?["display"]?.string ?? "" : parts.joined(separator: " "))
         birthDate = patient?["birthDate"]?.string
         deathDate = patient?["deceasedDateTime"]?.string
-        let all = (patient?.items("identifier") ?? []) + (reference?.items("identifier") ?? [])
+        let all = (patient?.identifiers ?? []) + (reference?.identifiers ?? [])
         identifiers = all.prefix(Self.identifiersMax).compactMap { identifier in
-            guard let system = identifier["system"]?.string, let value = identifier["value"]?.string
-            else { return nil }
-            return "\(system)|\(value)"
+            identifier.system.flatMap { system in identifier.value.map { "\(system)|\($0)" } }
         }
     }
 

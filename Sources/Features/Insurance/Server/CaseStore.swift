@@ -1,15 +1,14 @@
 import Crypto
 import FHIR
-import FHIRAPI
 import FoundationEssentials
 import Identity
 import LedgerCore
+import struct LedgerCore.Digest
 import LedgerRuntime
 import NodeSupport
 import RecordStore
 import SearchIndex
 import Vault
-import struct LedgerCore.Digest
 
 /// A member's secret for tokens, derived ids and case files.
 struct InsuranceKey: Sendable {
@@ -39,6 +38,8 @@ extension Digest {
 struct CaseStore: Sendable {
     static let type = "InsuranceFile"
     private static let parameter = "cairn-insurance"
+    /// Search keys in one query.
+    private static let keysMax = 256
 
     let records: Records
 
@@ -79,6 +80,14 @@ struct CaseStore: Sendable {
         return try records.index.rows(query, in: .whole).map(\.row.fhirID)
     }
 
+    /// The same for any number of keys, in several queries.
+    func names(withAnyOf keys: [String]) throws -> Set<String> {
+        Set(
+            try stride(from: 0, to: keys.count, by: Self.keysMax).flatMap {
+                try names(withKeys: Array(keys[$0...].prefix(Self.keysMax)), atMost: .max)
+            })
+    }
+
     /// A version of a file, by default the newest; `nil` if there is none, or it was erased.
     func read<File: Decodable>(_ name: String, version: UInt32? = nil) async throws -> File? {
         guard var row = try row(name) else { return nil }
@@ -89,10 +98,10 @@ struct CaseStore: Sendable {
             row = earlier
         }
         guard let stored = try await records.open([row]).first else { return nil }
+        let cipherKey = try key.cipherKey
         guard let text = try JSONDocument(parsing: stored.content).root["data"]?.string,
             let box = try? AES.GCM.SealedBox(combined: Data(base64Encoded: text) ?? Data()),
-            let plain = try? AES.GCM.open(
-                box, using: try key.cipherKey, authenticating: Array(name.utf8))
+            let plain = try? AES.GCM.open(box, using: cipherKey, authenticating: Array(name.utf8))
         else {
             throw NodeError(
                 .damaged, "record \(row.record) is not an insurance file of this member",

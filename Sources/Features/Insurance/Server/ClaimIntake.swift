@@ -1,7 +1,6 @@
 import AccessAudit
 import AccessPolicy
 import FHIR
-import FHIRAPI
 import FHIRSearch
 import LedgerCore
 import NodeSupport
@@ -49,7 +48,7 @@ struct ClaimIntake {
     }
 
     private mutating func add(_ resource: JSONView, type: String) {
-        switch resource["resourceType"]?.string {
+        switch resource.resourceType {
         case type: wanted.append(resource)
         case "Parameters":
             for parameter in resource.items("parameter") {
@@ -100,13 +99,13 @@ struct ClaimIntake {
 
     /// What a reference points to: contained, in the Bundle, or stored and readable.
     mutating func follow(_ reference: JSONView?, in resource: JSONView) async throws -> JSONView? {
-        guard let text = reference?["reference"]?.string else { return nil }
-        if case .contained(let id) = ReferenceTarget(text) {
-            return resource.items("contained").first { $0["id"]?.string == id }
+        guard let reference = ReferenceView(reference), let text = reference.literal else {
+            return nil
         }
+        if case .contained = reference.target { return resource.contained(reference) }
         if let entry = entries[text] { return entry }
         guard let found = try reader.cited(try await local(text)) else { return nil }
-        return try JSONDocument(parsing: try await reader.opened(found.row).served()).root
+        return try await reader.opened(found.row).parsed()
     }
 
     /// The Coverage that a Claim or a CoverageEligibilityRequest asks about.
@@ -128,11 +127,12 @@ struct ClaimIntake {
         -> [String]
     {
         let target = try await follow(reference, in: resource)
-        let identifiers = [reference, target].flatMap { $0?.items("identifier") ?? [] }
-            .filter { $0["system"]?.string == InsurerView.system }.map { $0["value"] }
-        let names = identifiers + [target?["name"], reference?["display"]]
-        let last = reference?["reference"]?.string?.split { "/|".contains($0) }.last
-        return names.compactMap { $0?.string } + (last.map { [String($0)] } ?? [])
+        let ids = [reference, target].flatMap { $0?.identifiers ?? [] }.map {
+            $0.value(in: InsurerView.system)
+        }
+        let names = ids + [target?["name"]?.string, reference?["display"]?.string]
+        let last = ReferenceView(reference)?.literal?.split { "/|".contains($0) }.last
+        return names.compactMap { $0 } + (last.map { [String($0)] } ?? [])
     }
 
     /// This member's Patient for a Claim or request; `nil` if it names none by reference.
@@ -141,19 +141,19 @@ struct ClaimIntake {
     mutating func patient(of resource: JSONView, creating request: WriteRequest?) async throws
         -> String?
     {
-        guard let text = resource["patient"]?["reference"]?.string else {
-            return try identified(by: resource["patient"]?.items("identifier") ?? [])
+        guard let text = resource.reference("patient")?.literal else {
+            return try identified(by: resource["patient"]?.identifiers ?? [])
         }
         if text.hasPrefix("#") {
             let contained = try await follow(resource["patient"], in: resource)
-            return try identified(by: contained?.items("identifier") ?? [])
+            return try identified(by: contained?.identifiers ?? [])
         }
         guard let entry = entries[text] else { return try await local(text) }
         if let known = resolved[text] { return known }
-        var found = try identified(by: entry.items("identifier"))
+        var found = try identified(by: entry.identifiers)
         // An id alone may be another system's.
         if found == nil, let same = try reader.cited(entry.typeAndID) {
-            let stored = try JSONDocument(parsing: try await reader.opened(same.row).served()).root
+            let stored = try await reader.opened(same.row).parsed()
             let isSame = ["name", "birthDate"].allSatisfy {
                 stored[$0]?.compact == entry[$0]?.compact
             }
@@ -182,10 +182,9 @@ struct ClaimIntake {
     }
 
     /// The one Patient in use here that has one of these identifiers.
-    private func identified(by identifiers: [JSONView]) throws -> String? {
+    private func identified(by identifiers: [IdentifierView]) throws -> String? {
         for identifier in identifiers.prefix(Self.resourcesMax) {
-            guard let system = identifier["system"]?.string, let value = identifier["value"]?.string
-            else { continue }
+            guard let system = identifier.system, let value = identifier.value else { continue }
             let clause = IndexClause.token(
                 parameter: "identifier", anyOf: [.exact(system: system, code: value)])
             let query = IndexQuery(
@@ -205,12 +204,12 @@ struct ClaimIntake {
         -> JSONObject
     {
         var targets: [String: String] = [:]
-        if let text = claim["patient"]?["reference"]?.string { targets[text] = patient }
+        if let text = claim.reference("patient")?.literal { targets[text] = patient }
         let subject = try reader.cited(patient)?.data.subject
         var attached: [(id: String, resource: JSONView)] = []
         for text in claim.references where targets[text] == nil {
             guard let entry = entries[text],
-                !["Claim", "Patient"].contains(entry["resourceType"]?.string)
+                !["Claim", "Patient"].contains(entry.resourceType)
             else { continue }
             guard !isAnotherPatients(entry, claim, patient) else { throw Self.misfiled(text) }
             if let same = try reader.cited(entry.typeAndID), subject != nil,
@@ -270,13 +269,13 @@ struct ClaimIntake {
     private func isAnotherPatients(_ entry: JSONView, _ claim: JSONView, _ patient: String?) -> Bool
     {
         let about = entry["subject"] ?? entry["patient"] ?? entry["beneficiary"]
-        guard let own = claim["patient"]?["reference"]?.string,
+        guard let own = claim.reference("patient")?.literal,
             let other = about?["reference"]?.string, other != own, other != patient
         else { return false }
         guard let named = entries[other] else {
             return ReferenceTarget(other).typeName == "Patient"
         }
-        return named["resourceType"]?.string == "Patient" && named.typeAndID ?? other != own
+        return named.resourceType == "Patient" && named.typeAndID ?? other != own
             && named.compact != entries[own]?.compact
     }
 
@@ -293,7 +292,7 @@ struct ClaimIntake {
     ) async throws -> JSONObject {
         var targets = targets
         let keepsContained =
-            !dropping.contains("contained") || resource["resourceType"]?.string == "Claim"
+            !dropping.contains("contained") || resource.resourceType == "Claim"
         for text in resource.references where targets[text] == nil && entries[text] == nil {
             switch ReferenceTarget(text) {
             case .conditional, .urn: targets[text] = try await local(text)
@@ -301,7 +300,7 @@ struct ClaimIntake {
             default: targets[text] = base?.resource(text) ?? text
             }
         }
-        var object = JSONObject([:])
+        var object = JSONObject()
         for (key, value) in resource.members {
             guard let name = key.string, !dropping.contains(name) else { continue }
             object.add(name, Rewritten(value: value, targets: targets))
@@ -325,8 +324,6 @@ extension InsurerView {
 
     /// A logical reference.
     var reference: JSONObject {
-        JSONObject([
-            "identifier": JSONObject(["system": Self.system, "value": "\(id)"]), "display": name,
-        ])
+        JSONObject(["identifier": JSONObject.identifier(Self.system, "\(id)"), "display": name])
     }
 }

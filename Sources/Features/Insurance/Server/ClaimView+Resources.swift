@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 
 extension ClaimView {
     /// Writes the decision as FHIR resources.
@@ -7,14 +6,13 @@ extension ClaimView {
         let claim = try resource
         var resources = ClaimResources(
             claim: claim, created: Instant.format(Int64(clamping: decision?.atMs ?? submittedMs)),
-            patient: patientReference(claim), insurer: claim["insurer"] ?? JSONObject([:]),
+            patient: patientReference(claim), insurer: claim["insurer"] ?? JSONObject(),
             request: JSONObject.reference("Claim/\(id)"))
         resources.id = id
         resources.isCancelled = status == .cancelled
         resources.coverage = policy.map {
             JSONObject([
-                "identifier": JSONObject(["system": PolicyView.system, "value": $0]),
-                "display": planName,
+                "identifier": JSONObject.identifier(PolicyView.system, $0), "display": planName,
             ])
         }
         if adjudication?.use == .preauthorization, [.approved, .partial].contains(status) {
@@ -47,12 +45,11 @@ extension ClaimView {
     /// The answer to `$submit`. The stored response does not say what was withheld, since others
     /// read it.
     func claimResponse() throws -> JSONObject {
-        let response = try plainResponse()
+        var response = try plainResponse()
         guard let withheldWords else { return response }
-        return try JSONDocument(parsing: response.bytes).root.changing { name, value in
-            guard name == "disposition" else { return value }
-            return (isHeld ? "" : (value.string ?? "") + " ") + withheldWords
-        }
+        let before = isHeld ? "" : (response["disposition"]?.string ?? "") + " "
+        response["disposition"] = .string(before + withheldWords)
+        return response
     }
 
     private func plainResponse() throws -> JSONObject {

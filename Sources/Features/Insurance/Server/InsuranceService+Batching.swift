@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import FoundationEssentials
 import LedgerCore
@@ -103,7 +104,7 @@ extension InsuranceService {
         -> ShareExchange.Progress
     {
         _ = await records.committer.engine.heads.wait(
-            above: max(1, shares.height) - 1, atMostMs: Int(Self.lagMax / .milliseconds(1)))
+            above: max(1, shares.height) - 1, atMostMs: Self.lagMax.wholeMilliseconds)
         return try exchange.progress(of: shares.ids.compactMap { Digest(hex: $0) }, from: provider)
     }
 

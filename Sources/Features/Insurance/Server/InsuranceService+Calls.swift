@@ -1,6 +1,6 @@
-import InsuranceContract
 import FeatureKit
 import FoundationEssentials
+import InsuranceContract
 import LedgerCore
 import LedgerRuntime
 import MemberCalls
@@ -80,9 +80,8 @@ extension InsuranceService: MemberCallHandler {
 
     /// Without its opening, a proof has only what the insurer's own ledger has.
     private func proof(_ asked: InsuranceCall.Proof, for asker: Identifier) async throws -> Data {
-        let (_, entry) = try entry(asked.claim, isPolicy: false)
-        guard isOwn(entry.member), Identifier(entry.insurer) == asker,
-            let record = Identifier(hex: asked.record), try state.isOwn(record, member),
+        _ = try claim(asked.claim, sentTo: asker)
+        guard let record = Identifier(hex: asked.record), try state.isOwn(record, member),
             let proofs = proofs.withLock({ $0 })
         else { throw Self.missing(isPolicy: false) }
         return Data(try await proofs.proof(of: record, version: asked.version, opening: false))

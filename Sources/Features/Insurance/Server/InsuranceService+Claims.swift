@@ -1,10 +1,10 @@
 import AccessAudit
 import AccessPolicy
-import InsuranceContract
 import Contracts
 import FHIR
 import FoundationEssentials
 import Identity
+import InsuranceContract
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -85,7 +85,8 @@ extension InsuranceService {
             let claim = try await submitted(entry)
             var report: ClaimReport? = try await store.read(id.fileName(isInsurers: false))
             if fetches, report?.revision != entry.revision, entry.status != .submitted {
-                report = (try? await catchUp(claim: id)) ?? report
+                // The worker tries again, and reports what fails.
+                do { report = try await catchUp(claim: id) } catch { putOff(id) }
                 entry = try await self.entry(id)
             }
             found = try view(id, entry, claim: Data(claim.content), outcome: report?.outcome)
@@ -126,7 +127,7 @@ extension InsuranceService {
         let type = isPolicy ? "Coverage" : "Claim"
         return try subjects.flatMap { try records.index.records(ofSubject: $0, type: type) }
             .compactMap { row -> (id: Identifier, entry: WireInsuranceEntry)? in
-                guard let (id, entry) = try? entry(row.fhirID, isPolicy: isPolicy),
+                guard let (id, entry) = try find(row.fhirID, isPolicy: isPolicy),
                     Identifier(entry.record) == row.record
                 else { return nil }
                 return (id, entry)
@@ -165,7 +166,7 @@ extension InsuranceService {
         }
         // An insurer that cannot be reached hides no local claim.
         for (id, policy) in try ownPolicies(reader, about: subjects) {
-            let more = (try? await claims(on: id, policy, reader)) ?? []
+            let more = try await claims(on: id, policy, reader)
             let known = Set(views.map(\.id))
             views += more.filter {
                 !known.contains($0.id) && (status.isEmpty || status.contains($0.status))
@@ -208,7 +209,10 @@ extension InsuranceService {
     ) async throws -> [ClaimView] {
         guard let coverage = try source(of: policy, reader) else { return [] }
         let question = InsuranceCall.PolicyClaims(policy: "\(id)", claim: claim.map { "\($0)" })
-        let views: [ClaimView] = try await ask(policy.insurer, .claims, question)
+        let views: [ClaimView] =
+            if claim == nil {
+                try await askIfReachable(policy.insurer, .claims, question) ?? []
+            } else { try await ask(policy.insurer, .claims, question) }
         let decides = try await speaks(reader, for: coverage.data.subject)
         return views.map { view in
             var view = view
@@ -231,7 +235,7 @@ extension InsuranceService {
         for (id, entry) in all.prefix(Self.policyClaimsMax) {
             guard let file = try await file(id, entry) else { continue }
             var view = try view(id, entry, file)
-            view.claim = Data(try view.resource.replacing(["contained": nil]))
+            view.claim = Data(try view.resource.setting(["contained": nil]).bytes)
             view.adjudication = view.adjudication?.withoutIndicators
             view.actions = patientActions(entry)
             views.append(view)

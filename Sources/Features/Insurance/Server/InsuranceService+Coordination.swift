@@ -60,10 +60,7 @@ extension InsuranceService {
 
     /// At the provider: the same for a claim's insurer, as of now.
     func grants(_ text: String, for asker: Identifier) async throws -> InsuranceCall.Grants {
-        let (id, entry) = try entry(text, isPolicy: false)
-        guard isOwn(entry.member), Identifier(entry.insurer) == asker else {
-            throw Self.missing(isPolicy: false)
-        }
+        let (id, entry) = try claim(text, sentTo: asker)
         let stored = try await submitted(entry)
         let content = try ClaimContent(try JSONDocument(parsing: stored.content).root)
         let tokens = try await billing(stored, entry, try reader(for: entry)).tokens

@@ -2,7 +2,6 @@ import AccessAudit
 import AccessPolicy
 import Contracts
 import FHIR
-import FHIRAPI
 import FoundationEssentials
 import Identity
 import InsuranceContract
@@ -52,7 +51,7 @@ extension InsuranceService {
         async throws -> Evidence
     {
         let sent = file.submission.evidence ?? Evidence()
-        let answer: Evidence? = try? await ask(entry.member, .evidence, "\(id)")
+        let answer: Evidence? = try await askIfReachable(entry.member, .evidence, "\(id)")
         var now = answer ?? Evidence()
         now.cited = now.cited.map { new in
             var citation = new

@@ -1,11 +1,10 @@
 import AccessAudit
 import AccessPolicy
-import InsuranceContract
 import Contracts
 import FHIR
-import FHIRAPI
 import FoundationEssentials
 import Identity
+import InsuranceContract
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -46,10 +45,11 @@ extension InsuranceService {
         guard entry.status == .submitted else { return try await report(id, entry) }
         guard Identifier(hex: submission.claim.record) == Identifier(entry.record),
             submission.claim.version == entry.version,
-            submission.claim.secret.isEmpty || opens(submission.claim, of: provider)
+            try submission.claim.secret.isEmpty || opens(submission.claim, of: provider)
         else { throw NodeError(.unprocessable, "the claim does not match its commitment") }
         let file = ClaimFile(
-            submission: submission, verified: submission.cited.map { opens($0, of: provider) })
+            submission: submission,
+            verified: try submission.cited.map { try opens($0, of: provider) })
         let shared: [JSONView]
         do {
             shared = try await resources(evidence, of: entry, bill: submission.claim)
@@ -66,12 +66,12 @@ extension InsuranceService {
     }
 
     /// Whether the ledger has this content as a version that the provider wrote.
-    private func opens(_ opening: Opening, of provider: Identifier) -> Bool {
+    private func opens(_ opening: Opening, of provider: Identifier) throws -> Bool {
         guard let record = Identifier(hex: opening.record),
             let secret = Digest(hex: opening.secret),
             let id = Digest(hex: opening.transaction),
-            let entry = try? state.record(record), Identifier(entry.custodian) == provider,
-            let write = try? writes(in: id).first(where: {
+            let entry = try state.record(record), Identifier(entry.custodian) == provider,
+            let write = try writes(in: id).first(where: {
                 $0.record == record && $0.previous &+ 1 == opening.version
             })
         else { return false }
@@ -82,9 +82,14 @@ extension InsuranceService {
     /// What an accepted transaction wrote.
     private func writes(in id: Digest) throws -> [RecordsCommand.Write] {
         if let last = lastImport.withLock({ $0 }), last.id == id { return last.writes }
-        guard let intent = try records.reader.accepted(id)?.transaction.intent,
-            intent.contract == Contracts.Name.records.rawValue
-        else { return [] }
+        let intent: Intent?
+        do { intent = try records.reader.accepted(id)?.transaction.intent } catch let error
+            as NodeError where error.code == .gone
+        {
+            // It lies before the snapshot that this node began with.
+            return []
+        }
+        guard let intent, intent.contract == Contracts.Name.records.rawValue else { return [] }
         let writes = try RecordsCommand.writes(intent.command)
         if writes.count >= Self.importWritesMin { lastImport.withLock { $0 = (id, writes) } }
         return writes

@@ -2,7 +2,6 @@ import AccessAudit
 import AccessPolicy
 import Contracts
 import FHIR
-import FHIRAPI
 import FoundationEssentials
 import Identity
 import InsuranceContract
@@ -45,7 +44,7 @@ extension InsuranceService {
             }
             return try reader.referenced(type: type, id: id)
         }
-        let subject = try find(claim["patient"]?["reference"]?.string)?.data.subject
+        let subject = try find(claim.reference("patient")?.literal)?.data.subject
         let texts = claim.members.filter { !$0.key.isString("contained") }
             .flatMap(\.value.references)
         var all = [Cited]()
@@ -139,7 +138,7 @@ extension InsuranceService {
     ) -> Choice<Sensitivity> {
         // A privacy officer has labelled the Claim since.
         guard record.data.judgedIn <= stored.row.version else { return record.data.sensitivity }
-        let order = claim["prescription"]?["reference"]?.string
+        let order = claim.reference("prescription")?.literal
         let contained = claim.items("contained").filter { "#" + ($0["id"]?.string ?? "") == order }
         let codes = ([bill] + contained).flatMap {
             SensitivityLabel(of: $0, by: records.sensitivity).codes
@@ -207,10 +206,8 @@ extension InsuranceService {
     /// Answers the insurer whose officer looks at a claim: the patient may have consented since it
     /// was sent.
     func evidence(_ text: String, for asker: Identifier) async throws -> Evidence {
-        let (id, entry) = try entry(text, isPolicy: false)
-        guard isOwn(entry.member), Identifier(entry.insurer) == asker, try !isErased(entry) else {
-            throw Self.missing(isPolicy: false)
-        }
+        let (id, entry) = try claim(text, sentTo: asker)
+        guard try !isErased(entry) else { throw Self.missing(isPolicy: false) }
         guard ![.submitted, .cancelled].contains(entry.status) else { return Evidence() }
         let (stored, reader) = (try await submitted(entry), try reader(for: entry))
         let report: ClaimReport? = try await store.read(id.fileName(isInsurers: false))

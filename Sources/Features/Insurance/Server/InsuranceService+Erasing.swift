@@ -15,8 +15,6 @@ import Synchronization
 extension InsuranceService {
     /// The search key of every file that has sources.
     private static let dependentKey = "dependent"
-    /// Search keys in one query.
-    private static let keysMax = 256
 
     /// The ids of other members' records through which a claim knows a patient who has no Patient
     /// here, as at a pharmacy: the policy's Coverage, and the Patient of a cited dispense.
@@ -34,7 +32,7 @@ extension InsuranceService {
         }
         let patients =
             subjects
-            .compactMap { $0?["reference"]?.string?.split(separator: "/").last }
+            .compactMap { ReferenceView($0)?.literal?.split(separator: "/").last }
             .compactMap { Identifier(hex: String($0)) }
         var intake = ClaimIntake(reader)
         let policy = try policyNumber(in: claim, coverage: try await intake.coverage(of: claim))
@@ -66,17 +64,28 @@ extension InsuranceService {
             else { return }
             gone += erasure.records.compactMap { Identifier($0) }.map { "\($0)" }
         }
-        var names = Set<String>()
-        for start in stride(from: 0, to: gone.count, by: Self.keysMax) {
-            let keys = Array(gone[start...].prefix(Self.keysMax))
-            names.formUnion(try store.names(withKeys: keys, atMost: .max))
-        }
         var claims = [WireInsuranceOrphan]()
-        for name in names { if let claim = try await orphan(name) { claims.append(claim) } }
-        for start in stride(from: 0, to: claims.count, by: ClaimsContract.erasedMax) {
+        for name in try store.names(withAnyOf: gone) {
+            if let claim = try await orphan(name) { claims.append(claim) }
+        }
+        try await erase(claims) { $0.erase.claims = $1 }
+    }
+
+    /// Submits erasures in as many commands as the contract's limit requires.
+    func erase<Item>(_ items: [Item], _ fill: (inout WireInsuranceCommand, [Item]) -> Void)
+        async throws
+    {
+        for start in stride(from: 0, to: items.count, by: ClaimsContract.erasedMax) {
             var command = WireInsuranceCommand()
-            command.erase.claims = Array(claims[start...].prefix(ClaimsContract.erasedMax))
+            fill(&command, Array(items[start...].prefix(ClaimsContract.erasedMax)))
             try await services[Eraser.self].submit(.claims, Wire.encode(command))
+        }
+    }
+
+    /// The records of a claim's ClaimResponse and ExplanationOfBenefit.
+    func responses(to id: Identifier) throws -> [Identifier] {
+        try ["ClaimResponse", "ExplanationOfBenefit"].compactMap {
+            try records.index.current(type: $0, fhirID: "\(id)")?.record
         }
     }
 
@@ -86,9 +95,7 @@ extension InsuranceService {
             let report: ClaimReport = try await store.read(name),
             let source = try erased(among: report.sources ?? [])
         else { return nil }
-        let responses = try ["ClaimResponse", "ExplanationOfBenefit"]
-            .compactMap { try records.index.current(type: $0, fhirID: "\(id)")?.record }
-            .filter { try state.erasure(of: $0) == nil }
+        let responses = try responses(to: id).filter { try state.erasure(of: $0) == nil }
         guard try responses.allSatisfy(isErasable) else { return nil }
         var orphan = WireInsuranceOrphan()
         (orphan.id, orphan.source) = (id.bytes.field, source.bytes.field)
@@ -116,10 +123,6 @@ extension InsuranceService {
         }
         guard !files.isEmpty else { return }
         accounts.withLock { $0.accounts = [:] }
-        for start in stride(from: 0, to: files.count, by: ClaimsContract.erasedMax) {
-            var command = WireInsuranceCommand()
-            command.erase.files = Array(files[start...].prefix(ClaimsContract.erasedMax))
-            try await services[Eraser.self].submit(.claims, Wire.encode(command))
-        }
+        try await erase(files) { $0.erase.files = $1 }
     }
 }

@@ -2,7 +2,6 @@ import AccessAudit
 import AccessPolicy
 import Contracts
 import FHIR
-import FHIRAPI
 import FoundationEssentials
 import LedgerCore
 import NodeSupport
@@ -87,7 +86,7 @@ extension InsuranceService {
             patient = try JSONDocument(parsing: try await reader.opened(local.row).content).root
         }
         var insured = Insured(patient, reference: reference)
-        insured.policy = policyNumber(in: request, coverage: try await intake.coverage(of: request))
+        insured.policy = try policyNumber(in: request, coverage: await intake.coverage(of: request))
         insured.pseudonym = try pseudonym(
             local?.data.subject.map { "\($0)" } ?? "", at: insurer.id.bytes.field)
         let asked = JSONObject([
@@ -101,13 +100,13 @@ extension InsuranceService {
         let named = JSONObject([
             "identifier": request.items("identifier").first, "display": "Eligibility request",
         ])
-        return try readable { try answer.json }.replacing([
+        return try readable { try answer.json }.setting([
             "patient": JSONObject([
                 "reference": local?.row.reference,
                 "display": insured.name.isEmpty ? "The patient" : insured.name,
             ]),
             "insurer": insurer.reference, "request": named,
-        ])
+        ]).bytes
     }
 
     /// Refuses a request that the patient does not permit, and enters any other in her access log.
@@ -115,8 +114,7 @@ extension InsuranceService {
         async throws
     {
         let bill = JSONObject(["resourceType": "Claim", "item": items])
-        let label = SensitivityLabel(
-            of: try JSONDocument(parsing: bill.bytes).root, by: records.sensitivity)
+        let label = SensitivityLabel(of: try bill.parsed(), by: records.sensitivity)
         let (classes, party) = (
             Choice<Sensitivity>(names: Set(label.codes)), insurer.id.bytes.field
         )
@@ -143,12 +141,10 @@ extension InsuranceService {
         var facts = policy?.facts ?? ClaimFacts()
         if let policy { try await account("\(policy.id)").inform(&facts, besides: nil) }
         let coverage = JSONObject([
-            "identifier": policy.map {
-                JSONObject(["system": PolicyView.system, "value": "\($0.id)"])
-            },
+            "identifier": policy.map { JSONObject.identifier(PolicyView.system, "\($0.id)") },
             "display": policy?.plan.name ?? "No signed policy",
         ])
-        let none = JSONObject([:])
+        let none = JSONObject()
         let response = (policy?.plan ?? .standard).eligibilityResponse(
             to: request, facts: facts, isActive: policy != nil, created: created,
             references: (patient: none, insurer: none, request: none, coverage: coverage))

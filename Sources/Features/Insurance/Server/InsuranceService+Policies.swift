@@ -1,12 +1,11 @@
 import AccessAudit
 import AccessPolicy
-import InsuranceContract
 import Contracts
 import FHIR
-import FHIRAPI
 import FeatureKit
 import FoundationEssentials
 import Identity
+import InsuranceContract
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -130,7 +129,7 @@ extension InsuranceService {
             "http://terminology.hl7.org/CodeSystem/coverage-class", "plan")
         return JSONObject([
             "resourceType": "Coverage", "id": "\(id)",
-            "identifier": [JSONObject(["system": PolicyView.system, "value": "\(id)"])],
+            "identifier": [JSONObject.identifier(PolicyView.system, "\(id)")],
             "status": "draft", "subscriberId": "\(id)",
             "beneficiary": JSONObject.reference(patient),
             "period": JSONObject(["start": terms.start, "end": terms.end]),
@@ -154,7 +153,8 @@ extension InsuranceService {
         if coverage["status"]?.string != status {
             let period = JSONObject(["start": policy.terms.start, "end": policy.end])
             let isInOrder = policy.terms.start <= policy.end ?? policy.terms.start
-            let json = coverage.replacing(["status": status, "period": isInOrder ? period : nil])
+            let json = coverage.setting(["status": status, "period": isInOrder ? period : nil])
+                .bytes
             try await store.write(
                 [.init(type: row.type, id: row.fhirID, json: json, like: stored.sidecar)],
                 by: try reader(for: entry).request.caller)
@@ -209,7 +209,7 @@ extension InsuranceService {
             .compactMap { $0.split(separator: "-").last.map(String.init) }
         var found = [Policy]()
         for text in Set(matching + [kept, insured.policy].compactMap { $0 }) {
-            guard let (id, entry) = try? entry(text, isPolicy: true), entry.isSigned,
+            guard let (id, entry) = try find(text, isPolicy: true), entry.isSigned,
                 isOwn(entry.insurer), let policy = try await policy(id, entry, isInsurers: true)
             else { continue }
             if text == kept { return policy }

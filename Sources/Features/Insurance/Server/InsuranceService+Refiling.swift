@@ -39,11 +39,8 @@ extension InsuranceService {
             (file.id, file.record, file.isInsurers) = (id.bytes.field, record.bytes.field, true)
             files.append(file)
         }
-        for start in stride(from: 0, to: files.count, by: ClaimsContract.erasedMax) {
-            var command = WireInsuranceCommand()
-            command.person = access.identity.node.bytes.field
-            command.erase.files = Array(files[start...].prefix(ClaimsContract.erasedMax))
-            try await services[Eraser.self].submit(.claims, Wire.encode(command))
+        try await erase(files) {
+            ($0.person, $0.erase.files) = (access.identity.node.bytes.field, $1)
         }
         guard held == 0 else {
             throw NodeError(.conflict, "a legal hold keeps \(held) earlier insurance files")

@@ -9,8 +9,6 @@ import RecordStore
 
 /// What a provider and an insurer tell the custodian of an erasure.
 extension InsuranceService: RemainderSource {
-    /// Search keys in one query.
-    private static let batchKeys = 256
 
     func remainders(after erased: ErasedSet) async throws -> [Remainder] {
         let cases = try entries { Identifier($0.record).map(erased.records.contains) == true }
@@ -60,17 +58,10 @@ extension InsuranceService: RemainderSource {
     /// This member's Claims that know their patient only by one of some records, each with its
     /// responses.
     private func claims(knowing sources: Set<Identifier>) throws -> [[Identifier]] {
-        let keys = sources.map { "\($0)" }
-        let names = try stride(from: 0, to: keys.count, by: Self.batchKeys).flatMap {
-            try store.names(withKeys: Array(keys[$0...].prefix(Self.batchKeys)), atMost: .max)
-        }
-        return try Set(names).compactMap { name in
+        try store.names(withAnyOf: sources.map { "\($0)" }).compactMap { name in
             let (id, entry) = try entry(String(name.suffix(2 * Identifier.size)), isPolicy: false)
             guard let claim = Identifier(entry.record), try !isErased(entry) else { return nil }
-            return try [claim]
-                + ["ClaimResponse", "ExplanationOfBenefit"].compactMap {
-                    try records.index.current(type: $0, fhirID: "\(id)")?.record
-                }
+            return try [claim] + responses(to: id)
         }
     }
 

@@ -1,6 +1,5 @@
 import AccessPolicy
 import FHIR
-import FHIRAPI
 import FoundationEssentials
 import InsuranceContract
 import LedgerCore
@@ -84,13 +83,13 @@ extension InsuranceService {
     }
 
     /// The policy that a Claim or a request names, or its Coverage.
-    func policyNumber(in resource: JSONView, coverage: JSONView?) -> String? {
+    func policyNumber(in resource: JSONView, coverage: JSONView?) throws -> String? {
         let named = [
             ClaimContent.focalInsurance(of: resource)?["coverage"], coverage, resource["patient"],
         ]
-        let values = named.flatMap { $0?.items("identifier") ?? [] }.map { $0["value"] }
-        return ([coverage?["subscriberId"]] + values).compactMap { $0?.string }
-            .first { (try? entry($0, isPolicy: true)) != nil }
+        let values = named.flatMap { $0?.identifiers ?? [] }.map(\.value)
+        return try ([coverage?["subscriberId"]?.string] + values).compactMap { $0 }
+            .first { try find($0, isPolicy: true) != nil }
     }
 
     /// Whom a claim is for, and the tokens of its services by line.
@@ -101,14 +100,14 @@ extension InsuranceService {
         var intake = ClaimIntake(reader)
         let patient = try await intake.follow(claim["patient"], in: claim)
         var insured = Insured(patient, reference: claim["patient"])
-        insured.policy = policyNumber(in: claim, coverage: try await intake.coverage(of: claim))
+        insured.policy = try policyNumber(in: claim, coverage: await intake.coverage(of: claim))
         // A pharmacy may know its patient by the dispense alone.
         let subject =
             try stored.sidecar.patient
             ?? cited(by: claim, reader).compactMap(\.found?.data.subject).first
         let name =
             subject.map { "\($0)" } ?? insured.identifiers.min() ?? insured.policy
-            ?? claim["patient"]?["identifier"]?["value"]?.string
+            ?? claim.reference("patient")?.identifier?.value
             ?? "\(insured.name) \(insured.birthDate ?? "") \(claim["patient"]?.references ?? [])"
         insured.pseudonym = try pseudonym(name, at: entry.insurer)
         let (key, content) = (try store.key, try ClaimContent(claim))

@@ -1,11 +1,10 @@
 import AccessAudit
 import AccessPolicy
-import InsuranceContract
 import Contracts
 import FHIR
-import FHIRAPI
 import FoundationEssentials
 import Identity
+import InsuranceContract
 import LedgerCore
 import LedgerRuntime
 import NodeSupport

@@ -1,12 +1,11 @@
 import AccessAudit
 import AccessPolicy
-import InsuranceContract
 import Contracts
 import FHIR
-import FHIRAPI
 import FeatureKit
 import FoundationEssentials
 import Identity
+import InsuranceContract
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -80,7 +79,7 @@ extension InsuranceService {
 
     private static func validate(_ claim: JSONObject, number: Int) throws {
         let issues = ResourceValidator().validate(
-            try JSONDocument(parsing: claim.bytes).root, expectedType: "Claim")
+            try claim.parsed(), expectedType: "Claim")
         guard issues.contains(where: \.isError) else { return }
         throw NodeError(
             .unprocessable, "claim \(number) is not valid FHIR R4; none was submitted",
@@ -137,6 +136,7 @@ extension InsuranceService {
             throw Self.missing(isPolicy: false)
         }
         var report: ClaimReport?
+        // After a failure the worker tries again, and reports it.
         if waits { report = try? await update(id, claim, reader) }
         if report == nil { report = try await store.read(id.fileName(isInsurers: false)) }
         let newest = try await self.entry(id)
@@ -161,17 +161,15 @@ extension InsuranceService {
         async throws -> Identifier?
     {
         for related in claim.items("related") {
-            let codes = related["relationship"]?.items("coding").map { $0["code"]?.string }
-            guard codes?.contains("associated") != true else { continue }
+            guard !related.codes("relationship").contains("associated") else { continue }
             for row in try await claims(named: related, reader) {
-                guard let (id, entry) = try? entry(row.fhirID, isPolicy: false),
+                guard let (id, entry) = try find(row.fhirID, isPolicy: false),
                     Identifier(entry.record) == row.record, Identifier(entry.insurer) == insurer,
                     entry.status != .cancelled
                 else { continue }
                 let earlier = try JSONDocument(parsing: try await submitted(entry).content).root
                 guard earlier["use"]?.string == claim["use"]?.string,
-                    earlier["patient"]?["reference"]?.string
-                        == claim["patient"]?["reference"]?.string,
+                    earlier.reference("patient")?.literal == claim.reference("patient")?.literal,
                     try readable({
                         try ClaimContent(earlier).isSecondary == ClaimContent(claim).isSecondary
                     })
@@ -190,13 +188,15 @@ extension InsuranceService {
     private func claims(named related: JSONView, _ reader: RecordReader) async throws
         -> [VersionRow]
     {
-        if let found = try reader.cited(related["claim"]?["reference"]?.string) {
+        if let found = try reader.cited(related.reference("claim")?.literal) {
             return [found.row]
         }
-        guard let identifier = related["claim"]?["identifier"] ?? related["reference"],
-            let value = identifier["value"]?.string
+        guard
+            let identifier = IdentifierView(
+                related["claim"]?["identifier"] ?? related["reference"]),
+            let value = identifier.value
         else { return [] }
-        let text = (identifier["system"]?.string.map { $0 + "|" } ?? "") + value
+        let text = (identifier.system.map { $0 + "|" } ?? "") + value
         let search = try records.index.condition(type: "Claim", [("identifier", text)], base: nil)
         return try await reader.list(matching: search).map(\.row)
     }
@@ -254,7 +254,7 @@ extension InsuranceService {
         }
         if entry.status == .cancelled {
             try await disclosures.end(topic: claim.row.record, because: "claim-cancelled")
-            add("Claim", try view.resource.replacing(["status": "cancelled"]))
+            add("Claim", try view.resource.setting(["status": "cancelled"]).bytes)
         }
         try await store.write(writes, by: reader.request.caller)
         if try isErased(entry) || erased(among: sources) != nil { jobs.add(.erase) }

@@ -1,7 +1,6 @@
 import AccessPolicy
 import Contracts
 import FHIR
-import FHIRAPI
 import FoundationEssentials
 import InsuranceContract
 import LedgerCore
@@ -59,9 +58,8 @@ extension InsuranceService {
     }
 
     private func permitsBill(_ text: String, to asker: Identifier) async throws -> Bool {
-        let (_, entry) = try entry(text, isPolicy: false)
-        guard isOwn(entry.member), Identifier(entry.insurer) == asker,
-            let record = try Identifier(entry.record).flatMap(records.index.found(record:))
+        let (_, entry) = try self.claim(text, sentTo: asker)
+        guard let record = try Identifier(entry.record).flatMap(records.index.found(record:))
         else { throw Self.missing(isPolicy: false) }
         try disclosures.requireAllObjections()
         let stored = try await submitted(entry)

@@ -33,9 +33,8 @@ extension InsuranceService: BlockObserver {
             if intent.contract == Contracts.Name.basis.rawValue {
                 cases.formUnion(outbox.withLock { $0.held })
             }
-            guard intent.contract == Contracts.Name.claims.rawValue,
-                let command: WireInsuranceCommand = try? Contracts.command(intent.command)
-            else { continue }
+            guard intent.contract == Contracts.Name.claims.rawValue else { continue }
+            let command: WireInsuranceCommand = try Contracts.command(intent.command)
             if case .erase = command.command {
                 services[Eraser.self].carryOutSoon(outcome.transaction.id)
                 if !command.erase.claims.isEmpty { jobs.add(.erase) }

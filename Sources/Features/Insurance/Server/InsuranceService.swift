@@ -1,12 +1,13 @@
 import AccessAudit
 import AccessPolicy
-import InsuranceContract
+import CivilTime
 import Contracts
 import FHIR
 import FeatureKit
 import FoundationEssentials
 import HTTPKit
 import Identity
+import InsuranceContract
 import LedgerCore
 import LedgerRuntime
 import MemberCalls
@@ -61,7 +62,7 @@ final class InsuranceService: Sendable {
     var people: PeopleDirectory { PeopleDirectory(state: state) }
 
     static func day(_ ms: UInt64) -> String {
-        String(Instant.format(Int64(clamping: ms)).prefix(10))
+        FHIRTime.date(Int64(clamping: ms))
     }
 
     static func salt() -> String {
@@ -81,10 +82,29 @@ final class InsuranceService: Sendable {
     }
 
     /// A claim or policy by an id that a user or another member gave, with or without its type.
-    func entry(_ text: String, isPolicy: Bool) throws -> (Identifier, WireInsuranceEntry) {
+    func find(_ text: String, isPolicy: Bool) throws -> (Identifier, WireInsuranceEntry)? {
         guard let id = text.split(separator: "/").last.flatMap({ Identifier(hex: String($0)) }),
             let entry = try state.overlay.insurance(id), entry.isPolicy == isPolicy
-        else { throw Self.missing(isPolicy: isPolicy) }
+        else { return nil }
+        return (id, entry)
+    }
+
+    /// The same, which must exist.
+    func entry(_ text: String, isPolicy: Bool) throws -> (Identifier, WireInsuranceEntry) {
+        guard let found = try find(text, isPolicy: isPolicy) else {
+            throw Self.missing(isPolicy: isPolicy)
+        }
+        return found
+    }
+
+    /// A claim that this member has submitted to an insurer.
+    func claim(_ text: String, sentTo insurer: Identifier) throws -> (
+        Identifier, WireInsuranceEntry
+    ) {
+        let (id, entry) = try entry(text, isPolicy: false)
+        guard isOwn(entry.member), Identifier(entry.insurer) == insurer else {
+            throw Self.missing(isPolicy: false)
+        }
         return (id, entry)
     }
 
@@ -102,7 +122,7 @@ final class InsuranceService: Sendable {
             if let entry = try state.overlay.insurance(id), entry.revision >= revision {
                 return entry
             }
-            let left = Int((end - .now) / .milliseconds(1))
+            let left = (end - .now).wholeMilliseconds
             guard left > 0, await heads.wait(above: height, atMostMs: left) else {
                 throw NodeError(
                     .unavailable, "the node of \(try name(of: member)) is behind the ledger",
@@ -257,6 +277,17 @@ final class InsuranceService: Sendable {
         }
         let asked = LocalQuestion(body: try JSONEncoder().encode(question))
         return try JSONEncoder().encode(try await answer(call, asked, from: member)).decoded()
+    }
+
+    /// Asks a member; `nil` if it cannot be reached, or refuses. Damage at this node is thrown.
+    func askIfReachable<Answer: Codable>(
+        _ party: Data, _ call: InsuranceCall, _ question: some Encodable
+    ) async throws -> Answer? {
+        do { return try await ask(party, call, question) as Answer } catch let error as NodeError
+            where error.code != .damaged || !isOwn(party)
+        {
+            return nil
+        }
     }
 
     static func checked(_ text: String, _ what: String) throws -> String {

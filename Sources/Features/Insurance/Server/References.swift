@@ -1,13 +1,10 @@
 import FHIR
-import FHIRAPI
 import FHIRSearch
 
 /// A value whose references are replaced; one without a target becomes a logical reference.
 struct Rewritten: JSONWritable {
     let value: JSONView
     let targets: [String: String]?
-
-    var isEmptyJSON: Bool { false }
 
     func write(to writer: inout JSONWriter) {
         switch value.kind {
@@ -35,7 +32,7 @@ struct Rewritten: JSONWritable {
             let parts = (try? QueryString.pairs(query))?.first(where: { $0.name == "identifier" })?
                 .value.split(separator: "|").map(String.init), parts.count == 2
         {
-            identifier = JSONObject(["system": parts[0], "value": parts[1]])
+            identifier = .identifier(parts[0], parts[1])
         }
         writer.key("identifier")
         identifier.write(to: &writer)
@@ -61,27 +58,11 @@ extension JSONView {
     }
 
     var typeAndID: String? {
-        guard let type = self["resourceType"]?.string, let id = self["id"]?.string else {
-            return nil
-        }
-        return "\(type)/\(id)"
+        resourceType.flatMap { type in self["id"]?.string.map { "\(type)/\($0)" } }
     }
 
     /// Without white space.
     var compact: [UInt8] {
         JSONObject(["value": Rewritten(value: self, targets: nil)]).bytes
-    }
-
-    /// A copy of an object with other values for some members; `nil` removes one.
-    func replacing(_ changes: KeyValuePairs<String, (any JSONWritable)?>) -> [UInt8] {
-        var object = JSONObject([:])
-        for (key, value) in members {
-            guard let name = key.string, !changes.contains(where: { $0.key == name }) else {
-                continue
-            }
-            object.add(name, value)
-        }
-        object.add(contentsOf: JSONObject(changes))
-        return object.bytes
     }
 }

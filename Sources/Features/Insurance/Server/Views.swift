@@ -1,6 +1,6 @@
-import InsuranceContract
 import FHIR
 import FoundationEssentials
+import InsuranceContract
 import LedgerCore
 
 /// Where a claim stands.
@@ -179,8 +179,8 @@ struct PolicyView: Sendable {
     /// Of the identifier that is a policy's number.
     static let system = "urn:cairn:policy"
 
-    enum Status: String, Sendable { case requested, active, ended }
-    enum Action: String, Sendable, CaseIterable { case issue, sign, end }
+    enum Status: String, Codable, Sendable, CaseIterable { case requested, active, ended }
+    enum Action: String, Codable, Sendable, CaseIterable { case issue, sign, end }
 
     let id: String
     let status: Status

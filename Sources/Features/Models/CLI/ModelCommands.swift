@@ -1,8 +1,7 @@
 package import ArgumentParser
 import CLIKit
 import CairnClient
-import Cohorts
-import FoundationEssentials
+import NodeSupport
 import Studies
 
 extension ModelsFeature: StudyCommandProvider {
@@ -53,7 +52,8 @@ struct FitCommand: AsyncParsableCommand {
     var rounds: Int?
     @Option(help: "The study, if you have more than one.")
     var study: String?
-    @OptionGroup var options: ModelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
         guard epsilon?.isFinite ?? true else {
@@ -66,7 +66,7 @@ struct FitCommand: AsyncParsableCommand {
             study: study, family: family, outcome: outcome, covariates: covariates,
             criteria: criteria, exclude: exclude, treatment: treatment, comparator: comparator,
             epsilon: epsilon, rounds: rounds)
-        try await options.run(ModelsFeature.modelsPath, posting: request) { (model: FittedModel) in
+        try await server.show(ModelRoutes.fit.call(body: request), output) { model in
             let (spent, left) = (model.privacy.epsilonSpent ?? 0, model.privacy.epsilonLeft ?? 0)
             return model.lines + [
                 "privacy budget: \(spent.exact) spent, \(left.exact) left"
@@ -82,14 +82,14 @@ struct ModelsCommand: AsyncParsableCommand {
         examples: "", "3f9d6c1e0b7a4d5c8e2f1a0b9c8d7e6f --json")
 
     @Argument(help: "The id of a model.") var model: String?
-    @OptionGroup var options: ModelOptions
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
         if let model {
-            let path = ModelsFeature.modelsPath + "/" + RequestTarget.segment(model)
-            return try await options.run(path) { (model: FittedModel) in model.lines }
+            return try await server.show(ModelRoutes.read.call(model), output, \.lines)
         }
-        try await options.run(ModelsFeature.modelsPath) { (listing: ModelStore.Listing) in
+        try await server.show(ModelRoutes.list.call(), output) { listing in
             let lines = listing.models.map {
                 "\($0.id)  \($0.created.prefix(10))  \($0.status.rawValue)  \($0.title)"
             }
@@ -101,9 +101,6 @@ struct ModelsCommand: AsyncParsableCommand {
 
 /// `cairn study predict`
 struct PredictCommand: AsyncParsableCommand {
-    private struct Answer: Decodable {
-        let statement, notice, opinion: String
-    }
 
     static let configuration = CommandConfiguration.study(
         "predict", "Record a model's prediction for a patient, as a clinician.",
@@ -112,52 +109,20 @@ struct PredictCommand: AsyncParsableCommand {
 
     @Argument(help: "The id of a model.") var model: String
     @Argument(help: "The patient's id.") var patient: String
-    @OptionGroup var options: ModelOptions
-
-    func run() async throws {
-        let request = PredictionRequest(model: model, patient: patient)
-        try await options.run(ModelsFeature.predictionsPath, posting: request) { (answer: Answer) in
-            [answer.statement, answer.notice, "recorded as \(answer.opinion)"]
-        }
-    }
-}
-
-/// The options of every command about models.
-struct ModelOptions: ParsableArguments {
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
 
-    /// Asks the node, and prints its JSON as it is or as these lines.
-    func run<Answer: Decodable>(
-        _ path: String, posting body: (any Encodable)? = nil, _ lines: (Answer) -> [String]
-    ) async throws {
-        let request =
-            try body.map {
-                ClientRequest(
-                    .post, path, headers: [("Content-Type", "application/json")],
-                    body: .bytes(try canonicalJSON($0), digest: nil))
-            } ?? ClientRequest(.get, path)
-        let bytes = try await server.withClient { client, _ in try await client.send(request).body }
-        guard !output.json else { return Output.json(bytes) }
-        guard let answer = try? JSONDecoder().decode(Answer.self, from: Data(bytes)) else {
-            throw ClientError.unexpected(what: "the answer is not in the expected format")
+    func run() async throws {
+        let request = PredictionRequest(model: model, patient: patient)
+        try await server.show(ModelRoutes.predict.call(body: request), output) {
+            [$0.statement, $0.notice, "recorded as \($0.opinion ?? "")"]
         }
-        for line in lines(answer) { Output.line(line) }
     }
 }
 
 extension FittedModel {
     fileprivate var lines: [String] {
-        let table = table
-        let widths = (table.first ?? []).indices.map { column in
-            table.map { $0[column].count }.max() ?? 0
-        }
-        let rows = table.map { row in
-            zip(row.dropLast(), widths).map {
-                $0 + String(repeating: " ", count: $1 + 2 - $0.count)
-            }
-            .joined() + (row.last ?? "")
-        }
+        let rows = TextTable.lines(table)
         return [title, summary] + warnings + [""] + (rows.isEmpty ? [] : rows + [""])
             + facts.map { "\($0.name.lowercased()): \($0.value)" }
     }

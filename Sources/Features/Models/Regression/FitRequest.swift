@@ -4,10 +4,8 @@ import Studies
 
 /// The body of POST /api/v1/models.
 struct FitRequest: Codable, Sendable {
-    static let fields = [
-        "study", "family", "outcome", "covariates", "criteria", "exclude", "treatment",
-        "comparator", "epsilon", "rounds",
-    ]
+    /// A model with long lists of codes still fits its file.
+    static let bytesMax = 16 * 1_024
     /// Of each round. With less, a thousand patients are often too few.
     static let milliEpsilonMax: UInt64 = 1_000
     /// Newton's method needs about five rounds for all digits, and fewer to reach the noise.

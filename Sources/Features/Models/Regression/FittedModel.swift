@@ -2,7 +2,7 @@ import Foundation
 
 /// A model with its provenance, as it is stored and answered. It holds no patient's data.
 struct FittedModel: Codable, Sendable {
-    enum Status: String, Codable, Sendable {
+    enum Status: String, CaseIterable, Codable, Sendable {
         case converged
         /// The rounds ran out.
         case notConverged = "not-converged"

@@ -4,7 +4,7 @@ import Studies
 
 /// What a model regresses on what, and over which patients.
 struct Specification: Codable, Sendable {
-    enum Family: String, Codable, Sendable {
+    enum Family: String, CaseIterable, Codable, Sendable {
         case linear, logistic
     }
 
@@ -69,9 +69,6 @@ struct Specification: Codable, Sendable {
             criteria += cohorts.flatMap(\.criteria)
         }
         try Criterion.requireCoarseLifeDates(in: criteria)
-        guard let type = types.sorted().first(where: { !study.covers(type: $0) }) else { return }
-        throw NodeError(
-            .forbidden, "the study is not approved for \(type) records",
-            hint: "it covers " + study.types.joined(separator: ", "))
+        try study.requireCovers(types)
     }
 }

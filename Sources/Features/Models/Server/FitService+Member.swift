@@ -19,9 +19,8 @@ struct FitQuestion: Codable {
     }
 
     func sumQuestion(milliEpsilon: UInt64) throws -> SumQuestion {
-        SumQuestion(
-            name: Self.name, body: String(decoding: try canonicalJSON(self), as: UTF8.self),
-            milliEpsilon: milliEpsilon, length: layout.length)
+        try SumQuestion(
+            name: Self.name, asking: self, milliEpsilon: milliEpsilon, length: layout.length)
     }
 }
 
@@ -32,8 +31,8 @@ extension FitService: BlockingSummandSource {
     func compute(
         _ sum: SumQuestion, of study: Study, _ participants: Participants, _ share: NoiseShare
     ) throws -> Summand {
-        guard let question = try? JSONDecoder().decode(FitQuestion.self, from: Data(sum.body.utf8)),
-            (1...FitRequest.milliEpsilonMax).contains(sum.milliEpsilon),
+        let question: FitQuestion = try sum.decoded()
+        guard (1...FitRequest.milliEpsilonMax).contains(sum.milliEpsilon),
             question.coefficients.count > 1,
             question.coefficients.allSatisfy({ abs($0) <= NewtonSolver.coefficientMax }),
             question.coefficients.count <= question.specification.covariates.count + 1

@@ -44,14 +44,13 @@ final class FitService: Sendable {
 
     /// Starts again without a member that drops out, so that all rounds are about the same members.
     private func fit(_ plan: FitPlan, in study: Study) async throws -> FittedModel {
-        var (absent, spent) = (Set<Identifier>(), UInt64(0))
-        while true {
-            let round = await sums.open(study, without: absent)
+        var spent: UInt64 = 0
+        return try await sums.withRound(of: study) { round in
             guard !round.members.isEmpty else {
                 throw NodeError(
                     .unavailable,
                     "no answer from "
-                        + (try store.names(of: round.missing)).joined(separator: ", "),
+                        + (try studies.names(of: round.missing)).joined(separator: ", "),
                     hint: "try again later")
             }
             let id = try name(of: plan, study, round)
@@ -60,14 +59,10 @@ final class FitService: Sendable {
                 return model
             }
             try requireBudget(plan, try studies.study(study.id))
-            do {
-                let solvers = try await solve(plan, study, round, &spent)
-                var model = try keep(solvers, as: id, plan, study, round, cost: spent)
-                model.privacy.epsilonSpent = model.privacy.epsilon
-                return model
-            } catch let dropout as SumDropout {
-                absent.formUnion(dropout.members)
-            }
+            let solvers = try await solve(plan, study, round, &spent)
+            var model = try keep(solvers, as: id, plan, study, round, cost: spent)
+            model.privacy.epsilonSpent = model.privacy.epsilon
+            return model
         }
     }
 
@@ -98,12 +93,8 @@ final class FitService: Sendable {
                     specification: specification, coefficients: solver.coefficients)
                 spent += plan.milliEpsilon
                 let sum = try await sums.sum(
-                    try question.sumQuestion(milliEpsilon: plan.milliEpsilon), in: round)
-                guard sum.values.allSatisfy({ $0.magnitude < NewtonSums.magnitudeMax }) else {
-                    throw NodeError(
-                        .unavailable, "the members' answers do not add up",
-                        hint: "try again; if it persists, a member's node is faulty")
-                }
+                    try question.sumQuestion(milliEpsilon: plan.milliEpsilon), in: round,
+                    magnitudeMax: NewtonSums.magnitudeMax)
                 solver.step(sum.values)
             }
             solvers.append(solver)
@@ -127,8 +118,8 @@ final class FitService: Sendable {
             id: "\(id)", title: plan.specification.title, study: "\(study.id)",
             studyTitle: study.title, created: Instant.format(Int64(clock())),
             ledgerHeight: records.committer.engine.heads.height, specification: plan.specification,
-            members: try store.names(of: round.members),
-            missing: try store.names(of: round.missing),
+            members: try studies.names(of: round.members),
+            missing: try studies.names(of: round.missing),
             privacy: .init(
                 epsilonPerRound: Double(plan.milliEpsilon) / 1_000,
                 rounds: Int(cost / plan.milliEpsilon), epsilon: Double(cost) / 1_000,

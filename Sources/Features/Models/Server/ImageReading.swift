@@ -1,14 +1,13 @@
 import AccessPolicy
 import Cohorts
 import FHIR
-import FHIRAPI
 import LedgerCore
 import NodeSupport
 import RecordStore
+import Studies
 
 /// The body of POST /api/v1/image-readings: what an outside program says about an image.
 struct ImageReading: Codable, Sendable {
-    static let fields = ["image", "program", "version", "manufacturer", "finding", "confidence"]
     private static let imageTypes = ["ImagingStudy", "Media", "DocumentReference"]
     private static let nameBytesMax = 200
     /// A page of text.
@@ -31,8 +30,7 @@ struct ImageReading: Codable, Sendable {
         guard case .relative(let type, let id, _) = ReferenceTarget(image) else { throw unfit }
         let stored = try await reader.read(type: type, id: id)
         guard Self.imageTypes.contains(type),
-            let subject = PatientCompartment.subject(
-                of: try JSONDocument(parsing: stored.served()).root),
+            let subject = try stored.parsed().patient,
             case .relative("Patient", let patient, _) = ReferenceTarget(subject)
         else { throw unfit }
         try stored.requireOwn()
@@ -52,7 +50,8 @@ struct ImageReading: Codable, Sendable {
                         JSONObject([
                             "code": JSONObject.concept(
                                 SecondOpinion.system, "confidence", "Confidence"),
-                            "valueQuantity": JSONObject(["value": RoundedNumber($0)]),
+                            "valueQuantity": JSONObject(["value": JSONValue.number($0.significant)]
+                            ),
                         ])
                     ]
                 },

@@ -40,12 +40,11 @@ final class ModelStore: MemberCallHandler {
 
     private let store: FeatureStore<FittedModel>
     private let own: Identifier
-    private let state: LedgerState
     private unowned let services: FeatureServices
 
     init(_ context: NodeContext) throws {
         store = try FeatureStore(Self.declaration, context)
-        (own, state, services) = (context.identity.member, context.records.state, context.services)
+        (own, services) = (context.identity.member, context.services)
     }
 
     func stored(_ id: Identifier) throws -> FittedModel? { try store.read(id) }
@@ -55,10 +54,6 @@ final class ModelStore: MemberCallHandler {
             throw NodeError(.tooLarge, "the model exceeds \(Self.modelBytesMax) bytes")
         }
         try store.write(model, as: id)
-    }
-
-    func names(of members: [Identifier]) throws -> [String] {
-        try members.map { try state.member($0)?.description_p.name ?? "\($0)" }.sorted()
     }
 
     /// The studies whose models somebody sees: a researcher's own, and for clinicians those that
@@ -73,7 +68,9 @@ final class ModelStore: MemberCallHandler {
     func list(for caller: Caller) async throws -> Listing {
         let studies = try studies(of: caller)
         let missing = try await fetch(studies)
-        return Listing(models: try models(of: studies), missing: try names(of: missing))
+        return Listing(
+            models: try models(of: studies),
+            missing: try services[StudyService.self].names(of: missing))
     }
 
     func model(_ name: String, for caller: Caller) async throws -> FittedModel {

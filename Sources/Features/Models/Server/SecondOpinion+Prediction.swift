@@ -2,7 +2,6 @@ import AccessPolicy
 import Cohorts
 import Contracts
 import FHIR
-import FHIRAPI
 import LedgerCore
 import NodeSupport
 import RecordStore
@@ -55,11 +54,11 @@ extension SecondOpinion {
             type: isRisk ? "RiskAssessment" : "Observation", code: "prediction",
             topic: outcome.name,
             statement: statement, patient: patient.row.reference, sources: sources.map(\.reference),
-            result: result(RoundedNumber(estimate.value), of: model.specification, sources))
+            result: result(.number(estimate.value.significant), of: model.specification, sources))
     }
 
     private static func result(
-        _ number: RoundedNumber, of specification: Specification, _ sources: [VersionRow]
+        _ number: JSONValue, of specification: Specification, _ sources: [VersionRow]
     ) -> JSONObject {
         let (outcome, references) = (
             specification.outcome, sources.map { JSONObject.reference($0.reference) }

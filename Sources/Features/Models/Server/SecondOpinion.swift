@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 
 /// What software says about a patient. It is stored with a Device as its author, a tag and a title
 /// that say so, and a Provenance that names the person who asked for it.
@@ -67,28 +66,15 @@ struct SecondOpinion {
     }
 
     private var device: JSONObject {
-        let resource = JSONObject([
-            "resourceType": "Device",
-            "identifier": [JSONObject(["system": Self.deviceSystem, "value": software.id])],
+        let members = JSONObject([
+            "identifier": [JSONObject.identifier(Self.deviceSystem, software.id)],
             "manufacturer": software.manufacturer,
             "deviceName": [JSONObject(["name": software.name, "type": "model-name"])],
             "type": JSONObject(["text": "Software"]),
             "version": [JSONObject(["value": software.version])],
         ])
-        let request = JSONObject([
-            "method": "POST", "url": "Device",
-            "ifNoneExist": "identifier=\(Self.deviceSystem)|\(software.id)",
-        ])
-        return JSONObject(["fullUrl": Self.deviceURL, "resource": resource, "request": request])
+        return .creating(
+            "Device", members, fullURL: Self.deviceURL,
+            ifNoneExist: "identifier=\(Self.deviceSystem)|\(software.id)")
     }
-}
-
-/// A JSON number with four significant digits.
-struct RoundedNumber: JSONWritable {
-    let value: Double
-
-    init(_ value: Double) { self.value = value }
-
-    var isEmptyJSON: Bool { false }
-    func write(to writer: inout JSONWriter) { writer.raw(value.significant.utf8) }
 }

@@ -1,12 +1,11 @@
 package import ArgumentParser
 package import CLIKit
 import CairnClient
-import FHIR
-import FHIRAPI
+import NodeSupport
 
 extension PeerSupportFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .privacy: [PeerSupportCommand.self]
+        .researchers: [PeerSupportCommand.self]
     ]
 }
 
@@ -47,10 +46,11 @@ struct PeerSupportCommand: ParsableCommand {
         static let configuration = about(
             "list", "List your pseudonyms, conversations and conditions.", "--json")
 
-        @OptionGroup var options: PeerOptions
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            try await options.send(.get) { (overview: PeerOverview) in
+            try await server.show(PeerRoutes.overview.call(), output) { overview in
                 let all =
                     overview.profiles.flatMap(lines)
                     + overview.conditions.map { "you can join for Condition/\($0.id)  \($0.name)" }
@@ -66,11 +66,12 @@ struct PeerSupportCommand: ParsableCommand {
         @Argument(help: "The Condition's id, code or name.") var condition: String
         @Option(name: .customLong("about"), help: "A line that the others see.")
         var introduction: String?
-        @OptionGroup var options: PeerOptions
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            let body = JSONObject(["condition": condition, "about": introduction]).bytes
-            try await options.send(.post, body: body, lines)
+            let body = PeerJoining(condition: condition, about: introduction)
+            try await server.show(PeerRoutes.join.call(body: body), output, lines)
         }
     }
 
@@ -80,7 +81,7 @@ struct PeerSupportCommand: ParsableCommand {
         @OptionGroup var own: OwnPseudonym
 
         func run() async throws {
-            try await own.send(.get, "/peers") { (list: PeerList) in
+            try await own.show({ try PeerRoutes.peers.call($0) }) { list in
                 let found = list.peers.map { "\($0.pseudonym)  \($0.about)" }
                 return (found.isEmpty ? ["nobody found"] : found) + [list.warning].compactMap { $0 }
             }
@@ -95,9 +96,8 @@ struct PeerSupportCommand: ParsableCommand {
         @OptionGroup var own: OwnPseudonym
 
         func run() async throws {
-            try await own.send(.post, path(peer), body: JSONObject(["text": text]).bytes) {
-                (_: PeerOverview.Own) in ["sent"]
-            }
+            let body = PeerText(text: text)
+            try await own.show({ try PeerRoutes.send.call($0, peer, body: body) }) { _ in ["sent"] }
         }
     }
 
@@ -108,7 +108,7 @@ struct PeerSupportCommand: ParsableCommand {
         @OptionGroup var own: OwnPseudonym
 
         func run() async throws {
-            try await own.send(.get, path(peer)) { (conversation: Conversation) in
+            try await own.show({ try PeerRoutes.read.call($0, peer) }) { conversation in
                 let all = conversation.messages.flatMap { message in
                     ["\(message.time)  \(message.from == conversation.peer ? message.from : "you")"]
                         + message.text.split(whereSeparator: \.isNewline).map { "  \($0)" }
@@ -126,7 +126,8 @@ struct PeerSupportCommand: ParsableCommand {
         @OptionGroup var own: OwnPseudonym
 
         func run() async throws {
-            try await own.send(undo ? .delete : .put, path(peer) + "/block", lines)
+            let route = undo ? PeerRoutes.unblock : PeerRoutes.block
+            try await own.show({ try route.call($0, peer) }, lines)
         }
     }
 
@@ -137,11 +138,40 @@ struct PeerSupportCommand: ParsableCommand {
         @OptionGroup var own: OwnPseudonym
 
         func run() async throws {
-            try await own.send(.delete, "") { (overview: PeerOverview) in
+            try await own.show({ try PeerRoutes.leave.call($0) }) { overview in
                 ["left"] + [overview.warning].compactMap { $0 }
             }
         }
     }
+}
 
-    private static func path(_ peer: String) -> String { "/peers/" + RequestTarget.segment(peer) }
+/// The options of a command that acts under one of the patient's pseudonyms.
+struct OwnPseudonym: ParsableArguments {
+    @Option(name: .customLong("as"), help: "Your pseudonym, if you have several.")
+    var pseudonym: String?
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
+
+    /// - Parameter call: is given the pseudonym.
+    func show<Answer>(_ call: (String) throws -> APICall<Answer>, _ lines: (Answer) -> [String])
+        async throws
+    {
+        try await server.withClient { client, _ in
+            try await client.show(call(name(client)), output, lines)
+        }
+    }
+
+    private func name(_ client: CairnHTTPClient) async throws -> String {
+        if let pseudonym { return pseudonym }
+        let own = try await client.answer(to: PeerRoutes.overview.call()).profiles
+        guard let first = own.first else {
+            throw CommandFailure.usage("you have not joined", hint: "run `cairn peer-support join`")
+        }
+        guard own.count == 1 else {
+            throw CommandFailure.usage(
+                "you have several pseudonyms",
+                hint: "add --as with one of " + own.map(\.pseudonym).joined(separator: ", "))
+        }
+        return first.pseudonym
+    }
 }

@@ -2,13 +2,12 @@ package import ArgumentParser
 package import CLIKit
 import CairnClient
 import Contracts
-import FoundationEssentials
 import LedgerCore
 import NodeSupport
 
 extension PublicHealthFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .privacy: [PublicHealthCommand.self]
+        .researchers: [PublicHealthCommand.self]
     ]
 }
 
@@ -73,13 +72,9 @@ struct PublicHealthCommand: ParsableCommand {
             try await server.withClient { client, wallet in
                 let member = try await MemberLookup.find(authority, client, channel.channel)
                 let earlier = try await client.reportingDuties(to: member.id)
-                _ = try await client.send(
-                    ClientRequest(
-                        .post,
-                        PublicHealthFeature.api
-                            + "/reporting?authority=\(member.id)&statute=\(statute)",
-                        headers: [(name: "Content-Type", value: "application/json")],
-                        body: .bytes(file ?? [], digest: nil)))
+                let target =
+                    PublicHealthFeature.api + "/reporting?authority=\(member.id)&statute=\(statute)"
+                _ = try await client.send(.json(.post, target, file ?? []))
                 // The command is built here, so that the node cannot have anything else signed.
                 let id = try await ReportingDuty.opening(to: member.id, statute: statute, list)
                     .submit(client, wallet, witness: nil, channel.channel)
@@ -130,8 +125,8 @@ struct PublicHealthCommand: ParsableCommand {
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            try await server.tell("/reporting", output) { (answer: [String: [ReportingStatus]]) in
-                let lines = answer["reporting", default: []].map {
+            try await server.show(PublicHealthRoutes.reporting.call(), output) { list in
+                let lines = list.reporting.map {
                     "\($0.authorityName): \($0.words)"
                 }
                 return lines.isEmpty ? ["this member reports to no authority"] : lines
@@ -173,7 +168,8 @@ struct PublicHealthCommand: ParsableCommand {
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            try await server.tell("/cases?offset=\(offset)", output) { (page: CaseRegister.Page) in
+            let call = try PublicHealthRoutes.cases.call(query: ["offset": "\(offset)"])
+            try await server.show(call, output) { page in
                 page.reports.map { "\($0.id)  \($0.status)  \($0.title)  (\($0.detail))" }
                     + ["\(page.reports.count) of \(page.total) case reports"]
             }
@@ -196,7 +192,7 @@ struct PublicHealthCommand: ParsableCommand {
         }
 
         func run() async throws {
-            try await server.tell("/cases/\(id)", output) { (entry: CaseRegister.Entry) in
+            try await server.show(PublicHealthRoutes.oneCase.call(id), output) { entry in
                 [entry.title] + entry.facts.map { "\($0.name): \($0.value)" }
             }
         }
@@ -210,7 +206,7 @@ struct PublicHealthCommand: ParsableCommand {
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            try await server.tell("/counts", output) { (dashboard: Dashboard) in dashboard.lines }
+            try await server.show(PublicHealthRoutes.counts.call(), output, \.lines)
         }
     }
 }
@@ -238,31 +234,11 @@ extension Dashboard {
     }
 }
 
-extension ServerOptions {
-    /// Prints an answer as it is, or as lines.
-    fileprivate func tell<Answer: Decodable>(
-        _ path: String, _ output: OutputOptions, _ lines: (Answer) -> [String]
-    ) async throws {
-        let bytes = try await withClient { client, _ in
-            try await client.send(ClientRequest(.get, PublicHealthFeature.api + path)).body
-        }
-        guard !output.json else { return Output.json(bytes) }
-        for line in lines(try decoded(bytes)) { Output.line(line) }
-    }
-}
-
 extension CairnHTTPClient {
     fileprivate func reportingDuties(to authority: Identifier) async throws -> [Digest] {
-        let answer: [String: [ReportingStatus]] = try decoded(
-            await send(ClientRequest(.get, PublicHealthFeature.api + "/reporting")).body)
-        return answer["reporting", default: []].filter { $0.authority == "\(authority)" }
-            .compactMap { Digest(hex: $0.duty) }
+        try await answer(to: PublicHealthRoutes.reporting.call()).reporting.filter {
+            $0.authority == "\(authority)"
+        }
+        .compactMap { Digest(hex: $0.duty) }
     }
-}
-
-private func decoded<Answer: Decodable>(_ bytes: [UInt8]) throws -> Answer {
-    guard let answer = try? JSONDecoder().decode(Answer.self, from: Data(bytes)) else {
-        throw ClientError.unexpected(what: "the answer is not in the expected format")
-    }
-    return answer
 }

@@ -1,6 +1,5 @@
 import ConsoleKit
 import FHIR
-import FHIRAPI
 
 /// What an authority learns of a case: enough to find the patient, and nothing else of the record.
 struct CaseReport: Codable, Equatable, Sendable {
@@ -21,7 +20,7 @@ struct CaseReport: Codable, Equatable, Sendable {
 
     init(_ record: JSONView, _ condition: CodeList.Code, patient person: JSONView) {
         func reference(_ resource: JSONView) -> String {
-            "\(resource["resourceType"]?.string ?? "")/\(resource["id"]?.string ?? "")"
+            "\(resource.resourceType ?? "")/\(resource["id"]?.string ?? "")"
         }
         self.condition = .init(
             system: condition.system, code: condition.code, display: Self.short(condition.display))
@@ -85,7 +84,7 @@ struct CaseReport: Codable, Equatable, Sendable {
     }
 
     private static func isResult(_ record: JSONView) -> Bool {
-        record["resourceType"]?.string == "Observation"
+        record.resourceType == "Observation"
     }
 
     private static func dates(of record: JSONView) -> (date: String?, onset: String?) {

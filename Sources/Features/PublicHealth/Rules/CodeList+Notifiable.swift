@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import NodeSupport
 
 /// Lists of notifiable conditions.
@@ -44,7 +43,7 @@ extension CodeList {
         do { root = try JSONDocument(input: bytes).root } catch {
             throw NodeError(.badRequest, "the value set cannot be read: \(error)")
         }
-        guard root["resourceType"]?.string == "ValueSet" else {
+        guard root.resourceType == "ValueSet" else {
             throw NodeError(.unprocessable, "the notifiable conditions must be a FHIR ValueSet")
         }
         if let expansion = root["expansion"] {

@@ -56,11 +56,9 @@ extension [CodeList.Code] {
 
     /// The codes of a CodeableConcept, or of several.
     init(concept: JSONView?) {
-        let codings = concept?.elementsOrSelf.flatMap { $0["coding"]?.elements.map { $0 } ?? [] }
-        self = (codings ?? []).compactMap { coding in
-            guard let system = coding["system"]?.string, let code = coding["code"]?.string else {
-                return nil
-            }
+        let concepts = concept?.elementsOrSelf.compactMap { CodeableConceptView($0) } ?? []
+        self = concepts.flatMap(\.codings).compactMap { coding in
+            guard let system = coding.system, let code = coding.code else { return nil }
             return Element(system: system, code: code)
         }
     }

@@ -1,3 +1,4 @@
+import CivilTime
 import FHIR
 
 /// One member's patients with one syndrome in one region, on consecutive days.
@@ -30,7 +31,6 @@ struct Dashboard: Codable, Sendable {
         }
     }
 
-    static let dayMs: Int64 = 86_400_000
     /// Six weeks are shown, after the days that their baseline needs.
     static let countedDays = 42 + Cusum.leadDays
 
@@ -45,7 +45,7 @@ struct Dashboard: Codable, Sendable {
     /// - Parameter parts: each has `countedDays` counts, from `firstDay` (since 1970) on.
     init(_ parts: [DailyCounts], firstDay: Int64, members: [String], missing: [String]) {
         dates = (Cusum.leadDays..<Self.countedDays).map {
-            FHIRTime.date((firstDay + Int64($0)) * Self.dayMs)
+            "\(CivilDate(dayNumber: Int(firstDay) + $0))"
         }
         (self.members, self.missing) = (members, missing)
         for syndrome in Syndrome.allCases where !members.isEmpty {

@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import FHIR
 import LedgerCore
@@ -23,7 +24,7 @@ struct CaseFinder: Sendable {
 
     static let types = ["Condition", "Observation"]
     /// An illness that was over, and began this long before reporting did, is history.
-    private static let historyMs = 30 * Dashboard.dayMs
+    private static let historyMs = Duration.days(30).signedMs
 
     /// Every record that may be a case.
     func candidates() throws -> [Identifier] {
@@ -116,7 +117,7 @@ extension Records {
     /// `nil` if it was erased.
     func resource(_ row: VersionRow) async throws -> JSONView? {
         do {
-            return try JSONDocument(parsing: try await open(row).served()).root
+            return try await open(row).parsed()
         } catch let error as NodeError where error.code == .gone {
             return nil
         }

@@ -166,7 +166,7 @@ final class CaseRegister: Sendable {
         let duty = filed?.duty ?? one.duty
         return Entry(
             id: one.id, member: one.member,
-            memberName: Identifier(hex: one.member).map(duties.name) ?? one.member,
+            memberName: try Identifier(hex: one.member).map(duties.name) ?? one.member,
             statute: try Digest(hex: duty).flatMap { try access.state.basis($0) }?.opened.statute
                 ?? "",
             duty: duty, record: one.source, version: filed?.version ?? one.version,

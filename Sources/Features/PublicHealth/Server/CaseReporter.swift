@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import CivilTime
 import Contracts
 import FeatureKit
 import FoundationEssentials
@@ -35,9 +36,9 @@ final class CaseReporter: Sendable {
     /// With more changes than this it is quicker to search the index.
     private static let changesMax = 5_000
     /// Between two full comparisons, which find what no block tells, such as a copied Patient.
-    private static let comparisonInterval = Duration.seconds(6 * 3_600)
+    private static let comparisonInterval = Duration.hours(6)
     /// A duty's time is the ordering node's, and a record's is this node's.
-    private static let skewMs: Int64 = 60_000
+    private static let skewMs = Duration.minutes(1).signedMs
 
     init(_ context: NodeContext, _ duties: ReportingDuties) {
         (access, self.duties) = (context.access, duties)
@@ -61,10 +62,10 @@ final class CaseReporter: Sendable {
     /// One for each authority that this member has ever reported to.
     private func finders() throws -> [CaseFinder] {
         let own = try duties.all().filter {
-            $0.member == access.member && duties.takesPart($0.authority)
+            try $0.member == access.member && duties.takesPart($0.authority)
         }
         return try Dictionary(grouping: own, by: \.authority).values.compactMap { all in
-            let current = all.last(where: duties.isInForce)
+            let current = try all.last(where: duties.isInForce)
             guard let duty = current ?? all.last else { return nil }
             // A duty that replaced another goes on where that one began.
             var sinceMs = duty.basis.sinceMs

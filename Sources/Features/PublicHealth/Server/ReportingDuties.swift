@@ -99,31 +99,31 @@ final class ReportingDuties: Sendable {
             .sorted { ($0.basis.sinceMs, $0.id) < ($1.basis.sinceMs, $1.id) }
     }
 
-    func isInForce(_ duty: ReportingDuty) -> Bool {
-        !duty.basis.isOver(atMs: access.clock()) && duty.basis.opened.fromMs <= access.clock()
+    func isInForce(_ duty: ReportingDuty) throws -> Bool {
+        try !duty.basis.isOver(atMs: access.clock()) && duty.basis.opened.fromMs <= access.clock()
             && takesPart(duty.member) && takesPart(duty.authority)
     }
 
-    func takesPart(_ member: Identifier) -> Bool {
-        (try? access.state.member(member))?.isStruck == false
+    func takesPart(_ member: Identifier) throws -> Bool {
+        try access.state.member(member)?.isStruck == false
     }
 
-    func name(of member: Identifier) -> String {
-        (try? access.state.member(member))?.description_p.name ?? "\(member)"
+    func name(of member: Identifier) throws -> String {
+        try access.state.member(member)?.description_p.name ?? "\(member)"
     }
 
     /// This member's own that are in force.
     func outgoing() throws -> [ReportingDuty] {
-        try all().filter { $0.member == access.member && isInForce($0) }
+        try all().filter { try $0.member == access.member && isInForce($0) }
     }
 
     /// The members that report to this one now.
     func reporters() throws -> Set<Identifier> {
-        Set(try all().filter { $0.authority == access.member && isInForce($0) }.map(\.member))
+        Set(try all().filter { try $0.authority == access.member && isInForce($0) }.map(\.member))
     }
 
     /// Whether any member ever reported to this one.
-    var isAuthority: Bool { (try? all().contains { $0.authority == access.member }) ?? false }
+    var isAuthority: Bool { get throws { try all().contains { $0.authority == access.member } } }
 
     /// Whether somebody may see case reports and counts: staff with the purpose PUBHLTH.
     func isOfficer(_ caller: Caller) -> Bool {
@@ -153,7 +153,7 @@ final class ReportingDuties: Sendable {
                 .unprocessable, "the statute must be a code such as ifsg-6",
                 hint: "use up to 64 lower-case letters, digits and hyphens")
         }
-        guard authority != access.member, takesPart(authority) else {
+        guard authority != access.member, try takesPart(authority) else {
             throw NodeError(.unprocessable, "the authority must be another member of the network")
         }
         let signed = try all().compactMap { Digest($0.basis.opened.terms) }
@@ -184,8 +184,13 @@ extension ReportingDuties: BlockObserver {
 
 extension ReportingDuties: HealthSource {
     var healthWarnings: [String] {
-        let isLost = (try? outgoing().contains { try conditions(of: $0) == nil }) ?? false
-        return isLost
-            ? ["the list of notifiable conditions is missing; run cairn public-health enable"] : []
+        do {
+            guard try outgoing().contains(where: { try conditions(of: $0) == nil }) else {
+                return []
+            }
+            return ["the list of notifiable conditions is missing; run cairn public-health enable"]
+        } catch {
+            return ["the list of notifiable conditions cannot be read; run cairn verify"]
+        }
     }
 }

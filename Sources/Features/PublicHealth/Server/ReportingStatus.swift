@@ -21,7 +21,8 @@ struct ReportingStatus: Codable, Sendable {
             let lost = "this node has not got the list of conditions; start reporting again"
             let status = ReportingStatus(
                 duty: "\(duty.id)", authority: "\(duty.authority)",
-                authorityName: duties.name(of: duty.authority), statute: duty.basis.opened.statute,
+                authorityName: try duties.name(of: duty.authority),
+                statute: duty.basis.opened.statute,
                 sinceMs: duty.basis.sinceMs, codes: list?.included.count ?? 0,
                 reported: progress.reported, problem: list == nil ? lost : progress.problem)
             all.append(status)

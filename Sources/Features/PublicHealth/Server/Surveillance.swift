@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import CivilTime
 import FHIR
 import FeatureKit
 import LedgerCore
@@ -52,16 +53,21 @@ final class Surveillance: Sendable {
     /// Asks every reporting member now. One that does not answer is left out of all days, so that
     /// the baseline and the latest days cover the same members.
     private func gather() async throws -> Dashboard {
-        let today = Int64(clamping: access.clock()) / Dashboard.dayMs
+        let today = Int64(CivilDate.dayNumber(ms: access.clock()))
         let firstDay = today + 1 - Int64(Dashboard.countedDays)
         let members = try duties.reporters()
-        let answers = await withTaskGroup(of: (name: String, parts: [DailyCounts]?).self) { group in
+        let answers = try await withThrowingTaskGroup(
+            of: (name: String, parts: [DailyCounts]?).self
+        ) { group in
             for member in members {
                 group.addTask {
-                    (self.duties.name(of: member), await self.counts(of: member, from: firstDay))
+                    (
+                        try self.duties.name(of: member),
+                        await self.counts(of: member, from: firstDay)
+                    )
                 }
             }
-            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.name < $1.name }
+            return try await group.reduce(into: []) { $0.append($1) }.sorted { $0.name < $1.name }
         }
         return Dashboard(
             answers.flatMap { $0.parts ?? [] }, firstDay: firstDay,
@@ -71,7 +77,7 @@ final class Surveillance: Sendable {
 
     /// The current alerts that were raised, without asking the members.
     func latestAlerts() throws -> [Dashboard.Alert] {
-        let sinceMs = Int64(clamping: access.clock()) - Int64(Self.currentDays) * Dashboard.dayMs
+        let sinceMs = Int64(clamping: access.clock()) - Duration.days(Self.currentDays).signedMs
         return try raised.all().values.map(\.alert)
             .filter { $0.date > FHIRTime.date(sinceMs) }
             .sorted { ($0.date, $0.title) > ($1.date, $1.title) }

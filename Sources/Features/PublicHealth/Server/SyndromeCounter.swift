@@ -1,10 +1,11 @@
 import AccessAudit
 import AccessPolicy
+import CivilTime
 import Contracts
 import FeatureKit
 import LedgerCore
-import MemberCalls
 import LedgerRuntime
+import MemberCalls
 import NodeSupport
 import RecordStore
 import SearchIndex
@@ -52,12 +53,12 @@ final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
             throw NodeError(.forbidden, "this member does not report to yours")
         }
         let firstDay: Int64 = try call.question()
-        let today = Int64(clamping: access.clock()) / Dashboard.dayMs
+        let today = Int64(CivilDate.dayNumber(ms: access.clock()))
         // The two clocks may stand on either side of midnight.
         guard (0...2).map({ today - Int64(Dashboard.countedDays) + $0 }).contains(firstDay) else {
             throw NodeError(.badRequest, "only the latest days are counted")
         }
-        let fromMs = firstDay * Dashboard.dayMs
+        let fromMs = Duration.days(firstDay).signedMs
         let (all, counted) = try await BlockingPool.run { try self.sightings(fromMs: fromMs) }
         try await log(counted, under: duty, fromMs: fromMs)
         return try await counts(of: all)
@@ -88,7 +89,7 @@ final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
     private func sightings(fromMs: Int64) throws -> (Set<Sighting>, Counted) {
         let lists = Syndrome.allCases.map { (syndrome: $0, codes: $0.codes) }
         let all = CodeList(included: lists.flatMap(\.codes.included))
-        let period = fromMs..<fromMs + Int64(Dashboard.countedDays) * Dashboard.dayMs
+        let period = fromMs..<fromMs + Duration.days(Dashboard.countedDays).signedMs
         var (sightings, counted) = (Set<Sighting>(), Counted())
         for source in Self.sources {
             let stands = IndexClause.token(
@@ -102,7 +103,7 @@ final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
                 }
                 let entries = try access.records.index.ask { try $0.entries(found.row.record) }
                 let codes = [CodeList.Code](source.codes, in: entries)
-                let day = Int((found.data.dataMs - fromMs) / Dashboard.dayMs)
+                let day = Duration.milliseconds(found.data.dataMs - fromMs).wholeDays
                 for list in lists where list.codes.match(codes) != nil {
                     sightings.insert(Sighting(syndrome: list.syndrome, subject: subject, day: day))
                     counted[subject, default: []].insert(found.row.record)
@@ -136,7 +137,7 @@ final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
         -> [Identifier]
     {
         try access.log.receipts(of: subject, newest: .max) {
-            Int64(clamping: $0.atMs) < fromMs - Dashboard.dayMs
+            Int64(clamping: $0.atMs) < fromMs - Duration.days(1).signedMs
         } where: {
             Identifier($0.member) == authority && $0.rule == AccessStep.duty.rawValue
                 && $0.kind == AccessNote.Kind.listing.rawValue && !$0.hasTold

@@ -1,7 +1,6 @@
 import ArgumentParser
 import CLIKit
-import FHIR
-import FHIRAPI
+import CairnClient
 import Identity
 import LedgerCore
 import NodeSupport
@@ -35,20 +34,35 @@ struct StudyCommand: ParsableCommand {
             StudyConsentCommand.self, Policy.self,
         ])
 
-    private static func lines(_ study: JSONView) -> [String] {
-        let facts = [
-            ("title", study.text("title")), ("purpose", study.text("purpose")),
-            ("researcher", "\(study.text("researcher")) at \(study.text("sponsor"))"),
-            ("period", "\(study.text("start")) to \(study.text("end"))"),
-            ("types", study.items("types").isEmpty ? "all" : study.text("types")),
-            ("sensitive", study.items("sensitive").isEmpty ? "none" : study.text("sensitive")),
-            ("budget", "epsilon \(study.text("spent")) of \(study.text("budget")) spent"),
-            ("privacy", study.text("budgetMeaning")),
-            ("queries", study.text("queries")), ("protocol", study.text("protocol")),
+    private static func lines(_ study: StudyReport) -> [String] {
+        let facts: [(String, String)] = [
+            ("title", study.title), ("purpose", study.purpose),
+            ("researcher", "\(study.researcher) at \(study.sponsor)"),
+            ("period", "\(study.start) to \(study.end)"),
+            ("types", study.types.isEmpty ? "all" : study.types.joined(separator: ", ")),
+            (
+                "sensitive",
+                study.sensitive.isEmpty ? "none" : study.sensitive.joined(separator: ", ")
+            ),
+            ("budget", "epsilon \(study.spent) of \(study.budget) spent"),
+            ("privacy", study.budgetMeaning),
+            ("queries", "\(study.queries)"), ("protocol", study.protocol ?? ""),
         ]
-        return ["study \(study.text("id")): \(study.text("status"))"]
+        return ["study \(study.id): \(study.status)"]
             + facts.filter { !$1.isEmpty }.map { "\($0): \($1)" } + ["members:"]
-            + study.items("members").map { "  \($0.text("name")): \($0.text("decision"))" }
+            + study.members.map { "  \($0.name): \($0.decision)" }
+    }
+
+    /// Approves, declines or closes a study, and prints it.
+    private static func act(_ action: StudyAction, on name: String, _ options: StudyOptions)
+        async throws
+    {
+        try await options.server.withClient { client, wallet in
+            let id = try await client.answer(to: StudyRoutes.read.call(name)).id
+            let body = ActionRequest(study: id, action: action.rawValue)
+            try await client.sign(StudyRoutes.act.call(body: body), wallet, options.channel)
+            try await client.show(StudyRoutes.read.call(id), options.output, lines)
+        }
     }
 
     struct Propose: AsyncParsableCommand {
@@ -99,15 +113,15 @@ struct StudyCommand: ParsableCommand {
                 }
                 return "\(Digest.sha256(bytes))"
             }
-            try await options.run(lines) { client in
-                let body = JSONObject([
-                    "title": name ?? title, "purpose": purpose, "budget": budget, "types": types,
-                    "sensitive": sensitive, "start": start, "end": end, "members": members,
-                    "protocol": digest,
-                ])
-                let id = StudyContract.id(
-                    proposedIn: try await client.sign("/api/v1/studies", body))
-                return try await client.study(id?.description ?? "")
+            let body = ProposalRequest(
+                title: name ?? title, purpose: purpose, budget: budget,
+                types: types,
+                sensitive: sensitive, start: start, end: end, members: members, protocol: digest)
+            try await options.server.withClient { client, wallet in
+                let signed = try await client.sign(
+                    StudyRoutes.propose.call(body: body), wallet, options.channel)
+                let id = StudyContract.id(proposedIn: signed)?.description ?? ""
+                try await client.show(StudyRoutes.read.call(id), options.output, lines)
             }
         }
     }
@@ -121,9 +135,7 @@ struct StudyCommand: ParsableCommand {
         @Argument(help: "The study.") var study: String
         @OptionGroup var options: StudyOptions
 
-        func run() async throws {
-            try await options.run(lines) { try await $0.act(.approve, on: study) }
-        }
+        func run() async throws { try await act(.approve, on: study, options) }
     }
 
     struct Decline: AsyncParsableCommand {
@@ -134,9 +146,7 @@ struct StudyCommand: ParsableCommand {
         @Argument(help: "The study.") var study: String
         @OptionGroup var options: StudyOptions
 
-        func run() async throws {
-            try await options.run(lines) { try await $0.act(.decline, on: study) }
-        }
+        func run() async throws { try await act(.decline, on: study, options) }
     }
 
     struct Close: AsyncParsableCommand {
@@ -147,9 +157,7 @@ struct StudyCommand: ParsableCommand {
         @Argument(help: "The study.") var study: String
         @OptionGroup var options: StudyOptions
 
-        func run() async throws {
-            try await options.run(lines) { try await $0.act(.close, on: study) }
-        }
+        func run() async throws { try await act(.close, on: study, options) }
     }
 
     struct Show: AsyncParsableCommand {
@@ -159,7 +167,9 @@ struct StudyCommand: ParsableCommand {
         @Argument(help: "The study.") var study: String
         @OptionGroup var options: StudyOptions
 
-        func run() async throws { try await options.run(lines) { try await $0.study(study) } }
+        func run() async throws {
+            try await options.server.show(StudyRoutes.read.call(study), options.output, lines)
+        }
     }
 
     struct List: AsyncParsableCommand {
@@ -170,24 +180,21 @@ struct StudyCommand: ParsableCommand {
         @OptionGroup var options: StudyOptions
 
         func run() async throws {
-            try await options.run(Self.lines) { client in
-                let studies = try await client.get("/api/v1/studies").items("studies").filter {
-                    !mine || $0.text("researcher") == "\(client.wallet.person)"
+            let studies = try await options.server.withClient { client, wallet in
+                try await client.answer(to: StudyRoutes.list.call()).studies.filter {
+                    !mine || $0.researcher == "\(wallet.person)"
                 }
-                return try JSONDocument(parsing: JSONObject(["studies": JSONList(studies)]).bytes)
-                    .root
             }
-        }
-
-        private static func lines(_ answer: JSONView) -> [String] {
-            let lines = answer.items("studies").map { study in
-                let members = study.items("members")
-                let approved = members.count { $0.text("decision") == "approved" }
-                return "\(study.text("id"))  \(study.text("status"))  "
-                    + "approved \(approved)/\(members.count)  "
-                    + "spent \(study.text("spent"))/\(study.text("budget"))  \(study.text("title"))"
+            guard !options.output.json else {
+                return Output.json(try canonicalJSON(StudyList(studies: studies)))
             }
-            return lines.isEmpty ? ["no studies"] : lines
+            if studies.isEmpty { Output.line("no studies") }
+            for study in studies {
+                let approved = study.members.count { $0.decision == "approved" }
+                Output.line(
+                    "\(study.id)  \(study.status)  approved \(approved)/\(study.members.count)  "
+                        + "spent \(study.spent)/\(study.budget)  \(study.title)")
+            }
         }
     }
 
@@ -207,26 +214,32 @@ struct StudyCommand: ParsableCommand {
         @OptionGroup var options: StudyOptions
 
         func run() async throws {
-            let path = "/api/v1/research-policy"
-            try await options.run(Self.lines) { client in
-                if let vote { try await client.sign(path, JSONObject(["policy": vote])) }
-                if let yearlyBudget {
-                    try await client.sign(path, JSONObject(["yearlyBudget": yearlyBudget]))
+            let votes = [
+                vote.map { VoteRequest(policy: $0) },
+                yearlyBudget.map { VoteRequest(yearlyBudget: $0) },
+            ]
+            try await options.server.withClient { client, wallet in
+                for case let body? in votes {
+                    try await client.sign(
+                        StudyRoutes.vote.call(body: body), wallet, options.channel)
                 }
-                return try await client.get(path)
+                try await client.show(StudyRoutes.policy.call(), options.output, Self.lines)
             }
         }
 
-        private static func lines(_ answer: JSONView) -> [String] {
-            let votes = answer.items("votesToChange").count
-            let pending =
-                "\(votes) of \(answer.text("votesNeeded")) votes to change it: "
-                + answer.text("votesToChange")
-            let cap =
-                "yearly budget: epsilon \(answer.text("yearlyBudget")) for each member's studies, "
-                + "\(answer.text("yearlyBudgetLeft")) left for ours"
-            return ["research policy: \(answer.text("policy"))"] + (votes == 0 ? [] : [pending])
-                + (answer["yearlyBudget"] == nil ? [] : [cap])
+        private static func lines(_ report: PolicyReport) -> [String] {
+            var lines = ["research policy: \(report.policy.rawValue)"]
+            if !report.votesToChange.isEmpty {
+                lines.append(
+                    "\(report.votesToChange.count) of \(report.votesNeeded) votes to change it: "
+                        + report.votesToChange.joined(separator: ", "))
+            }
+            if let cap = report.yearlyBudget, let left = report.yearlyBudgetLeft {
+                lines.append(
+                    "yearly budget: epsilon \(cap) for each member's studies, \(left) left for ours"
+                )
+            }
+            return lines
         }
     }
 }

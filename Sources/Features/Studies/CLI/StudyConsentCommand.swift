@@ -2,8 +2,8 @@ import ArgumentParser
 import CLIKit
 import CairnClient
 import FHIR
-import FHIRAPI
 import Identity
+import NodeSupport
 import RecordStore
 
 extension ResearchAnswer: ExpressibleByArgument {}
@@ -45,24 +45,23 @@ struct StudyConsentCommand: AsyncParsableCommand {
 
     func run() async throws {
         guard !paper else { return try await recordForms(of: patient + (try listed())) }
-        try await options.run(Self.lines) { client in
-            let id = if let id = patient.first { id } else { try await Self.own(client) }
-            let segment = RequestTarget.segment(String(id.trimmingPrefix("Patient/")))
-            let path = "/api/v1/patients/\(segment)/research"
+        try await options.server.withClient { client, wallet in
+            let id = if let id = patient.first { id } else { try await Self.own(client, wallet) }
             if let answer {
-                try await client.sign(
-                    path, JSONObject(["answer": answer.rawValue, "study": study]))
+                try await client.sign(answer, about: study, for: id, wallet, options.channel)
             }
-            return try await client.get(path)
+            let call = try StudyRoutes.choices.call(String(id.trimmingPrefix("Patient/")))
+            try await client.show(call, options.output, Self.lines)
         }
     }
 
-    private static func own(_ client: StudyClient) async throws -> String {
-        let found = try await client.get(
-            "/fhir/Patient?identifier=\(Records.personSystem)%7C\(client.wallet.person)")
-        let patients = found.items("entry").compactMap { $0["resource"] }
-            .filter { $0.text("resourceType") == "Patient" }
-        guard let id = patients.first?.text("id") else {
+    private static func own(_ client: CairnHTTPClient, _ wallet: Wallet) async throws -> String {
+        let target = "/fhir/Patient?identifier=\(Records.personSystem)%7C\(wallet.person)"
+        let found = try await client.answer(to: .untyped(ClientRequest(.get, target)))
+        let patient = found.items("entry").compactMap { $0["resource"] }.first {
+            $0.resourceType == "Patient"
+        }
+        guard let id = patient?["id"]?.string else {
             throw CommandFailure.usage("you have no Patient here", hint: "name one with --patient")
         }
         return id
@@ -93,47 +92,38 @@ struct StudyConsentCommand: AsyncParsableCommand {
     }
 
     private func recordForms(of patients: [String]) async throws {
-        func lines(_ result: JSONView) -> [String] {
-            let kept = result.items("kept").compactMap(\.string)
-            return ["forms recorded: \(result.text("recorded"))"]
-                + kept.map { "Patient/\($0) keeps the choice that they signed" }
-        }
         let patients = Set(patients).sorted()
-        try await options.run(lines) { client in
-            var (recorded, kept) = (0, [String]())
-            for start in stride(from: 0, to: patients.count, by: StudyRequest.patientsMax) {
-                let some = Array(patients[start...].prefix(StudyRequest.patientsMax))
-                let result = try await client.post(
-                    "/api/v1/research-forms",
-                    JSONObject(["patients": some, "answer": answer?.rawValue, "study": study]))
-                recorded += Int(result.text("recorded")) ?? 0
-                kept += result.items("kept").compactMap(\.string)
+        var total = FormsReport()
+        try await options.server.withClient { client, _ in
+            for start in stride(from: 0, to: patients.count, by: FormsRequest.patientsMax) {
+                let some = Array(patients[start...].prefix(FormsRequest.patientsMax))
+                let body = FormsRequest(patients: some, answer: answer?.rawValue, study: study)
+                let result = try await client.answer(to: StudyRoutes.forms.call(body: body))
+                total.recorded += result.recorded
+                total.kept += result.kept
             }
-            let total = JSONObject(["recorded": recorded, "kept": JSONList(kept)])
-            return try JSONDocument(parsing: total.bytes).root
         }
+        guard !options.output.json else { return Output.json(try canonicalJSON(total)) }
+        Output.line("forms recorded: \(total.recorded)")
+        for id in total.kept { Output.line("Patient/\(id) keeps the choice that they signed") }
     }
 
-    private static func lines(_ standing: JSONView) -> [String] {
-        func choice(_ json: JSONView) -> String {
-            json.text("choice") + (json["paper"]?.bool == true ? " (paper form)" : "")
-        }
-        var lines = ["all research: \(choice(standing)); policy: \(standing.text("policy"))"]
-        if standing["objection"]?.bool == true {
+    private static func lines(_ report: ChoicesReport) -> [String] {
+        func source(_ paper: Bool?) -> String { paper == true ? " (paper form)" : "" }
+        let general = report.choice + source(report.paper)
+        var lines = ["all research: \(general); policy: \(report.policy.rawValue)"]
+        if report.objection {
             lines.append("a consent rule refuses research: see cairn consent list")
         }
+        for study in report.studies {
+            let parts: [String?] = [
+                study.id, study.takesPart ? "taking part" : "not taking part",
+                "choice: \(study.choice)\(source(study.paper))",
+                study.enrolled == true ? "enrolled" : nil,
+                "uses: \(study.uses.count)", study.title,
+            ]
+            lines += [parts.compactMap { $0 }.joined(separator: "  "), "  " + study.budgetMeaning]
+        }
         return lines
-            + standing.items("studies").flatMap { study -> [String] in
-                let parts: [String?] = [
-                    study.text("id"),
-                    study["takesPart"]?.bool == true ? "taking part" : "not taking part",
-                    "choice: \(choice(study))", study["enrolled"]?.bool == true ? "enrolled" : nil,
-                    "uses: \(study.items("uses").count)", study.text("title"),
-                ]
-                return [
-                    parts.compactMap { $0 }.joined(separator: "  "),
-                    "  " + study.text("budgetMeaning"),
-                ]
-            }
     }
 }

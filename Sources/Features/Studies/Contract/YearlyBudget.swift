@@ -1,3 +1,4 @@
+import CivilTime
 package import Contracts
 package import LedgerCore
 import SwiftProtobuf
@@ -7,7 +8,7 @@ import SwiftProtobuf
 package enum YearlyBudget {
     /// Once this version of the contract is active, the cap holds for commands of all versions.
     static let version: UInt32 = 2
-    private static let dayMs: UInt64 = 86_400_000
+    private static let dayMs = Duration.days(1).ms
     private static let days: UInt64 = 365
 
     /// What more of a member's studies may be approved now, in thousandths of epsilon; `nil` in a

@@ -22,12 +22,12 @@ extension Statement {
 }
 
 /// What somebody can do with a study. `decline` also withdraws an approval.
-enum StudyAction: String, CaseIterable {
+enum StudyAction: String, CaseIterable, Codable {
     case approve, decline, close
 }
 
 /// Whether patients who have not chosen take part.
-enum ResearchPolicy: String, CaseIterable {
+enum ResearchPolicy: String, CaseIterable, Codable {
     case optIn = "opt-in"
     case optOut = "opt-out"
 
@@ -54,7 +54,7 @@ extension StudyService {
     static let showHint = "`cairn study show` has the study's status and approvals"
 
     func statement(proposing terms: WireStudyTerms) throws -> Statement {
-        let names = try terms.members.compactMap { Identifier($0) }.map(name(of:)).sorted().joined(
+        let names = try names(of: terms.members.compactMap { Identifier($0) }).joined(
             separator: ", ")
         return Statement(
             act: .propose(terms),

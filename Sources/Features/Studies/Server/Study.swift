@@ -1,5 +1,6 @@
 package import Contracts
 package import LedgerCore
+import NodeSupport
 package import StudiesContract
 
 /// A study as the ledger has it at one moment. Budgets are thousandths of epsilon.
@@ -42,7 +43,21 @@ package struct Study: Sendable {
         types.isEmpty || type == "Patient" || types.contains(type)
     }
 
-    var isOver: Bool { status == .closed || status == .expired }
+    /// Refuses the first of these types that it may not use.
+    package func requireCovers(_ wanted: some Sequence<String>) throws {
+        guard let type = wanted.sorted().first(where: { !covers(type: $0) }) else { return }
+        throw NodeError(
+            .forbidden, "the study is not approved for \(type) records",
+            hint: "it covers " + types.joined(separator: ", "))
+    }
+
+    /// Whether it was closed or has expired.
+    package var isOver: Bool { status == .closed || status == .expired }
+
+    /// Whether it is a trial in which a member's patients can enrol now.
+    package func isEnrolling(at member: Identifier) -> Bool {
+        isTrial && status == .active && approvers.contains(member)
+    }
 
     /// A member's decision; `nil` if it was not asked.
     func verdict(of member: Identifier) -> WireStudyVerdict? {

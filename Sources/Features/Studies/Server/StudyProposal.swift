@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import FHIR
 import LedgerCore
@@ -36,7 +37,6 @@ package struct StudyProposal: Sendable {
 
     /// The classes that a study can name.
     static let classes = Sensitivity.allCases.filter { $0 != .restricted }
-    private static let yearMs: UInt64 = 365 * 86_400_000
 
     fileprivate func terms(_ roll: [(id: Identifier, name: String)], nowMs: UInt64) throws(Problem)
         -> WireStudyTerms
@@ -57,9 +57,11 @@ package struct StudyProposal: Sendable {
             throw Problem("types", FHIRDefinitions.shared.unknownTypeMessage(unknown))
         }
         terms.classes = try codes()
-        terms.fromMs = try Self.range(start, "start")?.lowerBound ?? nowMs - nowMs % 86_400_000
+        terms.fromMs =
+            try Self.range(start, "start")?.lowerBound ?? nowMs - nowMs % Duration.days(1).ms
         terms.untilMs =
-            try Self.range(end, "end")?.upperBound ?? max(terms.fromMs, nowMs) + Self.yearMs
+            try Self.range(end, "end")?.upperBound ?? max(terms.fromMs, nowMs)
+            + Duration.days(365).ms
         guard terms.untilMs > max(terms.fromMs, nowMs), terms.untilMs <= StudyContract.timeMsMax
         else { throw Problem("end", "the period ends in the past or before it starts") }
         terms.members = try ids(roll).map { $0.bytes.field }

@@ -107,7 +107,7 @@ extension StudyService {
                 hint: "name a study that was proposed with --protocol")
         }
         let concerned = try subjects.filter { try answer == .enrol || isEnrolled($0, in: study) }
-        guard answer == .withdraw || isEnrolling(study) else {
+        guard answer == .withdraw || study.isEnrolling(at: member) else {
             throw NodeError(
                 .conflict, "this trial is not open at \(try name(of: member))", hint: Self.showHint)
         }
@@ -117,10 +117,6 @@ extension StudyService {
                 hint: "`cairn study consent` shows enrolments")
         }
         return try concerned.map { try ResearchToken.enrolment($0, study) }
-    }
-
-    private func isEnrolling(_ study: Study) -> Bool {
-        study.isTrial && study.status == .active && study.verdict(of: member) == .approved
     }
 
     /// Whether a patient has signed an enrolment in a trial, and has not withdrawn.
@@ -196,7 +192,7 @@ extension StudyService: IntentValidator {
             }
         case .enrol(let choices):
             try await require(choices, of: intent.author) { subject, studies in
-                try studies.filter { choices.answer == .no || isEnrolling($0) }
+                try studies.filter { choices.answer == .no || $0.isEnrolling(at: member) }
                     .map { try ResearchToken.enrolment(subject, $0) }
             }
         default: return

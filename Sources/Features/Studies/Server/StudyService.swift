@@ -39,19 +39,27 @@ package final class StudyService: Sendable {
     var nowMs: UInt64 { max(access.clock(), engine.head.tip.timeMs) }
 
     var isActive: Bool {
-        (try? ContractVersions.isActive(
-            Contracts.Name.studies.rawValue, Contracts.version, state.overlay)) ?? false
+        get throws {
+            try ContractVersions.isActive(
+                Contracts.Name.studies.rawValue, Contracts.version, state.overlay)
+        }
     }
 
     func requireActive() throws {
-        guard !isActive else { return }
+        guard try !isActive else { return }
         throw NodeError(
             .conflict, "this network has not activated the contract studies",
             hint: "upgrade all members' nodes, then run `cairn network activate`")
     }
 
-    func name(of member: Identifier) throws -> String {
+    /// A member's name.
+    package func name(of member: Identifier) throws -> String {
         try state.member(member)?.description_p.name ?? "an unknown member"
+    }
+
+    /// The names of members, sorted.
+    package func names(of members: [Identifier]) throws -> [String] {
+        try members.map(name(of:)).sorted()
     }
 
     // MARK: Finding studies
@@ -78,6 +86,17 @@ package final class StudyService: Sendable {
     package func study(_ id: Identifier) throws -> Study {
         guard let entry = try state.overlay.study(id) else { throw Self.unknown }
         return try Study(id, entry, atMs: nowMs)
+    }
+
+    /// The study under which another member asks.
+    ///
+    /// - Throws: `forbidden` unless it is that member's, active, and approved by this one.
+    package func study(_ id: String, askedBy asker: Identifier) throws -> Study {
+        guard let id = Identifier(hex: id),
+            let study = try state.overlay.study(id).map({ try Study(id, $0, atMs: nowMs) }),
+            study.sponsor == asker, study.status == .active, study.approvers.contains(member)
+        else { throw NodeError(.forbidden, "the study is not in force at this member") }
+        return study
     }
 
     /// A study by its id, the start of its id, or its title.

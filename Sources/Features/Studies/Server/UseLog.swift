@@ -1,6 +1,7 @@
 import AccessAudit
 import AccessPolicy
 import AuditReports
+import CivilTime
 import Contracts
 import FeatureKit
 import LedgerCore
@@ -17,7 +18,6 @@ import Threads
 /// query, and one audit event about nobody that has the file's digest. A patient's own audit events
 /// follow from the files when their access log is opened.
 final class UseLog: Sendable {
-    private static let dayMs: UInt64 = 86_400_000
 
     private struct Contents {
         /// Of the files.
@@ -161,7 +161,7 @@ extension UseLog: DeferredAuditSource {
         var entered: [Identifier: UInt64] = [:]
         // A clock may have been set back since the first use.
         _ = try access.log.receipts(of: subject, newest: 1) {
-            entered.count >= all.count || $0.atMs + Self.dayMs < firstMs
+            entered.count >= all.count || $0.atMs + Duration.days(1).ms < firstMs
         } where: { receipt in
             if let queries = StudyQueries(receipt), let study = Identifier(receipt.basis),
                 all[study] != nil
@@ -174,7 +174,7 @@ extension UseLog: DeferredAuditSource {
         for (id, uses) in all {
             guard let study = try access.state.overlay.study(id) else { continue }
             let days = Dictionary(grouping: uses.filter { $0.atMs > entered[id] ?? 0 }) {
-                [$0.atMs / Self.dayMs, $0.isExport ? 1 : 0]
+                [CivilDate.dayNumber(ms: $0.atMs), $0.isExport ? 1 : 0]
             }
             for day in days.values {
                 guard let first = day.first, let last = day.last else { continue }

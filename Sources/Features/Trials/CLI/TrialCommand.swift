@@ -1,12 +1,13 @@
 package import ArgumentParser
 package import CLIKit
-import FHIR
-import FHIRAPI
+import CairnClient
 import LedgerCore
+import NodeSupport
+import Studies
 
 extension TrialsFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .privacy: [TrialCommand.self]
+        .researchers: [TrialCommand.self]
     ]
 }
 
@@ -57,11 +58,20 @@ struct TrialCommand: ParsableCommand {
     struct Answering: ParsableArguments {
         @Argument(help: "The trial.") var trial: String
         @Option(help: "The Patient's id, if you have invitations for several.") var patient: String?
-        @OptionGroup var options: TrialOptions
+        @OptionGroup var options: StudyOptions
 
-        func sign(_ answer: String) async throws {
-            try await options.run(lines) {
-                try await $0.sign(answer, trial, for: patient, channel: options.channel.channel)
+        func sign(_ answer: ResearchAnswer) async throws {
+            try await options.server.withClient { client, wallet in
+                let report = try await client.answer(to: TrialRoutes.read.call(trial))
+                let own = patient.map { [$0] } ?? report.invitations.map(\.patient)
+                guard own.count == 1 else {
+                    let found = own.isEmpty ? "no invitation" : "several invitations"
+                    throw CommandFailure.usage(
+                        "you have \(found) to this trial", hint: "name the patient with --patient")
+                }
+                try await client.sign(
+                    answer, about: report.id, for: own[0], wallet, options.channel)
+                try await client.show(TrialRoutes.read.call(report.id), options.output, lines)
             }
         }
     }
@@ -80,28 +90,24 @@ struct TrialCommand: ParsableCommand {
             name: .customLong("protocol"),
             help: ArgumentHelp("The file of the proposal, up to 2 MiB.", valueName: "file"))
         var file: String
-        @OptionGroup var options: TrialOptions
+        @OptionGroup var options: StudyOptions
 
         func run() async throws {
             let bytes = try FileWriting.read(file, bytesMax: TrialProtocol.bytesMax)
-            try await options.run(lines) {
-                try await $0.post(
-                    "trials",
-                    JSONObject([
-                        "study": trial, "criteria": criteria, "exclude": exclude,
-                        "protocol": Base64.encode(bytes),
-                    ]))
-            }
+            let body = PublishRequest(
+                study: trial, criteria: criteria, exclude: exclude, protocol: Base64.encode(bytes))
+            try await options.server.show(
+                TrialRoutes.publish.call(body: body), options.output, lines)
         }
     }
 
     struct List: AsyncParsableCommand {
         static let configuration = about("list", "List trials, and your invitations.", "--json")
 
-        @OptionGroup var options: TrialOptions
+        @OptionGroup var options: StudyOptions
 
         func run() async throws {
-            func lines(_ list: TrialList) -> [String] {
+            try await options.server.show(TrialRoutes.list.call(), options.output) { list in
                 let all =
                     list.trials.map {
                         let status = $0.invitations.first?.status.label ?? $0.label
@@ -109,7 +115,6 @@ struct TrialCommand: ParsableCommand {
                     } + list.missing.map { "missing, for its sponsor did not answer: \($0)" }
                 return all.isEmpty ? ["no trial is published"] : all
             }
-            try await options.run(lines) { try await $0.get("trials") }
         }
     }
 
@@ -117,10 +122,10 @@ struct TrialCommand: ParsableCommand {
         static let configuration = about("show", "Show a trial, and your invitation.", "9c2e")
 
         @Argument(help: "The trial.") var trial: String
-        @OptionGroup var options: TrialOptions
+        @OptionGroup var options: StudyOptions
 
         func run() async throws {
-            try await options.run(lines) { try await $0.get(TrialClient.path(trial)) }
+            try await options.server.show(TrialRoutes.read.call(trial), options.output, lines)
         }
     }
 
@@ -130,12 +135,24 @@ struct TrialCommand: ParsableCommand {
 
         @Argument(help: "The trial.") var trial: String
         @Argument(help: "The file to write.") var file: String
-        @OptionGroup var options: TrialOptions
+        @OptionGroup var options: StudyOptions
 
         func run() async throws {
-            try await options.run({ ["saved \(file); it matches the ledger"] + lines($0) }) {
-                try FileWriting.write(try await $0.file(of: trial), to: file)
-                return try await $0.get(TrialClient.path(trial))
+            try await options.server.withClient { client, _ in
+                let report = try await client.answer(to: TrialRoutes.read.call(trial))
+                let call = try TrialRoutes.read.call(report.id)
+                let bytes = try await client.send(
+                    ClientRequest(.get, call.request.target + "/protocol")
+                ).body
+                guard "\(Digest.sha256(bytes))" == report.protocolDigest else {
+                    throw CommandFailure(
+                        .server, "damaged", "the protocol does not match the digest on the ledger",
+                        hint: "tell the node's operator")
+                }
+                try FileWriting.write(bytes, to: file)
+                try await client.show(call, options.output) {
+                    ["saved \(file); it matches the ledger"] + lines($0)
+                }
             }
         }
     }
@@ -146,16 +163,14 @@ struct TrialCommand: ParsableCommand {
 
         @Argument(help: "The trial.") var trial: String
         @Option(help: "The page, of 100 patients.") var page = 1
-        @OptionGroup var options: TrialOptions
+        @OptionGroup var options: StudyOptions
 
         func run() async throws {
-            func lines(_ list: CandidateList) -> [String] {
+            let call = try TrialRoutes.candidates.call(trial, query: ["page": "\(page)"])
+            try await options.server.show(call, options.output) { list in
                 let more = list.nextPage.map { "; more with --page \($0)" } ?? ""
                 return list.patients.map(line)
                     + ["\(list.candidates) of \(list.total) can still be invited" + more]
-            }
-            try await options.run(lines) {
-                try await $0.get(TrialClient.path(trial) + "/candidates?page=\(page)")
             }
         }
     }
@@ -167,15 +182,12 @@ struct TrialCommand: ParsableCommand {
         @Argument(help: "The trial.") var trial: String
         @Argument(help: ArgumentHelp("Ids of Patients.", valueName: "patient"))
         var patients: [String]
-        @OptionGroup var options: TrialOptions
+        @OptionGroup var options: StudyOptions
 
         func run() async throws {
-            func lines(_ answer: [String: [String]]) -> [String] {
-                answer["invited", default: []].map { "invited \($0)" }
-            }
-            try await options.run(lines) {
-                try await $0.post(
-                    TrialClient.path(trial) + "/invitations", JSONObject(["patients": patients]))
+            let call = try TrialRoutes.invite.call(trial, body: InviteRequest(patients: patients))
+            try await options.server.show(call, options.output) {
+                $0.invited.map { "invited \($0)" }
             }
         }
     }
@@ -185,7 +197,7 @@ struct TrialCommand: ParsableCommand {
 
         @OptionGroup var answering: Answering
 
-        func run() async throws { try await answering.sign("enrol") }
+        func run() async throws { try await answering.sign(.enrol) }
     }
 
     struct Withdraw: AsyncParsableCommand {
@@ -193,7 +205,7 @@ struct TrialCommand: ParsableCommand {
 
         @OptionGroup var answering: Answering
 
-        func run() async throws { try await answering.sign("withdraw") }
+        func run() async throws { try await answering.sign(.withdraw) }
     }
 
     struct Decline: AsyncParsableCommand {
@@ -202,11 +214,9 @@ struct TrialCommand: ParsableCommand {
         @OptionGroup var answering: Answering
 
         func run() async throws {
-            try await answering.options.run(lines) {
-                try await $0.post(
-                    TrialClient.path(answering.trial) + "/decline",
-                    JSONObject(["patient": answering.patient]))
-            }
+            let call = try TrialRoutes.decline.call(
+                answering.trial, body: DeclineRequest(patient: answering.patient))
+            try await answering.options.server.show(call, answering.options.output, lines)
         }
     }
 }

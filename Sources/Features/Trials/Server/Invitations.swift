@@ -10,7 +10,7 @@ import Studies
 import StudiesContract
 
 /// Where a patient stands with a trial.
-enum TrialStatus: String, Codable, Sendable {
+enum TrialStatus: String, CaseIterable, Codable, Sendable {
     case candidate, invited, declined, enrolled, withdrawn
 }
 

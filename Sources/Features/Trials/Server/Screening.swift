@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import CivilTime
 import Cohorts
 import Contracts
 import FeatureKit
@@ -16,7 +17,6 @@ final class Screening: Sendable {
     static let clinicians: Set<Role> = [.practitioner, .nurse]
     /// Each is an audited read of a Patient.
     static let patientsMax = 100
-    private static let dayMs: UInt64 = 86_400_000
 
     private let access: AccessControl
     private let invitations: Invitations
@@ -85,8 +85,8 @@ final class Screening: Sendable {
         }
         let participants = try studies.participants(of: study)
         // The same patients are logged once a day, not with every reload of the page.
-        let use = Digest.sha256(
-            participants.version.bytes + "screening \(access.clock() / Self.dayMs)".utf8)
+        let day = CivilDate.dayNumber(ms: access.clock())
+        let use = Digest.sha256(participants.version.bytes + "screening \(day)".utf8)
         if logged.withLock({ $0[study.id] }) != use {
             try await studies.recordUse(of: participants, query: use)
             logged.withLock { $0[study.id] = use }

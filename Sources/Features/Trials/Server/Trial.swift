@@ -64,12 +64,7 @@ struct Trial: Sendable {
 
 extension Study {
     var protocolDigest: String { Hex.encode(entry.terms.protocolDigest) }
-    var hasEnded: Bool { status == .closed || status == .expired }
     var trialPath: String { "/trials/\(id)" }
-
-    func isEnrolling(at member: Identifier) -> Bool {
-        isTrial && status == .active && approvers.contains(member)
-    }
 }
 
 extension Identifier {

@@ -52,7 +52,7 @@ final class TrialRegistry: Sendable {
     }
 
     /// Whether this member has any trial.
-    var isInUse: Bool { (try? heads.names().isEmpty) == false }
+    var isInUse: Bool { get throws { try !heads.names().isEmpty } }
 
     /// The trials of which this member has a copy, the newest first.
     func all() throws -> [Trial] { try studies.all().filter(\.isTrial).compactMap(kept) }
@@ -102,7 +102,7 @@ final class TrialRegistry: Sendable {
         guard study.researcher == caller.person else {
             throw NodeError(.forbidden, "only the study's researcher publishes its criteria")
         }
-        guard !study.hasEnded else { throw NodeError(.conflict, "this study has ended") }
+        guard !study.isOver else { throw NodeError(.conflict, "this study has ended") }
         try await keep(criteria, file, study)
         guard let trial = try kept(study), trial.criteria == criteria else {
             throw NodeError(

@@ -17,11 +17,10 @@ extension HTML {
                 "95% interval: \(interval.words). Counted at "
                     + "\(result.members.joined(separator: ", ")).")
             let (spent, left) = (result.privacy.epsilonSpent, result.privacy.epsilonLeft)
-            html.element(
-                "p", [("class", "quiet")],
+            html.paragraph(
                 "All figures contain random noise that protects patients. "
                     + (spent == 0 ? "This repeated query was free" : "This cost \(spent.short)")
-                    + "; \(left.short) of the privacy budget is left.")
+                    + "; \(left.short) of the privacy budget is left.", style: "quiet")
         }
         if let first = result.groups.first {
             let title = first.labels.map { $0.by.title.lowercased() }.joined(separator: " and ")
@@ -48,7 +47,9 @@ extension HTML {
                 html.element("li") { html in
                     let names = group.labels.map { $0.by.words(for: $0.name) }
                     html.element("span", names.joined(separator: " · "))
-                    html.bar(group.count, group.interval, of: most)
+                    html.bar(
+                        Double(group.count), from: Double(group.interval.low),
+                        to: Double(group.interval.high), of: Double(most))
                     html.element("span", [("class", "figures")]) { html in
                         html.element("strong", "\(group.count)")
                         html.element("span", [("class", "quiet")], " (\(group.interval.words))")
@@ -59,66 +60,27 @@ extension HTML {
             }
         }
         let hidden = groups.count - shown.count
-        element(
-            "p", [("class", "quiet")],
+        paragraph(
             "Lines and brackets show 95% intervals."
-                + (hidden == 0 ? "" : " Not shown: \(hidden) groups estimated at 0."))
-    }
-
-    private mutating func bar(
-        _ count: Int64, _ interval: CohortResult.Interval<Int64>, of most: Int64
-    ) {
-        element("svg", [("class", "cohort-chart"), ("height", "20"), ("aria-hidden", "true")]) {
-            $0.element("rect", [("y", "2"), ("height", "16"), ("width", share(count, most))], "")
-            let ends: [Attribute] = [
-                ("x1", share(interval.low, most)), ("x2", share(interval.high, most)),
-            ]
-            $0.element("line", ends + [("y1", "10"), ("y2", "10")], "")
-        }
+                + (hidden == 0 ? "" : " Not shown: \(hidden) groups estimated at 0."),
+            style: "quiet")
     }
 
     private mutating func histogram(_ bins: [CohortResult.Bin]) {
-        let (most, steps) = (bins.map(\.interval.high).max() ?? 1, Int64(20 * bins.count))
-        let frame: [Attribute] = [
-            ("class", "cohort-chart columns"), ("height", "180"), ("role", "img"),
-            ("aria-label", bins.map(\.words).joined(separator: "; ")),
-        ]
-        element("svg", frame) { html in
+        let most = Double(max(1, bins.map(\.interval.high).max() ?? 1))
+        let label = bins.map(\.words).joined(separator: "; ")
+        chart(label, x: 0...Double(bins.count), y: 0...most) { chart in
             for (place, bin) in bins.enumerated() {
-                let (left, top) = (Int64(20 * place), share(most - bin.count, most))
-                let column: [Attribute] = [
-                    ("x", share(left + 1, steps)), ("width", share(18, steps)), ("y", top),
-                    ("height", share(bin.count, most)),
-                ]
-                html.element("rect", column) { $0.element("title", bin.words) }
-                let middle = share(left + 10, steps)
-                let (low, high) = (most - bin.interval.low, most - bin.interval.high)
-                html.element(
-                    "line",
-                    [
-                        ("x1", middle), ("x2", middle), ("y1", share(low, most)),
-                        ("y2", share(high, most)),
-                    ], "")
-                guard bins.count <= Self.barsUsual else { continue }
-                html.element(
-                    "text", [("x", middle), ("y", share(high, most)), ("dy", "-4")], "\(bin.count)")
-                html.tick(bin.from, at: share(left, steps))
+                let (left, high) = (Double(place), Double(bin.interval.high))
+                chart.column(from: left, to: left + 1, value: Double(bin.count), title: bin.words)
+                chart.interval(x: left + 0.5, from: Double(bin.interval.low), to: high)
+                let hasRoom = bins.count <= Self.barsUsual
+                if hasRoom { chart.note("\(bin.count)", x: left + 0.5, y: high) }
+                if hasRoom || place == 0 { chart.xLabel(bin.from.short, at: left) }
             }
-            if bins.count > Self.barsUsual, let first = bins.first {
-                html.tick(first.from, at: "0")
-            }
-            if let last = bins.last { html.tick(last.to, at: "100%") }
+            if let last = bins.last { chart.xLabel(last.to.short, at: Double(bins.count)) }
         }
     }
-
-    private mutating func tick(_ value: Double, at place: String) {
-        element(
-            "text", [("class", "tick"), ("x", place), ("y", "100%"), ("dy", "16")], value.short)
-    }
-}
-
-private func share(_ part: Int64, _ whole: Int64) -> String {
-    (100 * Double(part) / Double(max(1, whole))).short + "%"
 }
 
 extension CohortResult.Bin {

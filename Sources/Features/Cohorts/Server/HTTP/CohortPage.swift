@@ -21,31 +21,32 @@ extension CohortsFeature: PageContributor {
     }
 }
 
-extension Handlers {
+struct CohortHandler: RouteHandler {
+    let context: RouteContext
+
     /// GET and POST /cohorts
-    func cohortPage(_ call: Call) async throws -> Response {
-        let (caller, title) = (try call.requireCaller(), "Cohorts")
+    func cohortPage() async throws -> Response {
+        let (caller, title) = (try caller, "Cohorts")
         let studies = try node.studies.studies(of: caller.person).filter { $0.status == .active }
         guard !studies.isEmpty else {
-            return await page(call, title: title) { html in
-                html.element(
-                    "p", [("class", "quiet")],
+            return await page(title: title) { html in
+                html.paragraph(
                     "You have no active study. Once a member approves one, you can count its "
-                        + "patients here.")
+                        + "patients here.", style: "quiet")
             }
         }
         let form = Form(
             title, action: CohortsFeature.pagePath, fields: QueryBuilder.fields(studies),
             button: "Count patients")
         func show(_ result: CohortResult?, draft: FormValues?) async -> Response {
-            await page(call, title: title) { html in
+            await page(title: title) { html in
                 html.styleSheet("cohorts.css")
                 if let result { html.result(result) }
                 html.section("Query", id: "query") { form.write(&$0, draft: draft) }
             }
         }
         guard call.head.method == .post else { return await show(nil, draft: nil) }
-        return try await answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             let request = QueryBuilder.request(values, nowMs: Int64(clock()))
             return await show(try await node.cohorts.count(request, by: caller), draft: values)
         }

@@ -9,24 +9,21 @@ import NodeSupport
 import Studies
 import StudiesContract
 
-extension Handlers {
+extension ExtractHandler {
     /// GET /studies/{id}/extracts
-    func extractsPage(_ call: Call) async throws -> Response {
-        let (caller, study) = (
-            try call.requireCaller(), try node.studies.study(named: call.argument(0))
-        )
+    func extractsPage() async throws -> Response {
+        let (caller, study) = (try caller, try node.studies.study(named: call.argument(0)))
         let downloads = study.researcher == caller.person && study.status == .active
         let refusals = downloads ? try await node.extracts.refusals(of: study) : []
         let own = try await permitSection(study, caller)
-        return await page(call, title: "Extracts: \(study.title)") { html in
-            html.element(
-                "p", [("class", "lead")],
+        return await page(title: "Extracts: \(study.title)") { html in
+            html.paragraph(
                 "An extract is a set of tables about the patients who take part. It has pseudonyms "
-                    + "and shifted dates, and no names, addresses or notes.")
-            html.element(
-                "p", [("class", "quiet")],
+                    + "and shifted dates, and no names, addresses or notes.", style: "lead")
+            html.paragraph(
                 "Unlike counts, its rows have no noise. Somebody who knows much about a patient "
-                    + "might recognise them, so each member decides whether to allow extracts.")
+                    + "might recognise them, so each member decides whether to allow extracts.",
+                style: "quiet")
             own?(&html)
             if downloads { html.downloads(study, refusals) }
             html.element("p") { $0.element("a", [("href", "/studies/\(study.id)")], "The study") }
@@ -34,17 +31,16 @@ extension Handlers {
     }
 
     /// POST /studies/{id}/extracts
-    func extractPermitButton(_ call: Call) async throws -> Response {
-        let study = try node.studies.study(named: call.argument(0))
+    func permitButton() async throws -> Response {
         let isAllowed = try await FormValues(call)["allowed"] == "true"
-        try node.extractSource.allow(isAllowed, study, by: call.requireCaller())
-        return .saved(next: "/studies/\(study.id)/extracts")
+        let permit = try decide(ExtractPermit(study: call.argument(0), allowed: isAllowed))
+        return .saved(next: "/studies/\(permit.study)/extracts")
     }
 
     /// What this member decided; `nil` unless it approved the study.
     private func permitSection(_ study: Study, _ caller: Caller) async throws -> PageSection? {
         guard study.approvers.contains(caller.member) else { return nil }
-        let member = try node.extracts.name(of: caller.member)
+        let member = try node.studies.name(of: caller.member)
         let permit = try node.extractSource.permits.permit(of: study.id)
         let isAllowed = permit?.isAllowed == true
         let decides = !ExtractsFeature.officers.isDisjoint(with: caller.roles)
@@ -92,8 +88,7 @@ extension HTML {
                 html.linkButton("Download CSV", path, isPrimary: true)
                 html.linkButton("Download NDJSON", path + "?format=ndjson")
             }
-            html.element(
-                "p", [("class", "quiet")], "Each download appears in the patients' access logs.")
+            html.paragraph("Each download appears in the patients' access logs.", style: "quiet")
         }
     }
 }

@@ -1,4 +1,6 @@
 import AccessPolicy
+import CLIKit
+import CairnClient
 package import ConsoleAssets
 package import ConsoleKit
 import FHIR
@@ -44,15 +46,16 @@ extension GenomesFeature: PageContributor {
     }
 }
 
-extension Handlers {
+extension GenomeHandler {
     /// Rows of the table on one page.
     private static let variantsShown = 100
 
     /// GET and POST /new-genome/{id}
-    func genomeForm(_ call: Call) async throws -> Response {
-        let reader = try reader(call)
+    func genomeForm() async throws -> Response {
+        let reader = try reader
         let patient = try await reader.genomeSubject(call.argument(0))
         let path = "/patients/\(patient.row.fhirID)"
+        let name = try JSONDocument(parsing: patient.content).root.displayName
         let fields = [
             Field(
                 "file", "VCF file", .file, isRequired: true,
@@ -64,38 +67,39 @@ extension Handlers {
         ]
         let form = Form(
             "Add a genome", action: "/new-genome/\(patient.row.fhirID)", fields: fields,
-            button: "Upload", cancel: path, introduction: { $0.link(to: patient) })
-        return try await answer(call, form: form) { values in
+            button: "Upload", cancel: path, introduction: { $0.link(to: patient, named: name) })
+        return try await answer(form: form) { values in
             guard let file = values.file("file") else { throw FormError("file", "Choose a file.") }
             let added = try await node.genomes.add(
                 file.bytes, sample: values["sample"],
                 assembly: try values["assembly"].map(Assembly.init(named:)), to: patient.row,
                 reader,
-                WriteRequest(caller: try call.requireCaller(), reader: reader))
+                WriteRequest(caller: try caller, reader: reader))
             guard !added.warnings.isEmpty else { return .saved(next: path + "/variants") }
-            return await page(call, title: "Genome stored") { html in
-                html.link(to: patient)
+            return await page(title: "Genome stored") { html in
+                html.link(to: patient, named: name)
                 html.element("p", added.genome.words + ".")
-                for warning in added.warnings { html.element("p", [("class", "alert")], warning) }
+                for warning in added.warnings { html.paragraph(warning, style: "alert") }
                 html.element("p") { $0.linkButton("Show variants", path + "/variants") }
             }
         }
     }
 
     /// GET /patients/{id}/variants
-    func variantsPage(_ call: Call) async throws -> Response {
+    func variantsPage() async throws -> Response {
         let values = try call.values(among: ["region", "offset"])
-        let reader = try reader(call)
+        let reader = try reader
         let patient = try await reader.read(type: "Patient", id: call.argument(0))
         let path = "/patients/\(patient.row.fhirID)"
+        let name = try JSONDocument(parsing: patient.content).root.displayName
         let (text, offset) = (values["region"], try values.number("offset", in: 0...Int(Int32.max)))
         let region = text.flatMap { try? Region($0) }
         let found = try await reader.variants(
             of: patient.row, in: region, offset: offset ?? 0, count: Self.variantsShown)
-        return await page(call, title: "Genetic variants") { html in
+        return await page(title: "Genetic variants") { html in
             html.styleSheet("genomes.css")
-            html.link(to: patient)
-            for genome in found.genomes { html.element("p", [("class", "quiet")], genome.words) }
+            html.link(to: patient, named: name)
+            for genome in found.genomes { html.paragraph(genome.words, style: "quiet") }
             html.regionSearch(text ?? "", action: path + "/variants")
             guard region != nil || text == nil else {
                 return html.element(
@@ -106,7 +110,7 @@ extension Handlers {
             html.element("p", [("class", "buttons")]) { html in
                 let before = offset.flatMap { $0 > 0 ? max(0, $0 - Self.variantsShown) : nil }
                 for case (let label, let start?) in [("Previous", before), ("Next", found.next)] {
-                    let query = queryString(["region": text, "offset": "\(start)"])
+                    let query = RequestTarget.query(["offset": "\(start)", "region": text])
                     html.linkButton(label, path + "/variants" + query)
                 }
             }
@@ -119,8 +123,7 @@ extension Assembly {
 }
 
 extension HTML {
-    fileprivate mutating func link(to patient: StoredVersion) {
-        let name = (try? JSONDocument(parsing: patient.content))?.root["name"]?.humanName
+    fileprivate mutating func link(to patient: StoredVersion, named name: String?) {
         element("p", [("class", "lead")]) {
             $0.element("a", [("href", "/patients/\(patient.row.fhirID)")], name ?? "Patient")
         }
@@ -141,11 +144,11 @@ extension HTML {
 
     fileprivate mutating func variants(_ page: VariantPage) {
         guard !page.variants.isEmpty else {
-            return element(
-                "p", [("class", "quiet")],
+            return paragraph(
                 page.genomes.isEmpty
                     ? "There is no genome that you may read."
-                    : "No variant is recorded here. The region may not have been sequenced.")
+                    : "No variant is recorded here. The region may not have been sequenced.",
+                style: "quiet")
         }
         element("div", [("class", "variants"), ("tabindex", "0")]) { html in
             html.element("table") { html in

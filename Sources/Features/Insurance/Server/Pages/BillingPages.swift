@@ -1,7 +1,6 @@
 import AccessPolicy
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import FHIRSearch
 import HTTPKit
 import Hummingbird
@@ -10,7 +9,7 @@ import LedgerCore
 import RecordStore
 
 /// A provider's pages about one patient.
-extension InsurancePages {
+extension InsuranceHandler {
     /// Visits and dispenses that are offered for billing.
     private static let recentMax = 20
 
@@ -20,11 +19,10 @@ extension InsurancePages {
 
     /// A record without its diagnoses, which a clerk may not read.
     private func billed(_ stored: StoredVersion) throws -> JSONView {
-        let record = try JSONDocument(parsing: try stored.served()).root
+        let record = try stored.parsed()
         let isCoded = record.items("reasonCode").contains { $0["coding"] != nil }
-        return try record.changed(
-            JSONObject([:]),
-            removing: ["diagnosis", "reasonReference"] + (isCoded ? ["reasonCode"] : []))
+        let diagnoses = ["diagnosis", "reasonReference"] + (isCoded ? ["reasonCode"] : [])
+        return try JSONObject(copying: record, without: Set(diagnoses)).parsed()
     }
 
     /// This member's own records: a provider bills only what it did itself.
@@ -104,21 +102,15 @@ extension InsurancePages {
             "Check eligibility", action: path + "/eligibility", fields: fields, button: "Check",
             cancel: path
         ) {
-            $0.element("p", [("class", "lead")], patient.personName)
+            $0.paragraph(patient.personName, style: "lead")
         }
-        return try await handlers.answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             let request = JSONObject([
                 "resourceType": "CoverageEligibilityRequest", "status": "active",
                 "purpose": ["validation", "benefits", "auth-requirements"],
                 "patient": JSONObject.reference("Patient/\(id)"), "servicedDate": values["day"],
                 "created": today, "insurer": Self.member(values["insurer"]),
-                "item": values["code"].map {
-                    [
-                        JSONObject([
-                            "productOrService": JSONObject(["coding": [JSONObject(["code": $0])]])
-                        ])
-                    ]
-                },
+                "item": values["code"].map { [JSONObject.item(code: $0)] },
             ])
             let response = try JSONDocument(
                 parsing: try await service.eligibility(reader, request.bytes, insurer: nil)
@@ -130,10 +122,10 @@ extension InsurancePages {
                     html.element(
                         "strong", "\(patient.personName): \(response["disposition"]?.string ?? "")")
                 }
-                html.facts(
+                html.insuranceFacts(
                     response.items("insurance").flatMap { $0.items("item") }.flatMap(Self.facts))
             }
-            return await handlers.page(call, form: form, draft: values)
+            return await page(form: form, draft: values)
         }
     }
 
@@ -153,6 +145,13 @@ extension InsurancePages {
                     benefit["type"]?.hasCode(["deductible"]) == true ? "Deductible" : "Annual limit"
                 return (name, "\(amounts[0]) of \(amounts[1]) \(amounts[2]) used")
             }
+    }
+}
+
+extension JSONObject {
+    /// An item of a CoverageEligibilityRequest.
+    static func item(code: String) -> Self {
+        JSONObject(["productOrService": JSONObject(["coding": [JSONObject(["code": code])]])])
     }
 }
 

@@ -1,7 +1,6 @@
 import AccessPolicy
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import FeatureKit
 import HTTPKit
 import Hummingbird
@@ -10,7 +9,7 @@ import LedgerCore
 import NodeSupport
 
 /// The forms that submit a Claim. Each starts from a draft, which a clerk completes.
-extension InsurancePages {
+extension InsuranceHandler {
     func visitForm() async throws -> Response {
         let visit = try await read("Encounter", id)
         let procedures = try await recent(
@@ -47,7 +46,7 @@ extension InsurancePages {
         ])
         let evidence = JSONObject([
             "sequence": 1,
-            "category": ClaimResources.coded(
+            "category": JSONObject.concept(
                 ClaimResources.hl7 + "claiminformationcategory", "info"),
             "valueReference": JSONObject.reference("MedicationDispense/\(id)"),
         ])
@@ -61,7 +60,7 @@ extension InsurancePages {
         _ = try await read("Patient", id)
         let draft = try draft(
             "professional", use: .preauthorization, patient: JSONObject.reference("Patient/\(id)"),
-            JSONObject([:]))
+            JSONObject())
         return try await claimForm("Request authorisation", "/billing/\(id)/authorisation", draft)
     }
 
@@ -69,10 +68,10 @@ extension InsurancePages {
         let claim = try await claim(for: .correct, "corrected")
         let related = JSONObject([
             "claim": JSONObject.reference("Claim/\(id)"),
-            "relationship": ClaimResources.coded(
+            "relationship": JSONObject.concept(
                 ClaimResources.hl7 + "ex-relatedclaimrelationship", "prior"),
         ])
-        let draft = try claim.resource.changed(JSONObject(["related": [related]]))
+        let draft = try claim.resource.setting(["related": [related]]).parsed()
         return try await claimForm(
             "Correct a claim", claim.path + "/correct", draft, corrected: claim)
     }
@@ -84,7 +83,7 @@ extension InsurancePages {
                 .conflict, "this claim leaves no share for a second insurer",
                 hint: "wait for the first insurer's decision")
         }
-        let draft = try claim.resource.changed(JSONObject([:]), removing: ["related"])
+        let draft = try claim.resource.setting(["related": nil]).parsed()
         return try await claimForm(
             "Bill a second insurer", claim.path + "/secondary", draft, primary: claim)
     }
@@ -95,21 +94,19 @@ extension InsurancePages {
     ) throws -> JSONView {
         var claim = JSONObject([
             "resourceType": "Claim", "status": "active",
-            "type": ClaimResources.coded(ClaimResources.hl7 + "claim-type", type),
+            "type": JSONObject.concept(ClaimResources.hl7 + "claim-type", type),
             "use": use.rawValue,
             "patient": patient, "created": today,
-            "provider": Self.member("\(handlers.node.identity.member)"),
-            "priority": ClaimResources.coded(ClaimResources.hl7 + "processpriority", "normal"),
+            "provider": Self.member("\(node.identity.member)"),
+            "priority": JSONObject.concept(ClaimResources.hl7 + "processpriority", "normal"),
         ])
         claim.add(contentsOf: members)
-        return try JSONDocument(parsing: claim.bytes).root
+        return try claim.parsed()
     }
 
     /// The Patient that a draft names; `nil` at a pharmacy that has no record of them.
     private func patient(of draft: JSONView) async throws -> (id: String, name: String)? {
-        guard let text = draft["patient"]?["reference"]?.string,
-            case .relative("Patient", let id, _) = ReferenceTarget(text)
-        else { return nil }
+        guard let id = draft.reference("patient")?.id(ofType: "Patient") else { return nil }
         do {
             return (id, try await read("Patient", id).personName)
         } catch let error as NodeError where error.code == .notFound {
@@ -158,10 +155,11 @@ extension InsurancePages {
             if corrected == nil {
                 members.add(contentsOf: try parties(values, isSecondary: primary != nil))
             }
-            let stale = ["id", "meta", "text", "identifier", "total"]
-            let claim = try draft.changed(members, removing: stale)
+            var claim = JSONObject(
+                copying: draft, without: ["id", "meta", "text", "identifier", "total"])
+            for (name, value) in members.members { claim[name] = value }
             return try await service.submit(
-                reader, body: Array(claim.rawBytes), idempotencyKey: values.idempotencyKey
+                reader, body: claim.bytes, idempotencyKey: values.idempotencyKey
             )
             .first?.path ?? back
         }
@@ -171,12 +169,10 @@ extension InsurancePages {
     private func parties(_ values: FormValues, isSecondary: Bool) throws -> JSONObject {
         let policy = try values["policy"].map { typed -> JSONObject in
             let number = typed.lowercased().filter { !$0.isWhitespace }
-            guard (try? service.entry(number, isPolicy: true)) != nil else {
+            guard try service.find(number, isPolicy: true) != nil else {
                 throw FormError("policy", "No policy has this number.")
             }
-            return JSONObject([
-                "identifier": JSONObject(["system": PolicyView.system, "value": number])
-            ])
+            return JSONObject(["identifier": JSONObject.identifier(PolicyView.system, number)])
         }
         let first = JSONObject([
             "sequence": 1, "focal": false, "coverage": JSONObject(["display": "Primary policy"]),
@@ -191,20 +187,5 @@ extension InsurancePages {
             "patient": patient, "insurer": Self.member(values["insurer"]),
             "insurance": isSecondary ? [first, focal] : [focal],
         ])
-    }
-}
-
-extension JSONView {
-    /// This object with members replaced or removed.
-    func changed(_ members: JSONObject, removing names: [String] = []) throws -> JSONView {
-        let new = try JSONDocument(parsing: members.bytes).root
-        var object = JSONObject([:])
-        for (key, value) in self.members {
-            if let name = key.string, new[name] == nil, !names.contains(name) {
-                object.add(name, value)
-            }
-        }
-        object.add(contentsOf: members)
-        return try JSONDocument(parsing: object.bytes).root
     }
 }

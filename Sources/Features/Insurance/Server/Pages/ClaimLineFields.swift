@@ -1,6 +1,5 @@
 import ConsoleKit
 import FHIR
-import FHIRAPI
 
 /// The rows of a claim form: those of the draft, and empty ones.
 struct ClaimLineFields {
@@ -27,7 +26,7 @@ struct ClaimLineFields {
     private func fields(_ row: Int) -> [Field] {
         let item = items.dropFirst(row).first
         let line = content?.lines.dropFirst(row).first
-        let code = item?["productOrService"]?["coding"]?.first?["code"]?.string
+        let code = item?.codings("productOrService").first?.code
         let mark = Self.marks.first { item?["modifier"]?.hasCode([$0.value]) == true }
         let amount = line.flatMap { $0.billed > 0 ? content?.money($0.billed).decimalText : nil }
         let number = row + 1
@@ -54,12 +53,12 @@ struct ClaimLineFields {
         guard let currency = values["currency"].flatMap(Money.code) else {
             throw FormError("currency", "Enter three letters, such as USD.")
         }
-        var (lines, total) = ([JSONView](), Int64(0))
+        var (lines, total) = ([JSONObject](), Int64(0))
         for row in rows {
             let number = row + 1
             let isNamed = values["service-\(number)"] ?? values["code-\(number)"] != nil
             guard values["amount-\(number)"] != nil else {
-                if isNamed, !isClaim { lines.append(try item(row, values, net: nil)) }
+                if isNamed, !isClaim { lines.append(item(row, values, net: nil)) }
                 continue
             }
             guard isNamed else {
@@ -67,7 +66,7 @@ struct ClaimLineFields {
             }
             let net = try values.amount(
                 "amount-\(number)", atMost: Money(minor: Money.minorMax, currency: currency))
-            lines.append(try item(row, values, net: Money(minor: net, currency: currency)))
+            lines.append(item(row, values, net: Money(minor: net, currency: currency)))
             total += net
         }
         guard !lines.isEmpty else {
@@ -81,7 +80,7 @@ struct ClaimLineFields {
         ])
     }
 
-    private func item(_ row: Int, _ values: FormValues, net: Money?) throws -> JSONView {
+    private func item(_ row: Int, _ values: FormValues, net: Money?) -> JSONObject {
         let number = row + 1
         let fields = fields(row)
         func isEdited(_ name: String) -> Bool {
@@ -89,41 +88,34 @@ struct ClaimLineFields {
             return row >= items.count
                 || values[name] ?? "" != fields.first { $0.name == name }?.initial
         }
-        let old =
-            try items.dropFirst(row).first
-            ?? JSONDocument(parsing: JSONObject(["encounter": items.first?["encounter"]]).bytes)
-            .root
-        var members = JSONObject(["sequence": number, "net": net])
-        var removed = ["net"]
+        let old = items.dropFirst(row).first
+        var item =
+            old.map { JSONObject(copying: $0) }
+            ?? JSONObject(["encounter": items.first?["encounter"]])
+        (item["sequence"], item["net"]) = (number.jsonValue, net?.jsonValue)
         if isEdited("code") || isEdited("service") {
-            let system = old["productOrService"]?["coding"]?.first?["system"]
+            let system = isEdited("code") ? nil : old?.codings("productOrService").first?.system
             let coding = values["code-\(number)"].map {
-                [JSONObject(["system": isEdited("code") ? nil : system, "code": $0])]
+                [JSONObject(["system": system, "code": $0])]
             }
-            members.add(
-                "productOrService",
+            item["productOrService"] = .object(
                 JSONObject(["coding": coding, "text": values["service-\(number)"]]))
         }
         if isEdited("day"), let day = values["day-\(number)"] {
-            members.add("servicedDate", day)
-            removed.append("servicedPeriod")
+            (item["servicedDate"], item["servicedPeriod"]) = (.string(day), nil)
         }
         if isEdited("mark") {
-            let mark = Self.marks.first { $0.value == values["mark-\(number)"] }
-            members.add(
-                "modifier",
-                mark.map {
-                    [JSONObject(["coding": [JSONObject(["code": $0.value])], "text": $0.label])]
-                })
-            removed.append("modifier")
+            item["modifier"] = Self.marks.first { $0.value == values["mark-\(number)"] }.map {
+                [["coding": [["code": .string($0.value)]], "text": .string($0.label)]]
+            }
         }
         if isEdited("quantity"), let quantity = values.number("quantity-\(number)") {
-            members.add(
-                "quantity", JSONObject(["value": quantity, "unit": old["quantity"]?["unit"]]))
+            item["quantity"] = .object(
+                JSONObject(["value": quantity, "unit": old?["quantity"]?["unit"]]))
         }
         if isEdited("quantity") || isEdited("amount") {
-            removed += ["unitPrice", "factor", "detail"]
+            for name in ["unitPrice", "factor", "detail"] { item[name] = nil }
         }
-        return try old.changed(members, removing: removed)
+        return item
     }
 }

@@ -1,13 +1,12 @@
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import HTTPKit
 import Hummingbird
 import Identity
 import LedgerCore
 
 /// Each role's lists of claims.
-extension InsurancePages {
+extension InsuranceHandler {
     /// What waits for the caller.
     func home() async throws -> [PageSection] {
         if isOfficer {
@@ -41,9 +40,9 @@ extension InsurancePages {
         let open = ClaimStatus.queue.union([.submitted, .approved, .partial])
         let sections: [PageSection?] = [
             {
-                $0.element(
-                    "p", [("class", "lead")],
-                    "To submit a claim or check a policy, open a patient and choose Billing.")
+                $0.paragraph(
+                    "To submit a claim or check a policy, open a patient and choose Billing.",
+                    style: "lead")
             },
             list("Payments to confirm", "to-confirm", try await claims([.paid]).map(item)),
             caller.holds(.pharmacist)
@@ -91,7 +90,7 @@ extension InsurancePages {
             html.section(title, id: id) { html in
                 html.worklist(Array(items.prefix(Self.listMax)), empty: empty ?? "")
                 guard items.count >= Self.listMax else { return }
-                html.element("p", [("class", "quiet")], "This list shows at most \(Self.listMax).")
+                html.paragraph("This list shows at most \(Self.listMax).", style: "quiet")
             }
         }
     }

@@ -1,12 +1,11 @@
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import FoundationEssentials
 import HTTPKit
 import Hummingbird
 
 /// GET /claims/{id}: for staff the adjudication, for the patient the explanation of benefit.
-extension InsurancePages {
+extension InsuranceHandler {
     func claimPage() async throws -> Response {
         let claim = try await service.claim(reader, id)
         let isStaff = isOfficer || isBilling
@@ -71,18 +70,13 @@ extension ClaimView {
 }
 
 extension HTML {
-    /// A list of names and values, without those that are missing.
-    mutating func facts(_ facts: [(name: String, value: String?)]) {
-        element("dl", [("class", "facts insurance-facts")]) { html in
-            for case (let name, let value?) in facts where !value.isEmpty {
-                html.element("dt", name)
-                html.element("dd", value)
-            }
-        }
+    /// A list of names and values in the style of these pages.
+    mutating func insuranceFacts(_ list: [(String, String?)]) {
+        facts(list, style: "facts insurance-facts")
     }
 
     fileprivate mutating func claimFacts(_ claim: ClaimView) {
-        facts([
+        insuranceFacts([
             ("Patient", claim.patientName), ("Provider", claim.provider),
             ("Insurer", claim.insurer), ("Plan", claim.policy == nil ? nil : claim.planName),
             (claim.isAuthorisation ? "Request number" : "Claim number", claim.id),
@@ -107,7 +101,7 @@ extension HTML {
             isPending && columns.count > 1 ? "Services, as the plan would pay them" : "Services"
         section(title, id: "lines") { html in
             let general = result.claimReasons.filter { $0 != .totalMismatch }.map(\.words)
-            for note in general + result.notes { html.element("p", [("class", "typed")], note) }
+            for note in general + result.notes { html.paragraph(note, style: "typed") }
             html.element("table", [("class", "claim-lines")]) { html in
                 html.element("thead") { html in
                     html.element("tr") { html in
@@ -145,7 +139,7 @@ extension HTML {
     private mutating func service(_ line: LineOutcome, showsCode: Bool) {
         text(line.display)
         let code = showsCode && line.code != line.display.uppercased() ? " · \(line.code)" : ""
-        element("p", [("class", "quiet")], FHIRTime.words(line.day) + code)
+        paragraph(FHIRTime.words(line.day) + code, style: "quiet")
         for reason in line.reasons {
             element("p", [("data-reason", reason.rawValue)]) { html in
                 if reason.isIndicator { html.element("span", [("class", "badge urgent")], "Flag") }
@@ -158,13 +152,13 @@ extension HTML {
         let records = claim.cited
         section("Cited records", id: "cited") { html in
             if records.isEmpty {
-                html.element("p", [("class", "quiet")], "The provider shares no cited record.")
+                html.paragraph("The provider shares no cited record.", style: "quiet")
             }
             for (index, record) in records.enumerated() {
                 let json = try? JSONDocument(parsing: [UInt8](record.json)).root
                 let reading = json.map(Reading.init)
                 let parts: [String?] = [
-                    json?["resourceType"]?.string.map(Reading.words),
+                    json?.resourceType.map(Reading.words),
                     reading?.time.start.map(FHIRTime.words),
                     record.isVerified
                         ? "Verified against the ledger" : "Not verified against the ledger",
@@ -213,15 +207,14 @@ extension HTML {
                         html.element("div") { html in
                             html.text(step.words)
                             if let text = step.text, !text.isEmpty {
-                                html.element("p", [("class", "typed quiet")], text)
+                                html.paragraph(text, style: "typed quiet")
                             }
                         }
                     }
                 }
             }
             if claim.status == .settled {
-                html.element(
-                    "p", [("class", "quiet")], "\(claim.provider) has confirmed the payment.")
+                html.paragraph("\(claim.provider) has confirmed the payment.", style: "quiet")
             }
         }
     }

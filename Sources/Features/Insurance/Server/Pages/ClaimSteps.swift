@@ -4,7 +4,7 @@ import Hummingbird
 import NodeSupport
 
 /// The forms of a claim's later steps.
-extension InsurancePages {
+extension InsuranceHandler {
     func decisionForm() async throws -> Response {
         let claim = try await claim(for: .decide, "decided")
         let lines = (claim.adjudication?.lines ?? []).filter { line in
@@ -40,7 +40,7 @@ extension InsurancePages {
         var form = form("Decide", "decide", claim, "", fields, button: "Save decision")
         form.introduction = { html in
             html.styleSheet("insurance.css")
-            html.facts([
+            html.insuranceFacts([
                 ("Patient", claim.patientName), ("Provider", claim.provider),
                 ("Patient's statement", statement),
             ])
@@ -167,10 +167,10 @@ extension InsurancePages {
             title, action: "\(claim.path)/\(step)", fields: fields, button: button,
             cancel: claim.path
         ) { html in
-            html.element("p", [("class", "lead")], sentence)
-            html.element(
-                "p", [("class", "quiet")],
-                [claim.patientName, claim.title].filter { !$0.isEmpty }.joined(separator: " · "))
+            html.paragraph(sentence, style: "lead")
+            html.paragraph(
+                [claim.patientName, claim.title].filter { !$0.isEmpty }.joined(separator: " · "),
+                style: "quiet")
         }
     }
 }

@@ -8,7 +8,7 @@ import LedgerCore
 import NodeSupport
 
 /// Plans and policies.
-extension InsurancePages {
+extension InsuranceHandler {
     private static let examplePlan = """
         {
           "id": "silver",
@@ -88,7 +88,7 @@ extension InsurancePages {
                     html.linkButton("End policy", policy.path + "/end")
                 }
             }
-            html.facts([
+            html.insuranceFacts([
                 ("Patient", policy.patientName), ("Requested at", policy.member),
                 ("Period", policy.period),
                 ("Insurer", policy.isSignedByInsurer ? "Signed" : "Not signed yet"),
@@ -118,7 +118,7 @@ extension InsurancePages {
                 + "for \(policy.patientName), \(policy.period).",
             detail: "\(policy.insurer) will receive each claim and the records that it cites.",
             commands: [.init(Contracts.Name.claims.rawValue, command)], next: policy.path)
-        return try await handlers.signaturePage(call, request)
+        return try await signaturePage(request)
     }
 
     func endPolicyForm() async throws -> Response {
@@ -127,11 +127,9 @@ extension InsurancePages {
             "End policy", action: policy.path + "/end", fields: [], button: "End policy",
             cancel: policy.path
         ) {
-            $0.element(
-                "p", [("class", "lead")],
+            $0.paragraph(
                 "This ends the policy of \(policy.patientName) with \(policy.insurer). "
-                    + "It cannot be undone."
-            )
+                    + "It cannot be undone.", style: "lead")
         }
         return try await answer(form) { _ in
             _ = try await service.endPolicy(reader, id)
@@ -163,10 +161,9 @@ extension InsurancePages {
             "Request a policy", action: "/billing/\(id)/policy", fields: fields,
             button: "Send request", cancel: "/billing/\(id)"
         ) {
-            $0.element(
-                "p", [("class", "lead")],
-                "For \(patient.personName). It is in force once both parties have signed."
-            )
+            $0.paragraph(
+                "For \(patient.personName). It is in force once both parties have signed.",
+                style: "lead")
         }
         return try await answer(form) { values in
             if let start = values["start"], let end = values["end"], end < start {

@@ -21,33 +21,33 @@ extension ModelsFeature: PageContributor {
 
     package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
         async throws -> PageSection?
-    { try await handlers.secondOpinions(in: slot, call) }
+    { try await ModelHandler(RouteContext(handlers, call)).secondOpinions(in: slot) }
 
     static let pages: [Endpoint] =
         [
-            Endpoint(
-                .get, "/models", name: "modelsPage", permission: .roles(viewers), traits: [.page],
-                documentation: .page("The models that the caller may use.")
-            ) { try await $0.modelsPage($1) },
-            Endpoint(
-                .get, "/models/{id}", name: "modelPage", permission: .roles(viewers),
-                traits: [.page], documentation: .page("A model with its provenance.")
-            ) { try await $0.modelPage($1) },
+            Endpoint.page(
+                "/models", name: "modelsPage", permission: .roles(viewers), traits: [],
+                summary: "The models that the caller may use.", problems: [404]
+            ) { try await ModelHandler($0).modelsPage() },
+            Endpoint.page(
+                "/models/{id}", name: "modelPage", permission: .roles(viewers), traits: [],
+                summary: "A model with its provenance.", problems: [404]
+            ) { try await ModelHandler($0).modelPage() },
         ]
         + Endpoint.form(
             "/new-model", name: "modelForm", permission: .roles([.researcher]), traits: [],
             summary: "Fit a model, or compare treatments."
-        ) { try await $0.modelForm($1) }
+        ) { try await ModelHandler($0).modelForm() }
         + Endpoint.form(
             "/second-opinions/{id}", name: "predictionForm",
             permission: .roles(Permissions.treating),
             summary: "Record a model's prediction for a patient as a second opinion."
-        ) { try await $0.predictionForm($1) }
+        ) { try await ModelHandler($0).predictionForm() }
 }
 
-extension Handlers {
-    fileprivate func modelsPage(_ call: Call) async throws -> Response {
-        let caller = try call.requireCaller()
+extension ModelHandler {
+    fileprivate func modelsPage() async throws -> Response {
+        let caller = try caller
         let listing = try await node.models.list(for: caller)
         let items = listing.models.map { model in
             let kind = model.specification.isComparison ? "Observational" : nil
@@ -56,7 +56,7 @@ extension Handlers {
                 detail: "\(model.summary) · \(model.studyTitle) · \(model.created.prefix(10))",
                 badge: model.status == .converged ? kind : "No reliable estimate")
         }
-        return await page(call, title: "Models") { html in
+        return await page(title: "Models") { html in
             html.missing(listing)
             if caller.holds(.researcher) {
                 html.element("p", [("class", "buttons")]) {
@@ -67,38 +67,31 @@ extension Handlers {
         }
     }
 
-    fileprivate func modelPage(_ call: Call) async throws -> Response {
-        let model = try await node.models.model(call.argument(0), for: call.requireCaller())
-        return await page(call, title: model.title) { html in
+    fileprivate func modelPage() async throws -> Response {
+        let model = try await node.models.model(call.argument(0), for: caller)
+        return await page(title: model.title) { html in
             html.styleSheet("models.css")
-            html.element("p", [("class", "lead")], model.summary + ".")
-            for warning in model.warnings { html.element("p", [("class", "alert")], warning) }
+            html.paragraph(model.summary + ".", style: "lead")
+            for warning in model.warnings { html.paragraph(warning, style: "alert") }
             if let head = model.table.first {
                 html.section("Estimates", id: "estimates") { html in
                     html.table(head, model.table.dropFirst())
-                    html.element(
-                        "p", [("class", "quiet")],
+                    html.paragraph(
                         "For one unit of each variable, or for yes against no. Intervals and "
-                            + "standard errors include the random noise that protects patients.")
+                            + "standard errors include the random noise that protects patients.",
+                        style: "quiet")
                 }
             }
-            html.section("Provenance", id: "provenance") { html in
-                html.element("dl", [("class", "facts")]) { html in
-                    for (name, value) in model.facts {
-                        html.element("dt", name)
-                        html.element("dd", value)
-                    }
-                }
-            }
+            html.section("Provenance", id: "provenance") { $0.facts(model.facts) }
         }
     }
 
-    fileprivate func modelForm(_ call: Call) async throws -> Response {
-        let (caller, title) = (try call.requireCaller(), "Fit a model")
+    fileprivate func modelForm() async throws -> Response {
+        let (caller, title) = (try caller, "Fit a model")
         let studies = try node.studies.studies(of: caller.person).filter { $0.status == .active }
         guard let first = studies.first else {
-            return await page(call, title: title) {
-                $0.element("p", [("class", "quiet")], "You have no active study to fit a model in.")
+            return await page(title: title) {
+                $0.paragraph("You have no active study to fit a model in.", style: "quiet")
             }
         }
         let options = studies.map {
@@ -129,11 +122,11 @@ extension Handlers {
         ]
         let form = Form(
             title, action: "/new-model", fields: fields, button: "Fit", cancel: "/models")
-        return try await answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             guard
                 fields.compactMap({ values[$0.name]?.utf8.count }).reduce(0, +)
-                    <= Self.modelRequestBytesMax
-            else { throw FormError(nil, "Use at most \(Self.modelRequestBytesMax) bytes in all.") }
+                    <= FitRequest.bytesMax
+            else { throw FormError(nil, "Use at most \(FitRequest.bytesMax) bytes in all.") }
             func lines(_ name: String) -> [String]? {
                 values[name]?.split(whereSeparator: \.isNewline).map(String.init)
             }
@@ -150,10 +143,9 @@ extension Handlers {
 extension HTML {
     mutating func missing(_ listing: ModelStore.Listing) {
         guard !listing.missing.isEmpty else { return }
-        element(
-            "p", [("class", "alert")],
-            "No answer from \(listing.missing.joined(separator: ", ")). Models may be missing."
-        )
+        paragraph(
+            "No answer from \(listing.missing.joined(separator: ", ")). Models may be missing.",
+            style: "alert")
     }
 
     /// On a phone, each row becomes a list whose labels are the head's.

@@ -1,7 +1,6 @@
 import AccessPolicy
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import FHIRSearch
 import FeatureKit
 import HTTPKit
@@ -12,11 +11,11 @@ import NodeSupport
 import RecordStore
 
 /// Second opinions on a patient's page.
-extension Handlers {
+extension ModelHandler {
     /// Of each type. Older ones are on the timeline.
     private static let opinionsMax = 10
 
-    func secondOpinions(in slot: ContentSlot, _ call: Call) async throws -> PageSection? {
+    func secondOpinions(in slot: ContentSlot) async throws -> PageSection? {
         guard let caller = call.caller else { return nil }
         switch slot {
         case .patientActions(let patient):
@@ -25,19 +24,19 @@ extension Handlers {
                 try !node.models.studies(of: caller).isEmpty
             else { return nil }
             return { $0.linkButton("Ask a model", "/second-opinions/\(patient.row.fhirID)") }
-        case .patient(let patient): return try await section(of: patient, call)
+        case .patient(let patient): return try await section(of: patient)
         case .record(let stored, _):
-            let resource = try JSONDocument(parsing: stored.served()).root
+            let resource = try stored.parsed()
             let tags = resource["meta"]?.items("tag") ?? []
             guard tags.contains(where: { $0["system"]?.string == SecondOpinion.system }) else {
                 return nil
             }
-            return { $0.element("p", [("class", "alert")], SecondOpinion.notice) }
+            return { $0.paragraph(SecondOpinion.notice, style: "alert") }
         default: return nil
         }
     }
 
-    private func section(of patient: StoredVersion, _ call: Call) async throws -> PageSection? {
+    private func section(of patient: StoredVersion) async throws -> PageSection? {
         var opinions: [StoredVersion] = []
         for type in ["RiskAssessment", "Observation"] {
             let parameters = [
@@ -45,7 +44,7 @@ extension Handlers {
                 ("_tag", "\(SecondOpinion.system)|\(SecondOpinion.tag)"),
                 ("_sort", "-_lastUpdated"), ("_count", "\(Self.opinionsMax)"), ("_total", "none"),
             ]
-            opinions += try await reader(call).search(
+            opinions += try await reader.search(
                 SearchQuery(type: type, parameters: parameters)
             ).versions
         }
@@ -54,14 +53,14 @@ extension Handlers {
         guard !items.isEmpty else { return nil }
         return { html in
             html.section("Second opinions by software", id: "second-opinions") { html in
-                html.element("p", [("class", "quiet")], "These are not a clinician's findings.")
+                html.paragraph("These are not a clinician's findings.", style: "quiet")
                 html.worklist(items, empty: "")
             }
         }
     }
 
     private static func item(_ stored: StoredVersion) throws -> WorkItem? {
-        let resource = try JSONDocument(parsing: stored.served()).root
+        let resource = try stored.parsed()
         let reading = Reading(resource: resource)
         guard reading.mistake == nil else { return nil }
         let author = (resource["device"] ?? resource["performer"])?["display"]?.string
@@ -75,10 +74,10 @@ extension Handlers {
     }
 
     /// GET and POST /second-opinions/{id}
-    func predictionForm(_ call: Call) async throws -> Response {
-        let patient = try await ownPatient(try call.resourceID(0), call)
-        let name = try JSONDocument(parsing: patient.served()).root["name"]?.humanName ?? "No name"
-        let listing = try await node.models.list(for: call.requireCaller())
+    func predictionForm() async throws -> Response {
+        let patient = try await ownPatient(try call.resourceID(0))
+        let name = try patient.parsed()["name"]?.humanName ?? "No name"
+        let listing = try await node.models.list(for: caller)
         let options = listing.models.filter(\.predicts).map {
             ($0.id, "\($0.title) (\($0.studyTitle), \($0.created.prefix(10)))")
         }
@@ -88,7 +87,7 @@ extension Handlers {
             fields: [Field("model", "Model", .radio(options), isRequired: true)],
             button: "Record prediction", cancel: back
         ) { html in
-            html.element("p", [("class", "lead")], name)
+            html.paragraph(name, style: "lead")
             html.missing(listing)
             html.element("p", [("class", "quiet")]) { html in
                 html.text(
@@ -99,10 +98,9 @@ extension Handlers {
                 html.element("a", [("href", "/models")], "See all models")
             }
         }
-        return try await answer(call, form: form) { values in
-            let opinion = try await prediction(of: values["model"] ?? "", for: patient, call)
-            try await save(
-                opinion.entries(by: try await author(call), nowMs: Int64(clock())), call, values)
+        return try await answer(form: form) { values in
+            let opinion = try await prediction(of: values["model"] ?? "", for: patient)
+            try await save(opinion.entries(by: author(), nowMs: Int64(clock())), values)
             return .saved(next: back)
         }
     }

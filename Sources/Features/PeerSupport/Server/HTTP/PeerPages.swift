@@ -18,13 +18,13 @@ extension PeerSupportFeature: PageContributor {
 }
 
 /// Each page also takes its own forms. After an error, what was typed stays on the page.
-extension PeerRequest {
+extension PeerHandler {
     private var posted: FormValues? {
         get async throws { call.head.method == .post ? try await FormValues(call) : nil }
     }
 
     private func page(_ title: String, _ content: (inout HTML) -> Void) async -> Response {
-        await handlers.page(call, title: title, kind: "form") { html in
+        await page(title: title, kind: "form") { html in
             html.styleSheet("peers.css")
             content(&html)
         }
@@ -52,10 +52,9 @@ extension PeerRequest {
                     + "Leave out what could identify you."),
         ]
         return await page("Peer support") { html in
-            html.element(
-                "p", [("class", "lead")],
+            html.paragraph(
                 "Write to other patients who have the same condition. They see a pseudonym, "
-                    + "never your name or your provider. You can leave at any time.")
+                    + "never your name or your provider. You can leave at any time.", style: "lead")
             if !items.isEmpty { html.worklist(items, empty: "") }
             html.section("Join for a condition", id: "join") { html in
                 guard !overview.conditions.isEmpty else {
@@ -86,14 +85,14 @@ extension PeerRequest {
         let leaving =
             try leavingWarning() ?? "This deletes your pseudonym and your messages, for good."
         return await page(profile.conditionName) { html in
-            html.element("p", [("class", "lead")], "Others know you as \(profile.pseudonym).")
+            html.paragraph("Others know you as \(profile.pseudonym).", style: "lead")
             if !conversations.isEmpty {
                 html.section("Your conversations", id: "conversations") {
                     $0.worklist(conversations, empty: "")
                 }
             }
             html.section("People you can write to", id: "peers") { html in
-                if let warning = list.warning { html.element("p", [("class", "alert")], warning) }
+                if let warning = list.warning { html.paragraph(warning, style: "alert") }
                 html.worklist(others, empty: "Others with this condition appear here as they join.")
             }
             html.element("details", [("class", "part")]) { html in
@@ -126,7 +125,7 @@ extension PeerRequest {
                 for message in conversation.messages { write(message, &html) }
             }
             if let words = conversation.state.explanation {
-                html.element("p", [("class", "alert")], words)
+                html.paragraph(words, style: "alert")
             } else {
                 Form("Write", action: path, fields: [field], button: "Send").write(&html)
             }

@@ -13,18 +13,18 @@ extension HTML {
                 "No answer from \(dashboard.missing.joined(separator: ", ")). Patients there are "
                     + "not counted, so an outbreak among them would not show.")
         } else if dashboard.members.isEmpty {
-            element(
-                "p", [("class", "quiet")],
-                "Counts appear here once a member's privacy officer starts reporting to yours.")
+            paragraph(
+                "Counts appear here once a member's privacy officer starts reporting to yours.",
+                style: "quiet")
         }
         guard !dashboard.members.isEmpty else { return }
         section("Alerts", id: "alerts") { html in
             html.worklist(
                 dashboard.current.map { $0.item(on: "") }, empty: "None in the last seven days.")
-            html.element(
-                "p", [("class", "quiet")],
+            html.paragraph(
                 "Patients per day at \(dashboard.members.joined(separator: ", ")). The line is "
-                    + "the expected count, and ▼ marks a CUSUM alert. Today is incomplete.")
+                    + "the expected count, and ▼ marks a CUSUM alert. Today is incomplete.",
+                style: "quiet")
         }
         let alerted = Set(dashboard.current.map(\.syndrome))
         let all = Syndrome.allCases
@@ -42,61 +42,41 @@ extension HTML {
         let all = dashboard.series.filter { $0.syndrome == syndrome && $0.total > 0 }
             .sorted { rank($0) > rank($1) }
         guard !all.isEmpty else {
-            return element("p", [("class", "quiet")], "No patients in the last six weeks.")
+            return paragraph("No patients in the last six weeks.", style: "quiet")
         }
         element("div", [("class", "epi-charts")]) { html in
             for series in all.prefix(Self.chartsMax) {
-                html.chart(series, dashboard.dates, Set(alerts[series.region]?.map(\.date) ?? []))
+                html.figure(series, dashboard.dates, Set(alerts[series.region]?.map(\.date) ?? []))
             }
         }
         guard all.count > Self.chartsMax else { return }
-        element(
-            "p", [("class", "quiet")],
-            "Regions not shown: \(all.count - Self.chartsMax). They are monitored too.")
+        paragraph(
+            "Regions not shown: \(all.count - Self.chartsMax). They are monitored too.",
+            style: "quiet")
     }
 
-    private mutating func chart(
+    private mutating func figure(
         _ series: Dashboard.Series, _ dates: [String], _ alerts: Set<String>
     ) {
-        // In the units of the view box: a day's width, and the plot's left, base and height.
-        let (step, left, base, height) = (7, 24, 96, 80.0)
         let most = max(5, series.counts.max() ?? 0, Int(series.expected.max() ?? 0) + 1)
-        func y(_ value: Double) -> Int { base - Int((height * value / Double(most)).rounded()) }
-        let (name, right) = (series.region ?? "All regions", left + step * dates.count)
-        let frame: [Attribute] = [
-            ("viewBox", "0 0 \(right) \(base + 18)"), ("role", "img"),
-            ("aria-label", "\(name): \(series.total) patients, \(alerts.count) days with alerts"),
-        ]
+        let (name, end) = (series.region ?? "All regions", Double(dates.count))
+        let label = "\(name): \(series.total) patients, \(alerts.count) days with alerts"
         element("figure") { html in
             html.element("figcaption", name)
-            html.element("svg", frame) { html in
+            html.chart(label, x: 0...end, y: 0...Double(most), height: 80) { chart in
                 for (day, count) in series.counts.enumerated() where count > 0 {
-                    let (x, top) = (left + step * day, y(Double(count)))
-                    let isAlert = alerts.contains(dates[day])
-                    let column: [Attribute] = [
-                        ("class", isAlert ? "alarm" : "usual"), ("x", "\(x)"), ("y", "\(top)"),
-                        ("width", "\(step - 1)"), ("height", "\(base - top)"),
-                    ]
-                    html.element("rect", column) {
-                        $0.element("title", "\(FHIRTime.words(dates[day])): \(count)")
-                    }
-                    guard isAlert else { continue }
-                    html.element(
-                        "path", [("class", "alarm"), ("d", "M\(x) \(top - 9)h6l-3 6z")], "")
+                    let (x, y, isAlert) = (Double(day), Double(count), alerts.contains(dates[day]))
+                    let title = "\(FHIRTime.words(dates[day])): \(count)"
+                    chart.column(from: x, to: x + 1, value: y, title: title, isAlarm: isAlert)
+                    if isAlert { chart.note("▼", x: x + 0.5, y: y, isAlarm: true) }
                 }
-                let line = series.expected.enumerated().map { "\(left + step * $0 + 3),\(y($1))" }
-                html.element("polyline", [("points", line.joined(separator: " "))], "")
-                html.element("path", [("class", "axis"), ("d", "M\(left) \(base)H\(right)")], "")
-                html.label("\(most)", left - 4, y(Double(most)) + 4, "end")
-                html.label("0", left - 4, base, "end")
-                html.label(FHIRTime.words(dates[0]), left, base + 14, "start")
-                html.label("Today", right, base + 14, "end")
+                chart.line(series.expected.enumerated().map { (Double($0) + 0.5, $1) })
+                chart.yLabel("\(most)", at: Double(most))
+                chart.yLabel("0", at: 0)
+                chart.xLabel(FHIRTime.words(dates[0]), at: 0, anchor: .start)
+                chart.xLabel("Today", at: end, anchor: .end)
             }
         }
-    }
-
-    private mutating func label(_ text: String, _ x: Int, _ y: Int, _ anchor: String) {
-        element("text", [("x", "\(x)"), ("y", "\(y)"), ("text-anchor", anchor)], text)
     }
 }
 

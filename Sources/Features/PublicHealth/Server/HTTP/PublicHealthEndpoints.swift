@@ -1,5 +1,5 @@
 import CairnClient
-import FHIRAPI
+import ConsoleKit
 import FHIR
 import FeatureKit
 package import HTTPKit
@@ -8,92 +8,142 @@ import Hummingbird
 import LedgerCore
 import NodeSupport
 
+struct ReportingList: Codable, Sendable { let reporting: [ReportingStatus] }
+
+/// The commands of the contract basis that start reporting, in hexadecimal.
+struct ReportingCommands: Codable, Sendable { let commands: [String] }
+
+enum PublicHealthRoutes {
+    static let reporting = Route<NoBody, ReportingList>(
+        .get, PublicHealthFeature.api + "/reporting")
+    static let cases = Route<NoBody, CaseRegister.Page>(.get, PublicHealthFeature.api + "/cases")
+    static let oneCase = Route<NoBody, CaseRegister.Entry>(.get, cases.pattern + "/{id}")
+    static let counts = Route<NoBody, Dashboard>(.get, PublicHealthFeature.api + "/counts")
+}
+
 extension PublicHealthFeature: EndpointProvider {
     static let api = "/api/v1/public-health"
     static let officers = Permissions.Rule.roles(Permissions.treating)
     static let privacyOfficers = Permissions.Rule.roles([.privacyOfficer])
 
-    package static let endpoints = memberRoutes + authorityRoutes + PublicHealthPages.endpoints
+    private static let problems = [404, 503, 507]
+
+    package static let endpoints = memberRoutes + authorityRoutes + pages + form
 
     private static let memberRoutes: [Endpoint] = [
-        get("/reporting", "reportingStatus", privacyOfficers, "The authorities that get reports.") {
-            handlers, _, _ in
-            try encoded(["reporting": await ReportingStatus.all(at: handlers.node)])
-        },
+        .json(
+            PublicHealthRoutes.reporting, name: "reportingStatus", permission: privacyOfficers,
+            summary: "The authorities that get reports.", problems: problems
+        ) { ReportingList(reporting: try await ReportingStatus.all(at: $0.node)) },
         Endpoint(
             .post, api + "/reporting", name: "prepareReporting", permission: privacyOfficers,
-            documentation: .prepareReporting
-        ) { try await $0.prepareReporting($1) },
-        get(
-            "/conditions", "notifiableConditions", .ownPeople,
-            "The notifiable conditions in force, else the default ones, as a FHIR ValueSet.",
-            query: [.init(name: "authority", summary: "A member's id.", schema: APISchema.id)]
-        ) { handlers, _, query in
-            let duties = handlers.node.reportingDuties
-            let duty = try duties.outgoing().last { duty in
-                query.value("authority").map { $0 == "\(duty.authority)" } ?? true
-            }
-            guard let list = try duty.map(duties.conditions) ?? .standard else {
-                throw NodeError(.notFound, "this node has not got the list of conditions")
-            }
-            return list.valueSet.bytes
-        },
+            documentation: APIOperation(
+                summary: "Stores a ValueSet of notifiable conditions; without one, the default. "
+                    + "Answers with the commands of the contract basis that start reporting.",
+                query: [
+                    .init(
+                        name: "authority", summary: "The member that receives the reports.",
+                        schema: APISchema.id, isRequired: true),
+                    .init(
+                        name: "statute", summary: "The statute's code.", schema: APISchema.string,
+                        isRequired: true),
+                ], body: [(APIOperation.json, APISchema.named("Resource"))], bodyIsRequired: false,
+                answers: [(200, [(APIOperation.json, APISchema.of(ReportingCommands.self))])],
+                problems: [413, 422, 507])
+        ) { try await PublicHealthHandler($0).prepareReporting() },
+        Endpoint(
+            .get, api + "/conditions", name: "notifiableConditions", permission: .ownPeople,
+            documentation: .one(
+                "The notifiable conditions in force, else the default ones, as a FHIR ValueSet.",
+                APIOperation.json, APISchema.named("Resource"),
+                query: [.init(name: "authority", summary: "A member's id.", schema: APISchema.id)],
+                problems: problems)
+        ) { try PublicHealthHandler($0).conditions() },
     ]
 
     private static let authorityRoutes: [Endpoint] = [
-        get(
-            "/cases", "listCaseReports", officers, "Case reports, the newest first, 100 at a time.",
+        .json(
+            PublicHealthRoutes.cases, name: "listCaseReports", permission: officers,
+            traits: [.onRecords],
+            summary: "Case reports, the newest first, 100 at a time.",
             query: [.init(name: "offset", summary: "Reports to skip.", schema: APISchema.count)],
-            traits: [.onRecords]
-        ) { handlers, call, query in
-            try encoded(
-                await handlers.node.caseRegister.page(
-                    offset: try query.offset(), for: try handlers.reader(call)))
-        },
-        get("/cases/{id}", "readCaseReport", officers, "One case report.", traits: [.onRecords]) {
-            handlers, call, _ in
-            try encoded(
-                await handlers.node.caseRegister.entry(
-                    call.argument(0), for: try handlers.reader(call)))
-        },
-        get(
-            "/counts", "syndromeCounts", officers,
-            "Daily counts by syndrome and region, with alerts and the members that are missing."
-        ) { handlers, call, _ in
-            try handlers.node.reportingDuties.requireOfficer(try call.requireCaller())
-            return try encoded(await handlers.node.surveillance.dashboard())
-        },
+            problems: problems
+        ) { try await PublicHealthHandler($0).cases() },
+        .json(
+            PublicHealthRoutes.oneCase, name: "readCaseReport", permission: officers,
+            traits: [.onRecords],
+            summary: "One case report.", problems: problems
+        ) { try await PublicHealthHandler($0).oneCase() },
+        .json(
+            PublicHealthRoutes.counts, name: "syndromeCounts", permission: officers,
+            summary: "Daily counts by syndrome and region, with alerts and the members that are "
+                + "missing.", problems: problems
+        ) { try await PublicHealthHandler($0).counts() },
     ]
 
-    private static func get(
-        _ path: String, _ name: String, _ permission: Permissions.Rule, _ summary: String,
-        query: [APIOperation.Parameter] = [], traits: Endpoint.Traits = [],
-        _ handler: @escaping @Sendable (Handlers, Call, FHIRParameters) async throws -> [UInt8]
-    ) -> Endpoint {
-        Endpoint(
-            .get, api + path, name: name, permission: permission, traits: traits,
-            documentation: .one(
-                summary, APIOperation.json, APISchema.any, query: query, problems: [404, 503, 507])
-        ) { handlers, call in
-            let parameters = FHIRParameters(try call.parameters())
-            try parameters.requireOnly(Set(query.map(\.name)))
-            return .json(try await handler(handlers, call, parameters), isFHIR: false)
-        }
-    }
+    private static let pages: [Endpoint] = [
+        .page(
+            PublicHealthPages.dashboard, name: "surveillancePage", permission: officers, traits: [],
+            summary: "Daily counts by syndrome and region.", problems: [404, 507]
+        ) { try await PublicHealthHandler($0).dashboardPage() },
+        .page(
+            PublicHealthPages.cases, name: "caseReportsPage", permission: officers,
+            summary: "Case reports.", problems: [404, 507]
+        ) { try await PublicHealthHandler($0).casesPage() },
+        .page(
+            PublicHealthPages.cases + "/{id}", name: "caseReportPage", permission: officers,
+            summary: "One case report.", problems: [404, 507]
+        ) { try await PublicHealthHandler($0).casePage() },
+        .post(
+            PublicHealthPages.reporting + "/stop", name: "stopReportingButton",
+            permission: privacyOfficers, traits: [], summary: "Stop reporting to an authority."
+        ) { try await PublicHealthHandler($0).stop() },
+    ]
+
+    private static let form = Endpoint.form(
+        PublicHealthPages.reporting, name: "reportingForm", permission: privacyOfficers,
+        traits: [], summary: "Report notifiable conditions to an authority."
+    ) { try await PublicHealthHandler($0).reportingForm() }
 }
 
-extension FHIRParameters {
+/// Answers the API and the pages of public health.
+struct PublicHealthHandler: RouteHandler {
+    let context: RouteContext
+
+    var duties: ReportingDuties { node.reportingDuties }
+
     func offset() throws -> Int {
-        guard let offset = Int(value("offset") ?? "0"), offset >= 0 else {
+        guard let offset = Int(try parameters.value("offset") ?? "0"), offset >= 0 else {
             throw NodeError(.badRequest, "offset must be a whole number from 0")
         }
         return offset
     }
-}
 
-extension Handlers {
-    fileprivate func prepareReporting(_ call: Call) async throws -> Response {
-        let query = FHIRParameters(try call.parameters())
+    func cases() async throws -> CaseRegister.Page {
+        try await node.caseRegister.page(offset: offset(), for: reader)
+    }
+
+    func oneCase() async throws -> CaseRegister.Entry {
+        try await node.caseRegister.entry(call.argument(0), for: reader)
+    }
+
+    func counts() async throws -> Dashboard {
+        try duties.requireOfficer(caller)
+        return try await node.surveillance.dashboard()
+    }
+
+    fileprivate func conditions() throws -> Response {
+        try parameters.requireOnly(["authority"])
+        let authority = try parameters.value("authority")
+        let duty = try duties.outgoing().last { authority == nil || authority == "\($0.authority)" }
+        guard let list = try duty.map(duties.conditions) ?? .standard else {
+            throw NodeError(.notFound, "this node has not got the list of conditions")
+        }
+        return .json(list.valueSet.bytes, isFHIR: false)
+    }
+
+    fileprivate func prepareReporting() async throws -> Response {
+        let query = try parameters
         try query.requireOnly(["authority", "statute"])
         guard let authority = query.value("authority").flatMap({ Identifier(hex: $0) }) else {
             throw NodeError(.badRequest, "the parameter authority must be a member's id")
@@ -101,26 +151,7 @@ extension Handlers {
         let list = try await call.body.collect(limitBytes: CodeList.valueSetBytesMax) {
             $0.isEmpty ? CodeList.standard : try CodeList(valueSet: $0)
         }
-        let acts = try node.reportingDuties.prepare(
-            to: authority, statute: query.value("statute") ?? "", list)
-        return .json(try encoded(["commands": acts.map { Hex.encode($0.bytes) }]), isFHIR: false)
-    }
-}
-
-extension APIOperation {
-    fileprivate static var prepareReporting: APIOperation {
-        let answer = APISchema.object([("commands", APISchema.list(APISchema.string))])
-        return APIOperation(
-            summary: "Stores a ValueSet of notifiable conditions; without one, the default. "
-                + "Answers with the commands of the contract basis that start reporting.",
-            query: [
-                .init(
-                    name: "authority", summary: "The member that receives the reports.",
-                    schema: APISchema.id, isRequired: true),
-                .init(
-                    name: "statute", summary: "The statute's code.", schema: APISchema.string,
-                    isRequired: true),
-            ], body: [(json, APISchema.any)], bodyIsRequired: false,
-            answers: [(200, [(json, answer)])], problems: [413, 422, 507])
+        let acts = try duties.prepare(to: authority, statute: query.value("statute") ?? "", list)
+        return try .json(encoding: ReportingCommands(commands: acts.map { Hex.encode($0.bytes) }))
     }
 }

@@ -13,96 +13,54 @@ import LedgerRuntime
 import NodeSupport
 import RecordStore
 
-/// One request to a console page of this feature.
-struct PublicHealthPages {
-    let handlers: Handlers
-    let call: Call
-
+/// The paths of the pages.
+enum PublicHealthPages {
     static let dashboard = "/surveillance"
     static let cases = "/case-reports"
     static let reporting = "/case-reporting"
+}
 
-    static let endpoints: [Endpoint] =
-        [
-            get(dashboard, "surveillancePage", "Daily counts by syndrome and region.", []) {
-                try await $0.dashboardPage()
-            },
-            get(cases, "caseReportsPage", "Case reports.") { try await $0.casesPage() },
-            get(cases + "/{id}", "caseReportPage", "One case report.") { try await $0.casePage() },
-            .post(
-                reporting + "/stop", name: "stopReportingButton",
-                permission: PublicHealthFeature.privacyOfficers, traits: [],
-                summary: "Stop reporting to an authority."
-            ) { try await Self(handlers: $0, call: $1).stop() },
-        ]
-        + Endpoint.form(
-            reporting, name: "reportingForm", permission: PublicHealthFeature.privacyOfficers,
-            traits: [], summary: "Report notifiable conditions to an authority."
-        ) { try await Self(handlers: $0, call: $1).reportingForm() }
-
-    private static func get(
-        _ pattern: String, _ name: String, _ summary: String,
-        _ traits: Endpoint.Traits = [.onRecords],
-        _ handler: @escaping @Sendable (Self) async throws -> Response
-    ) -> Endpoint {
-        Endpoint(
-            .get, pattern, name: name, permission: PublicHealthFeature.officers,
-            traits: traits.union(.page), documentation: .page(summary, problems: [404, 507])
-        ) { try await handler(Self(handlers: $0, call: $1)) }
-    }
-
-    private var duties: ReportingDuties { handlers.node.reportingDuties }
-
+extension PublicHealthHandler {
     // MARK: The authority
 
-    private func dashboardPage() async throws -> Response {
-        try duties.requireOfficer(try call.requireCaller())
-        let dashboard = try await handlers.node.surveillance.dashboard()
-        return await handlers.page(call, title: "Surveillance") { html in
+    func dashboardPage() async throws -> Response {
+        let dashboard = try await counts()
+        return await page(title: "Surveillance") { html in
             html.styleSheet("publichealth.css")
             html.dashboard(dashboard)
         }
     }
 
-    private func casesPage() async throws -> Response {
-        let offset = try FHIRParameters(try call.parameters()).offset()
-        let page = try await handlers.node.caseRegister.page(
-            offset: offset, for: try handlers.reader(call))
-        let items = page.reports.map {
+    func casesPage() async throws -> Response {
+        let (offset, cases) = (try offset(), try await cases())
+        let items = cases.reports.map {
             WorkItem(
-                $0.title, path: "\(Self.cases)/\($0.id)", detail: $0.detail,
+                $0.title, path: "\(PublicHealthPages.cases)/\($0.id)", detail: $0.detail,
                 badge: $0.status == "active" ? nil : $0.status)
         }
-        return await handlers.page(call, title: "Case reports") { html in
+        return await page(title: "Case reports") { html in
             html.worklist(items, empty: "Cases appear here when a member reports them.")
-            guard page.total - offset > items.count else { return }
+            guard cases.total - offset > items.count else { return }
             html.element("p", [("class", "buttons")]) {
-                $0.linkButton("Older reports", "\(Self.cases)?offset=\(offset + items.count)")
+                $0.linkButton(
+                    "Older reports", "\(PublicHealthPages.cases)?offset=\(offset + items.count)")
             }
         }
     }
 
-    private func casePage() async throws -> Response {
-        let entry = try await handlers.node.caseRegister.entry(
-            call.argument(0), for: try handlers.reader(call))
-        return await handlers.page(call, title: "Case report") { html in
-            html.section(entry.title, id: "case") { html in
-                html.element("dl", [("class", "facts")]) { html in
-                    for (name, value) in entry.facts {
-                        html.element("dt", name)
-                        html.element("dd", value)
-                    }
-                }
-            }
+    func casePage() async throws -> Response {
+        let entry = try await oneCase()
+        return await page(title: "Case report") { html in
+            html.section(entry.title, id: "case") { $0.facts(entry.facts) }
         }
     }
 
     // MARK: The reporting member
 
-    private func reportingForm() async throws -> Response {
-        let all = try await ReportingStatus.all(at: handlers.node)
-        let others = try PeerDirectory(state: handlers.records.state).members().filter {
-            $0.until == nil && $0.id != handlers.node.identity.member
+    func reportingForm() async throws -> Response {
+        let all = try await ReportingStatus.all(at: node)
+        let others = try PeerDirectory(state: records.state).members().filter {
+            $0.until == nil && $0.id != node.identity.member
         }
         let fields = [
             Field(
@@ -116,9 +74,10 @@ struct PublicHealthPages {
                     .joined(separator: ", ") + "."),
         ]
         let form = Form(
-            "Case reporting", action: Self.reporting, fields: fields, button: "Review and sign",
+            "Case reporting", action: PublicHealthPages.reporting, fields: fields,
+            button: "Review and sign",
             introduction: { $0.reporting(all) })
-        return try await handlers.answer(call, form: form) { try await start($0) }
+        return try await answer(form: form) { try await start($0) }
     }
 
     private func start(_ values: FormValues) async throws -> Response {
@@ -147,7 +106,7 @@ struct PublicHealthPages {
                 + "It is sent automatically, despite objections, and shown in their access log.")
     }
 
-    private func stop() async throws -> Response {
+    func stop() async throws -> Response {
         let id = try await FormValues(call)["duty"]
         guard let duty = try duties.outgoing().first(where: { "\($0.id)" == id }) else {
             throw NodeError(.notFound, "this member has no such reporting duty in force")
@@ -161,19 +120,18 @@ struct PublicHealthPages {
     private func sign(_ acts: [ConsentAct], _ title: String, _ sentence: String, detail: String)
         async throws -> Response
     {
-        try await handlers.signaturePage(
-            call,
+        try await signaturePage(
             SignatureRequest(
                 title: title, sentence: sentence, detail: detail,
                 commands: acts.map { .init(Contracts.Name.basis.rawValue, $0.bytes) },
-                next: Self.reporting))
+                next: PublicHealthPages.reporting))
     }
 }
 
 extension HTML {
     fileprivate mutating func reporting(_ all: [ReportingStatus]) {
         if all.isEmpty {
-            element("p", [("class", "quiet")], "This member reports to no authority yet.")
+            paragraph("This member reports to no authority yet.", style: "quiet")
         }
         for status in all {
             section("Reporting to \(status.authorityName)", id: "duty-\(status.duty)") { html in
@@ -222,12 +180,12 @@ extension PublicHealthFeature: PageContributor {
         "publichealth.css": Asset.File(PackageResources.publichealth_css, "text/css; charset=utf-8")
     ]
 
-    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+    package static func navigation(for caller: Caller, _ handlers: Handlers) throws -> [PageLink] {
         let duties = handlers.node.reportingDuties
         let own =
             caller.holds(.privacyOfficer)
             ? [PageLink("Case reporting", PublicHealthPages.reporting)] : []
-        guard duties.isOfficer(caller), duties.isAuthority else { return own }
+        guard duties.isOfficer(caller), try duties.isAuthority else { return own }
         return own + [
             PageLink("Surveillance", PublicHealthPages.dashboard),
             PageLink("Case reports", PublicHealthPages.cases),
@@ -239,7 +197,7 @@ extension PublicHealthFeature: PageContributor {
     {
         let node = handlers.node
         guard case .home = slot, let caller = call.caller, node.reportingDuties.isOfficer(caller),
-            node.reportingDuties.isAuthority
+            try node.reportingDuties.isAuthority
         else { return nil }
         let items = try node.surveillance.latestAlerts().map {
             $0.item(on: PublicHealthPages.dashboard)

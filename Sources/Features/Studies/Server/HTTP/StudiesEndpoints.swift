@@ -1,16 +1,14 @@
-import FHIR
-import FHIRAPI
+import ConsoleKit
 package import HTTPKit
-import HTTPTypes
-import Hummingbird
 import LedgerCore
 import NodeSupport
 import StudiesContract
 
 extension StudiesFeature: EndpointProvider {
-    package static let endpoints: [Endpoint] = studyRoutes + patientRoutes + StudyPages.endpoints
+    package static let endpoints: [Endpoint] = studyRoutes + patientRoutes + pages.joined()
 
     static let officers: Set<Role> = [.administrator, .privacyOfficer]
+    static let viewers = officers.union([.researcher, .auditor])
     static let recorders = Set(PatientChoices.recorders)
     static let choosers: Set<Role> = [.patient, .guardian]
 
@@ -18,88 +16,98 @@ extension StudiesFeature: EndpointProvider {
     private static let bodyBytesMax = 128 * 1_024
     private static let toSign = " Answers with the command to sign."
 
-    private static let studyRoutes = [
-        route(.get, "studies", "listStudies", .ownPeople, "All studies, the newest first.") {
-            try $0.service.requireActive()
-            return JSONObject(["studies": JSONList(try $0.service.all().map($0.json))])
-        },
-        route(
-            .post, "studies", "prepareStudy", .roles([.researcher]), "Checks a proposal." + toSign,
-            fields: [
-                "title", "purpose", "budget", "types", "sensitive", "start", "end", "members",
-                "protocol",
-            ]
-        ) { try $0.service.statement(proposing: try $0.service.terms(of: try $0.proposal)).json },
-        route(.get, "studies/{id}", "readStudy", .ownPeople, "A study, its approvals and budget.") {
-            try $0.json(try $0.service.study(named: $0.call.studyName))
-        },
-        route(
-            .post, "study-actions", "prepareStudyAction", .roles(officers.union([.researcher])),
-            "Prepares to approve, decline or close a study." + toSign, fields: ["study", "action"]
-        ) {
-            let study = try $0.service.study(named: try $0.text("study") ?? "")
-            return try $0.service.statement(try $0.word("action"), study, by: $0.caller).json
-        },
-        route(.get, "research-policy", "readResearchPolicy", .ownPeople, "The research policy.") {
-            try $0.service.policy().json
-        },
-        route(
-            .post, "research-policy", "prepareResearchVote", .roles([.administrator]),
-            "Prepares this member's vote for opt-in or opt-out, or for a yearly budget." + toSign,
-            fields: ["policy", "yearlyBudget"]
-        ) {
-            guard let budget = try $0.text("yearlyBudget") else {
-                return try $0.service.statement(voting: try $0.word("policy")).json
-            }
-            guard try $0.text("policy") == nil else {
-                throw NodeError(.badRequest, "a vote is on policy or on yearlyBudget, not on both")
-            }
-            return try $0.service.statement(votingForYearlyBudget: budget).json
-        },
+    private static let problems = [404, 409, 410, 422, 503, 507]
+    private static let forChoices = Permissions.Rule.roles(choosers.union(recorders))
+    private static let forActions = Permissions.Rule.roles(officers.union([.researcher]))
+
+    private static let studyRoutes: [Endpoint] = [
+        .json(
+            StudyRoutes.list, name: "listStudies", permission: .ownPeople,
+            summary: "All studies, the newest first.", problems: problems
+        ) { try StudyHandler($0).list() },
+        .json(
+            StudyRoutes.propose, name: "prepareStudy", permission: .roles([.researcher]),
+            summary: "Checks a proposal." + toSign, problems: problems, bodyBytesMax: bodyBytesMax
+        ) { try StudyHandler($0).propose($1) },
+        .json(
+            StudyRoutes.read, name: "readStudy", permission: .ownPeople,
+            summary: "A study, its approvals and budget.", problems: problems
+        ) { try StudyHandler($0).read() },
+        .json(
+            StudyRoutes.act, name: "prepareStudyAction", permission: forActions,
+            summary: "Prepares to approve, decline or close a study." + toSign, problems: problems
+        ) { try StudyHandler($0).act($1) },
+        .json(
+            StudyRoutes.policy, name: "readResearchPolicy", permission: .ownPeople,
+            summary: "The research policy.", problems: problems
+        ) { try StudyHandler($0).policy() },
+        .json(
+            StudyRoutes.vote, name: "prepareResearchVote", permission: .roles([.administrator]),
+            summary: "Prepares this member's vote for opt-in or opt-out, or for a yearly budget."
+                + toSign, problems: problems
+        ) { try StudyHandler($0).vote($1) },
     ]
 
-    private static let patientRoutes = [
-        route(
-            .get, "patients/{id}/research", "readResearchChoices",
-            .roles(choosers.union(recorders)),
-            "A patient's choices, and the studies that used their data.", traits: [.onRecords]
-        ) { try $0.service.standing(of: try await $0.patient($0.call.resourceID(0))).json },
-        route(
-            .post, "patients/{id}/research", "prepareResearchChoice",
-            .roles(choosers.union(recorders)),
-            "Prepares a patient's choice: in, out, default, enrol or withdraw." + toSign,
-            fields: ["answer", "study"], traits: [.onRecords]
-        ) {
-            let patient = try await $0.patient($0.call.resourceID(0))
-            return try $0.service.statement(try $0.word("answer"), patient, try $0.study).json
-        },
-        route(
-            .post, "research-forms", "recordResearchForms", .roles(recorders),
-            "Records one answer from the signed paper forms of up to 1,000 patients.",
-            fields: ["patients", "answer", "study"], traits: [.onRecords]
-        ) { try await $0.recordForms() },
+    private static let patientRoutes: [Endpoint] = [
+        .json(
+            StudyRoutes.choices, name: "readResearchChoices", permission: forChoices,
+            traits: [.onRecords],
+            summary: "A patient's choices, and the studies that used their data.",
+            problems: problems
+        ) { try await StudyHandler($0).choices() },
+        .json(
+            StudyRoutes.choose, name: "prepareResearchChoice", permission: forChoices,
+            traits: [.onRecords],
+            summary: "Prepares a patient's choice: in, out, default, enrol or withdraw." + toSign,
+            problems: problems
+        ) { try await StudyHandler($0).choose($1) },
+        .json(
+            StudyRoutes.forms, name: "recordResearchForms", permission: .roles(recorders),
+            traits: [.onRecords],
+            summary: "Records one answer from the signed paper forms of up to 1,000 patients.",
+            problems: problems, bodyBytesMax: bodyBytesMax
+        ) { try await StudyHandler($0).record($1) },
     ]
 
-    private static func route(
-        _ method: HTTPRequest.Method, _ path: String, _ name: String,
-        _ permission: Permissions.Rule, _ summary: String, fields: [String] = [],
-        traits: Endpoint.Traits = [],
-        _ handler: @escaping @Sendable (StudyRequest) async throws -> JSONObject
-    ) -> Endpoint {
-        let json = [(type: APIOperation.json, schema: APISchema.any)]
-        let named = fields.isEmpty ? "" : " Fields: \(fields.joined(separator: ", "))."
-        return Endpoint(
-            method, "/api/v1/" + path, name: name, permission: permission, traits: traits,
-            documentation: APIOperation(
-                summary: summary + named, body: method == .post ? json : [], answers: [(200, json)],
-                problems: [404, 409, 410, 413, 422, 503, 507])
-        ) { handlers, call in
-            try handlers.requireNoQuery(call)
-            let answer = try await call.body.collect(limitBytes: bodyBytesMax) { body in
-                try await handler(try StudyRequest(handlers, call, body: body, fields: fields))
-                    .bytes
-            }
-            return Response.json(answer, isFHIR: false)
-        }
-    }
+    private static let pages: [[Endpoint]] = [
+        [
+            .page(
+                "/studies", name: "studiesPage", permission: .roles(viewers), traits: [],
+                summary: "Studies, and those to decide on."
+            ) { try await StudyHandler($0).studiesPage() },
+            .page(
+                "/studies/{id}", name: "studyPage", permission: .ownPeople, traits: [],
+                summary: "A study, its approvals and budget."
+            ) { try await StudyHandler($0).studyPage() },
+            .post(
+                "/studies/{id}", name: "studyButton", permission: forActions, traits: [],
+                summary: "Approve, decline or close a study."
+            ) { try await StudyHandler($0).actionButton() },
+            .post(
+                "/research-policy", name: "researchPolicyButton",
+                permission: .roles([.administrator]), traits: [],
+                summary: "Vote on the research policy."
+            ) { try await StudyHandler($0).voteButton() },
+            .page(
+                "/research", name: "ownResearchPage", permission: .roles(choosers),
+                summary: "The caller's research choices, or their wards'."
+            ) { try await StudyHandler($0).ownResearchPage() },
+            .page(
+                "/patients/{id}/research", name: "researchPage", permission: forChoices,
+                summary: "A patient's choices, and the studies that used their data."
+            ) { try await StudyHandler($0).researchPage() },
+            .post(
+                "/patients/{id}/research", name: "researchChoiceButton",
+                permission: .roles(choosers), summary: "Sign a research choice."
+            ) { try await StudyHandler($0).choiceButton() },
+        ],
+        Endpoint.form(
+            "/new-study", name: "studyForm", permission: .roles([.researcher]), traits: [],
+            summary: "Propose a study."
+        ) { try await StudyHandler($0).proposalForm() },
+        Endpoint.form(
+            "/patients/{id}/research-form", name: "researchPaperForm",
+            permission: .roles(recorders), summary: "Record a signed paper form."
+        ) { try await StudyHandler($0).paperForm() },
+    ]
 }

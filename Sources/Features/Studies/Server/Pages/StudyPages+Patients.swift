@@ -10,29 +10,27 @@ import RecordStore
 import StudiesContract
 
 /// A patient's Research page, and the paper form that staff record.
-extension StudyPages {
-    private func patient(_ id: String) async throws -> ResearchPatient {
-        try await service.patient(id, try handlers.reader(call))
-    }
+extension StudyHandler {
 
     /// The patient's name, or their id for an officer who may not read it.
     private func name(_ row: VersionRow) async throws -> String {
-        let reader = try handlers.reader(call)
+        let reader = try reader
         guard try reader.referenced(type: "Patient", id: row.fhirID) != nil else {
             return row.reference
         }
         let stored = try await reader.read(type: "Patient", id: row.fhirID)
-        return try JSONDocument(parsing: stored.served()).root["name"]?.humanName ?? row.reference
+        return try stored.parsed()["name"]?.humanName ?? row.reference
     }
 
     func ownResearchPage() async throws -> Response {
-        let records = service.records
         let selves = try records.patients(ofPerson: caller.person)
         var rows = Array(selves.prefix(1))
         rows += try service.access.own(caller).keys.sorted()
             .flatMap { try records.index.records(ofSubject: $0, type: "Patient") }
             .filter { !$0.deleted && !selves.contains($0) }
-        if rows.count == 1 { return try await researchPage(try await patient(rows[0].fhirID)) }
+        if rows.count == 1 {
+            return try await researchPage(service.patient(rows[0].fhirID, reader))
+        }
         var items: [WorkItem] = []
         for row in rows {
             items.append(WorkItem(try await name(row), path: "/patients/\(row.fhirID)/research"))
@@ -42,9 +40,7 @@ extension StudyPages {
         }
     }
 
-    func researchPage() async throws -> Response {
-        try await researchPage(try await patient(try call.resourceID(0)))
-    }
+    func researchPage() async throws -> Response { try await researchPage(patient) }
 
     private func researchPage(_ patient: ResearchPatient) async throws -> Response {
         try service.requireActive()
@@ -60,8 +56,8 @@ extension StudyPages {
         }
     }
 
-    func choose() async throws -> Response {
-        let patient = try await patient(try call.resourceID(0))
+    func choiceButton() async throws -> Response {
+        let patient = try await patient
         let values = try await FormValues(call)
         let statement = try service.statement(
             try ResearchAnswer(typed: values["answer"], for: "answer"), patient,
@@ -71,7 +67,7 @@ extension StudyPages {
     }
 
     func paperForm() async throws -> Response {
-        let patient = try await patient(try call.resourceID(0))
+        let patient = try await patient
         let lines = try service.standing(of: patient).lines.filter { !$0.study.isOver }
         var answers: [(ResearchAnswer, String)] = [
             (.yes, "Agrees"), (.no, "Refuses"), (.standard, "Takes an earlier form back"),
@@ -89,7 +85,7 @@ extension StudyPages {
         let form = Form(
             "Record a paper form: \(try await name(patient.row))", action: patient.path + "-form",
             fields: fields, cancel: patient.path)
-        return try await handlers.answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             let kept = try await service.record(
                 try ResearchAnswer(typed: values["answer"], for: "answer"),
                 subjects: [patient.subject],
@@ -114,14 +110,13 @@ private struct ResearchView {
     func write(_ html: inout HTML) {
         let used = standing.lines.filter { !$0.usesMs.isEmpty }
         let count = used.count == 1 ? "1 study has" : "\(used.count) studies have"
-        html.element(
-            "p", [("class", "lead")], "\(used.isEmpty ? "No study has" : count) used \(whose) data."
-        )
+        html.paragraph(
+            "\(used.isEmpty ? "No study has" : count) used \(whose) data.", style: "lead")
         if !used.isEmpty { html.worklist(used.map(use), empty: "") }
         html.section("All research", id: "all-research", general)
         html.section("Studies", id: "studies") { html in
             let lines = standing.lines.filter { !$0.study.isOver || $0.isEnrolled }
-            if lines.isEmpty { html.element("p", [("class", "quiet")], "No study is running.") }
+            if lines.isEmpty { html.paragraph("No study is running.", style: "quiet") }
             for line in lines { html.element("div", [("class", "study")]) { study(line, &$0) } }
         }
     }
@@ -145,11 +140,11 @@ private struct ResearchView {
                         ?? "No choice was made, and in this network "
                         + ResearchPolicy(isOptOut: standing.isOptOut).meaning + ".")
         }
-        html.element(
-            "p", [("class", "quiet study-text")],
+        html.paragraph(
             "Researchers get no names. They get statistics with noise or, if this provider "
                 + "allows it, records without names, addresses, notes or real dates. The choice "
-                + "does not affect anybody's care, and a choice about one study comes first.")
+                + "does not affect anybody's care, and a choice about one study comes first.",
+            style: "quiet study-text")
         html.element("div", [("class", "buttons")]) { html in
             guard !patient.signsFor.isEmpty else {
                 return html.linkButton("Record a paper form", patient.path + "-form")
@@ -169,13 +164,12 @@ private struct ResearchView {
                 "span", [("class", "badge")], line.takesPart ? "Taking part" : "Not taking part")
             if line.isEnrolled { html.element("span", [("class", "badge")], "Enrolled") }
         }
-        html.element("p", [("class", "study-text")], study.purpose)
+        html.paragraph(study.purpose, style: "study-text")
         let terms = study.entry.terms
-        html.element(
-            "p", [("class", "quiet study-text")],
+        html.paragraph(
             "\(sponsors[study.id] ?? ""), \(terms.period). It uses \(terms.data). "
-                + (source(line.answer) ?? ""))
-        html.element("p", [("class", "study-text")], PrivacyBudget.meaning(study.budget))
+                + (source(line.answer) ?? ""), style: "quiet study-text")
+        html.paragraph(PrivacyBudget.meaning(study.budget), style: "study-text")
         guard !patient.signsFor.isEmpty else { return }
         html.element("div", [("class", "buttons")]) { html in
             if line.takesPart {

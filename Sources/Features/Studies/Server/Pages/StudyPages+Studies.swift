@@ -9,7 +9,7 @@ import LedgerCore
 import StudiesContract
 
 /// The pages of researchers, and of those who approve.
-extension StudyPages {
+extension StudyHandler {
     private func awaitsDecision(_ study: Study) -> Bool {
         study.verdict(of: service.member) == .unspecified
             && service.obstacle(to: .approve, study, for: caller) == nil
@@ -75,10 +75,9 @@ extension StudyPages {
                     + "365 days. Ours have \(PrivacyBudget.text(left)) left.")
         }
         if !standing.voters.isEmpty {
-            html.element(
-                "p", [("class", "quiet")],
+            html.paragraph(
                 "\(standing.voters.count) of \(standing.votesNeeded) votes for \(other.rawValue): "
-                    + standing.voters.map(\.name).joined(separator: ", ") + ".")
+                    + standing.voters.map(\.name).joined(separator: ", ") + ".", style: "quiet")
         }
         guard caller.holds(.administrator) else { return }
         let hasVoted = standing.voters.contains { $0.id == service.member }
@@ -89,19 +88,19 @@ extension StudyPages {
         }
     }
 
-    func vote() async throws -> Response {
+    func voteButton() async throws -> Response {
         let policy = try ResearchPolicy(typed: try await FormValues(call)["policy"], for: "policy")
         return try await signaturePage(
             "Research policy", try service.statement(voting: policy), next: "/studies")
     }
 
     func studyPage() async throws -> Response {
-        let study = try service.study(named: call.studyName)
+        let study = try study
         let terms = study.entry.terms
         let person =
-            try await handlers.name(of: study.researcher, isOwn: false)
+            try await name(of: study.researcher, isOwn: false)
             ?? service.access.listings.name(of: study.researcher)
-        let facts: KeyValuePairs = [
+        let facts: KeyValuePairs<String, String?> = [
             "Status": study.status.label,
             "Researcher": [person, try service.name(of: study.sponsor)].compactMap { $0 }
                 .joined(separator: ", "),
@@ -116,14 +115,9 @@ extension StudyPages {
                 badge: $1.verdict.word.capitalisedFirst)
         }
         return await page(study.title) { html in
-            html.element("p", [("class", "lead study-text")], study.purpose)
+            html.paragraph(study.purpose, style: "lead study-text")
             buttons(study, &html)
-            html.element("dl", [("class", "facts study-facts")]) { html in
-                for (name, value) in facts where !value.isEmpty {
-                    html.element("dt", name)
-                    html.element("dd", value)
-                }
-            }
+            html.facts(facts.map { ($0, $1) }, style: "facts study-facts")
             html.section("Privacy budget", id: "budget") { budget(study, &$0) }
             html.section("Members", id: "members") { $0.worklist(decisions, empty: "") }
         }
@@ -163,15 +157,15 @@ extension StudyPages {
                 ("class", "study-budget"), ("value", "\(study.spent)"), ("max", "\(study.budget)"),
                 ("aria-label", "Budget spent"),
             ], "")
-        html.element("p", [("class", "study-text")], PrivacyBudget.meaning(study.budget))
-        html.element(
-            "p", [("class", "quiet study-text")],
-            "A smaller budget protects more. The ledger refuses queries beyond it.")
+        html.paragraph(PrivacyBudget.meaning(study.budget), style: "study-text")
+        html.paragraph(
+            "A smaller budget protects more. The ledger refuses queries beyond it.",
+            style: "quiet study-text")
     }
 
-    func act() async throws -> Response {
+    func actionButton() async throws -> Response {
         let action = try StudyAction(typed: try await FormValues(call)["action"], for: "action")
-        let study = try service.study(named: call.studyName)
+        let study = try study
         return try await signaturePage(
             study.title, try service.statement(action, study, by: caller),
             next: "/studies/\(study.id)")
@@ -214,7 +208,7 @@ extension StudyPages {
         let form = Form(
             "Propose a study", action: "/new-study", fields: try proposalFields, button: "Continue",
             cancel: "/studies")
-        return try await handlers.answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             var proposal = StudyProposal(
                 title: values["title"] ?? "", purpose: values["purpose"] ?? "",
                 budget: values.number("budget")?.text ?? "")

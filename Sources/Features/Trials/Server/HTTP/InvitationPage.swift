@@ -8,15 +8,15 @@ import Studies
 import StudiesContract
 
 /// A trial's page, where a patient reads the protocol and answers their invitation.
-extension TrialRequest {
+extension TrialHandler {
     func trialPage() async throws -> Response {
         let trial = try await trial()
         let (study, report) = (trial.study, try await report(trial))
         let text = try node.trials.file(of: study).text
-        return await handlers.page(call, title: study.title) { html in
+        return await page(title: study.title) { html in
             html.styleSheet("trials.css")
-            html.element("p", [("class", "lead")], study.purpose)
-            html.element("p", [("class", "quiet")], "\(report.sponsor) · \(report.label)")
+            html.paragraph(study.purpose, style: "lead")
+            html.paragraph("\(report.sponsor) · \(report.label)", style: "quiet")
             if Screening.mayScreen(caller, for: trial) {
                 html.element("p") {
                     $0.linkButton(

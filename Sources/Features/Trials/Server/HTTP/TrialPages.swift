@@ -15,9 +15,9 @@ extension TrialsFeature: PageContributor {
         "trials.css": Asset.File(PackageResources.trials_css, "text/css; charset=utf-8")
     ]
 
-    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+    package static func navigation(for caller: Caller, _ handlers: Handlers) throws -> [PageLink] {
         let users = Screening.clinicians.union([.patient, .guardian])
-        return caller.holds(.researcher)
+        return try caller.holds(.researcher)
             || !users.isDisjoint(with: caller.roles) && handlers.node.trials.isInUse
             ? [PageLink("Trials", "/trials")] : []
     }
@@ -44,7 +44,7 @@ extension TrialsFeature: PageContributor {
 }
 
 /// The list of trials, and the pages of researchers and clinicians.
-extension TrialRequest {
+extension TrialHandler {
     func trialsPage() async throws -> Response {
         let list = try await list()
         let items = list.trials.map { trial in
@@ -52,7 +52,7 @@ extension TrialRequest {
                 trial.title, path: "/trials/\(trial.id)", detail: trial.sponsor,
                 badge: trial.invitations.first?.status.label ?? trial.label)
         }
-        return await handlers.page(call, title: "Trials") { html in
+        return await page(title: "Trials") { html in
             html.worklist(items, empty: "Trials appear here once their researcher publishes them.")
             for title in list.missing {
                 html.element(
@@ -68,11 +68,11 @@ extension TrialRequest {
 
     func publicationForm() async throws -> Response {
         let studies = try node.studies.studies(of: caller.person).filter {
-            try $0.isTrial && !$0.hasEnded && node.trials.kept($0) == nil
+            try $0.isTrial && !$0.isOver && node.trials.kept($0) == nil
         }
         guard !studies.isEmpty else {
-            return await handlers.page(call, title: "Publish a trial") { html in
-                html.element("p", [("class", "lead")], "First propose a study with its protocol.")
+            return await page(title: "Publish a trial") { html in
+                html.paragraph("First propose a study with its protocol.", style: "lead")
                 html.element("p") { $0.linkButton("Propose a study", "/new-study") }
             }
         }
@@ -91,7 +91,7 @@ extension TrialRequest {
         let form = Form(
             "Publish a trial", action: "/publish-trial", fields: fields, button: "Publish",
             cancel: "/trials")
-        return try await handlers.answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             func lines(_ name: String) -> [String] {
                 (values[name] ?? "").split(whereSeparator: \.isNewline)
                     .compactMap { $0.firstMatch(of: /\S(?:.*\S)?/).map { String($0.output) } }
@@ -107,10 +107,9 @@ extension TrialRequest {
         let trial = try await trial()
         let (list, path) = (try await candidates(for: trial), trial.study.trialPath)
         let count = list.candidates == 1 ? "1 patient meets" : "\(list.candidates) patients meet"
-        return await handlers.page(call, title: "Candidates: \(trial.study.title)") { html in
+        return await page(title: "Candidates: \(trial.study.title)") { html in
             html.styleSheet("trials.css")
-            html.element(
-                "p", [("class", "lead")], "\(count) the criteria and can still be invited.")
+            html.paragraph("\(count) the criteria and can still be invited.", style: "lead")
             html.element("p", [("class", "quiet typed")]) { html in
                 html.text("Only patients who allow research are screened. The researcher does ")
                 html.text("not see this list. Check each record against the ")

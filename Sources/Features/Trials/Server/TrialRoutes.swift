@@ -1,3 +1,30 @@
+import HTTPKit
+import NodeSupport
+
+/// The JSON API of trials.
+enum TrialRoutes {
+    static let list = Route<NoBody, TrialList>(.get, "/api/v1/trials")
+    static let publish = Route<PublishRequest, TrialReport>(.post, "/api/v1/trials")
+    static let read = Route<NoBody, TrialReport>(.get, "/api/v1/trials/{id}")
+    static let candidates = Route<NoBody, CandidateList>(.get, read.pattern + "/candidates")
+    static let invite = Route<InviteRequest, Invited>(.post, read.pattern + "/invitations")
+    static let decline = Route<DeclineRequest, TrialReport>(.post, read.pattern + "/decline")
+}
+
+struct PublishRequest: Codable, Sendable {
+    @Lenient var study: String?
+    @LenientList var criteria: [String] = []
+    @LenientList var exclude: [String] = []
+    /// The file in base64.
+    let `protocol`: String?
+}
+
+struct InviteRequest: Codable, Sendable { @LenientList var patients: [String] = [] }
+
+struct Invited: Codable, Sendable { let invited: [String] }
+
+struct DeclineRequest: Codable, Sendable { @Lenient var patient: String? }
+
 /// A trial, as the API gives it to one caller. It counts no patients.
 struct TrialReport: Codable, Sendable {
     let id, title, purpose, sponsor, status: String

@@ -1,3 +1,23 @@
+import NodeSupport
+
+/// The JSON API of peer support.
+enum PeerRoutes {
+    private static let root = "/api/v1/peer-support"
+
+    static let overview = Route<NoBody, PeerOverview>(.get, root)
+    static let join = Route<PeerJoining, PeerOverview.Own>(.post, root)
+    static let leave = Route<NoBody, PeerOverview>(.delete, root + "/{own}")
+    static let peers = Route<NoBody, PeerList>(.get, root + "/{own}/peers")
+    static let read = Route<NoBody, Conversation>(.get, root + "/{own}/peers/{peer}")
+    static let send = Route<PeerText, PeerOverview.Own>(.post, read.pattern)
+    static let block = Route<NoBody, PeerOverview.Own>(.put, read.pattern + "/block")
+    static let unblock = Route<NoBody, PeerOverview.Own>(.delete, block.pattern)
+}
+
+struct PeerJoining: Codable, Sendable { let condition, about: String? }
+
+struct PeerText: Codable, Sendable { let text: String? }
+
 /// A patient's profiles, and what else they could join for.
 struct PeerOverview: Codable, Sendable {
     struct Own: Codable, Sendable {
@@ -33,7 +53,7 @@ struct PeerList: Codable, Sendable {
 }
 
 struct Conversation: Codable, Sendable {
-    enum State: String, Codable, Sendable {
+    enum State: String, CaseIterable, Codable, Sendable {
         case open
         /// By the caller.
         case blocked

@@ -2,9 +2,10 @@ import AccessPolicy
 import ConsoleKit
 import Contracts
 import FHIR
-import FHIRAPI
 import FeatureKit
 import HTTPKit
+import HTTPTypes
+import Hummingbird
 import Identity
 import LedgerCore
 import LedgerRuntime
@@ -14,25 +15,48 @@ import Studies
 import StudiesContract
 
 /// What the API and the pages both do for a request.
-struct TrialRequest: Sendable {
-    let handlers: Handlers
-    let call: Call
+struct TrialHandler: RouteHandler {
+    let context: RouteContext
     let caller: Caller
 
     /// More pages than any member has patients for.
     static let pagesMax = 1_000_000
 
-    init(_ handlers: Handlers, _ call: Call) throws {
-        (self.handlers, self.call, caller) = (handlers, call, try call.requireCaller())
+    init(context: RouteContext) throws { (self.context, caller) = (context, try context.caller) }
+
+    /// The trial in the path.
+    func trial() async throws -> Trial { try await node.trials.trial(named: call.studyName) }
+
+    func publish(_ body: PublishRequest) async throws -> TrialReport {
+        guard let file = Base64.decode(body.protocol ?? ""), !file.isEmpty else {
+            throw NodeError(.badRequest, "protocol must be the protocol's file in base64")
+        }
+        let criteria = TrialCriteria(criteria: body.criteria, exclude: body.exclude)
+        return try await report(
+            node.trials.publish(criteria, file: file, for: body.study ?? "", by: caller))
     }
 
-    var node: CairnNode { handlers.node }
-    var reader: RecordReader { get throws { try handlers.reader(call) } }
+    func read() async throws -> TrialReport { try await report(trial()) }
 
-    /// The trial in the path. A title there is percent-encoded.
-    func trial() async throws -> Trial {
-        let name = (try? QueryString.pairs("name=" + call.argument(0)))?.first?.value
-        return try await node.trials.trial(named: name ?? "")
+    func candidates() async throws -> CandidateList { try await candidates(for: trial()) }
+
+    func download() async throws -> Response {
+        let file = try node.trials.file(of: await trial().study)
+        let ending = file.isPDF ? ".pdf" : file.text == nil ? "" : ".txt"
+        return .bytes(
+            file.bytes, mediaType: Response.octets,
+            headers: [.contentDisposition: "attachment; filename=\"protocol\(ending)\""])
+    }
+
+    func invite(_ body: InviteRequest) async throws -> Invited {
+        try await node.screening.invite(body.patients, to: trial(), reader)
+        return Invited(invited: body.patients)
+    }
+
+    func decline(_ body: DeclineRequest) async throws -> TrialReport {
+        let trial = try await trial()
+        try await decline(trial, for: body.patient)
+        return try await report(trial)
     }
 
     func list() async throws -> TrialList {
@@ -46,7 +70,7 @@ struct TrialRequest: Sendable {
         let study = trial.study
         return TrialReport(
             id: "\(study.id)", title: study.title, purpose: study.purpose,
-            sponsor: try node.access.state.member(study.sponsor)?.description_p.name ?? "",
+            sponsor: try node.studies.name(of: study.sponsor),
             status: study.status.rawValue, open: trial.isOpen, criteria: trial.criteria.criteria,
             exclude: trial.criteria.exclude, protocolDigest: study.protocolDigest,
             protocolTime: Instant.format(Int64(study.entry.proposedMs)),
@@ -55,7 +79,7 @@ struct TrialRequest: Sendable {
 
     /// The page that the query names.
     func candidates(for trial: Trial) async throws -> CandidateList {
-        let parameters = FHIRParameters(try call.parameters())
+        let parameters = try parameters
         try parameters.requireOnly(["page"])
         guard let page = Int(parameters.value("page") ?? "1"), (1...Self.pagesMax).contains(page)
         else { throw NodeError(.badRequest, "page must be a number from 1 to \(Self.pagesMax)") }
@@ -92,19 +116,17 @@ struct TrialRequest: Sendable {
         for standing in standings {
             let row = standing.patient
             let stored = try await reader.read(type: "Patient", id: row.fhirID)
-            let patient = try JSONDocument(parsing: stored.served()).root
+            let patient = try stored.parsed()
             var invitedBy: String?
             if let clinician = standing.invitation.flatMap({ Identifier(hex: $0.clinician) }) {
-                invitedBy = await handlers.name(of: clinician, isOwn: false) ?? "a clinician"
+                invitedBy = await name(of: clinician, isOwn: false) ?? "a clinician"
             }
             reports.append(
                 PatientReport(
                     patient: row.fhirID, name: patient["name"]?.humanName ?? row.reference,
                     status: standing.status, time: standing.atMs.map { Instant.format(Int64($0)) },
                     invitedBy: invitedBy,
-                    hasAccount: patient.items("identifier").contains {
-                        $0["system"]?.string == Records.personSystem
-                    }))
+                    hasAccount: patient.identifiers.contains { $0.system == Records.personSystem }))
         }
         return reports
     }

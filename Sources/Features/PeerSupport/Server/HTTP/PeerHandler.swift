@@ -3,7 +3,6 @@ import AccessPolicy
 import ConsoleKit
 import Contracts
 import FHIR
-import FHIRAPI
 import FeatureKit
 import HTTPKit
 import Identity
@@ -13,7 +12,7 @@ import NodeSupport
 import RecordStore
 
 /// What the API and the pages both do for a patient's request.
-struct PeerRequest: Sendable {
+struct PeerHandler: RouteHandler {
     /// One of the caller's recorded conditions.
     private struct Diagnosis {
         let row: VersionRow
@@ -27,15 +26,9 @@ struct PeerRequest: Sendable {
     /// Of a coding or a condition's name; a longer one is a mistake.
     private static let charactersMax = 300
 
-    let handlers: Handlers
-    let call: Call
-    let caller: Caller
+    let context: RouteContext
 
-    init(_ handlers: Handlers, _ call: Call) throws {
-        (self.handlers, self.call, caller) = (handlers, call, try call.requireCaller())
-    }
-
-    var exchange: PeerExchange { handlers.node.services[PeerExchange.self] }
+    var exchange: PeerExchange { services[PeerExchange.self] }
     /// The caller's profile that the path names first.
     var profile: Profile {
         get async throws {
@@ -60,7 +53,7 @@ struct PeerRequest: Sendable {
 
     /// `nil` once the ledger lets the node erase what a patient removes.
     func leavingWarning() throws -> String? {
-        guard try !NodeRecords.areActive(handlers.node.access.state.overlay) else { return nil }
+        guard try !NodeRecords.areActive(node.access.state.overlay) else { return nil }
         return "Leaving hides your pseudonym and messages at once. They are not erased until your "
             + "provider's network has activated its upgrade."
     }
@@ -81,21 +74,43 @@ struct PeerRequest: Sendable {
                 hint: "`cairn peer-support list` shows those for which you can join")
         }
         let profile = Profile(
-            pseudonym: Pseudonym.random(), person: "\(caller.person)", patient: "\(found.patient)",
+            pseudonym: Pseudonym.random(), person: "\(try caller.person)",
+            patient: "\(found.patient)",
             condition: "\(found.row.record)", codes: found.codes, conditionName: found.name,
-            about: about, joinedMs: handlers.node.access.clock())
+            about: about, joinedMs: node.access.clock())
         try noteDisclosure(of: try await exchange.store.add(profile), by: profile)
         return profile
+    }
+
+    func leave() async throws -> PeerOverview {
+        try await exchange.store.remove(profile.pseudonym)
+        return try await overview()
+    }
+
+    func peers() async throws -> PeerList { try await exchange.peers(of: profile) }
+
+    func conversation() async throws -> Conversation {
+        try await exchange.conversation(of: profile, with: peer)
     }
 
     func send(_ text: String, as profile: Profile) async throws {
         try noteDisclosure(of: try await exchange.send(text, as: profile, to: peer), by: profile)
     }
 
+    func send(_ message: PeerText) async throws -> PeerOverview.Own {
+        try await send(message.text ?? "", as: profile)
+        return try await profile.report
+    }
+
+    func block(_ isBlocked: Bool) async throws -> PeerOverview.Own {
+        try await exchange.block(isBlocked, peer, for: profile)
+        return try await profile.report
+    }
+
     /// Enters into the patient's access log that they gave a record to other patients. The event
     /// names no member, which would unmask a pseudonym. `PeerStore` names the recipient to them.
     private func noteDisclosure(of record: Identifier, by profile: Profile) throws {
-        let reader = try handlers.reader(call)
+        let reader = try reader
         let subject = try Identifier(hex: profile.patient).flatMap {
             try reader.records.index.subject(of: $0)
         }
@@ -106,16 +121,16 @@ struct PeerRequest: Sendable {
 
     /// Those that have a code, and were neither refuted nor entered in error.
     private func diagnoses() async throws -> [Diagnosis] {
-        let reader = try handlers.reader(call)
+        let reader = try reader
         guard let patient = try reader.records.patients(ofPerson: caller.person).first?.record
         else { return [] }
         let found = try reader.list("Condition", of: reader.combined(patient))
             .sorted { $0.row.lastUpdatedMs > $1.row.lastUpdatedMs }
         var diagnoses: [Diagnosis] = []
         try await reader.scan(Array(found.prefix(Self.conditionsMax))) { stored in
-            let resource = try JSONDocument(parsing: stored.served()).root
-            let codes = (resource["code"]?.items("coding") ?? []).compactMap { coding in
-                coding["code"]?.filled.map { "\(coding["system"]?.string ?? "")|\($0)" }
+            let resource = try stored.parsed()
+            let codes = resource.codings("code").compactMap { coding in
+                coding.json["code"]?.filled.map { "\(coding.system ?? "")|\($0)" }
             }.filter { $0.utf8.count <= Self.charactersMax }
             guard !codes.isEmpty, Reading(resource: resource).mistake == nil else { return true }
             let name = (resource["code"]?.concept ?? "").unicodeScalars.prefix(Self.charactersMax)

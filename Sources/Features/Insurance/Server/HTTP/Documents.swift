@@ -1,0 +1,152 @@
+import FHIR
+import FoundationEssentials
+import HTTPKit
+
+/// A claim in the API. Empty texts and lists are left out.
+struct ClaimDocument: Codable, Sendable {
+    struct Line: Codable, Sendable {
+        let sequence: Int
+        let code, display, date, billed, allowed, benefit, patientShare, otherPayer,
+            writtenOff: String?
+        let reasons: [AdjudicationReason]?
+    }
+
+    struct Event: Codable, Sendable {
+        let event, time: String
+        let text, amount: String?
+    }
+
+    struct Cited: Codable, Sendable {
+        let reference: String
+        let verified: Bool
+        var resource: Resource?
+    }
+
+    struct Withheld: Codable, Sendable { let reference, reason, text: String }
+
+    /// Stands for a FHIR resource, which `bytes(of:)` inserts with its digits unchanged.
+    struct Resource: Codable, Sendable, APIDescribed {
+        static var schema: JSONSchema? { APISchema.named("Resource") }
+    }
+
+    let id, provider, insurer, submitted: String
+    let status: ClaimStatus
+    let use, patient, policy, plan, currency, billed, benefit, patientShare, paid, due: String?
+    let summary, officer: String?
+    let reasons: [AdjudicationReason]?
+    let automatic: Bool?
+    let actions: [ClaimAction]?
+    /// These five are absent in a list.
+    var lines: [Line]?
+    var history: [Event]?
+    var withheld: [Withheld]?
+    var cited: [Cited]?
+    var claim: Resource?
+}
+
+extension ClaimDocument {
+    /// As a list has it.
+    init(_ view: ClaimView) {
+        let result = view.adjudication
+        (id, status, provider, insurer) = (view.id, view.status, view.provider, view.insurer)
+        (patient, policy, plan) = (view.patientName.nonEmpty, view.policy, view.planName)
+        submitted = Instant.format(Int64(clamping: view.submittedMs))
+        (use, currency, summary) = (result?.use.rawValue, result?.currency, result?.summary)
+        (billed, benefit) = (view.decimal(result?.billed), view.decimal(result?.benefit))
+        (patientShare, paid) = (view.decimal(result?.patientShare), view.decimal(view.paid))
+        due = result?.use == .claim ? view.decimal(view.due) : nil
+        (reasons, officer) = (result?.reasons.nonEmpty, view.officer)
+        automatic = result == nil ? nil : view.isAutomatic
+        actions = ClaimAction.allCases.filter(view.actions.contains).nonEmpty
+    }
+
+    /// The whole document of a claim, with its resources.
+    static func bytes(of view: ClaimView) throws -> [UInt8] {
+        var document = ClaimDocument(view)
+        document.lines = view.adjudication?.lines.map {
+            Line(
+                sequence: $0.sequence, code: $0.code, display: $0.display, date: $0.day,
+                billed: view.decimal($0.billed), allowed: view.decimal($0.allowed),
+                benefit: view.decimal($0.benefit), patientShare: view.decimal($0.patientShare),
+                otherPayer: view.decimal($0.otherPayer), writtenOff: view.decimal($0.writtenOff),
+                reasons: $0.reasons.nonEmpty)
+        }
+        document.history = view.events.nonEmpty?.map {
+            Event(
+                event: $0.kind.rawValue, time: Instant.format(Int64(clamping: $0.atMs)),
+                text: $0.text?.nonEmpty, amount: view.decimal($0.amount))
+        }
+        document.withheld = view.withheld?.nonEmpty?.map {
+            Withheld(reference: $0.reference, reason: $0.reason.rawValue, text: $0.words)
+        }
+        // An unverified record is whatever its provider sent, and may be no JSON.
+        let cited = view.cited.map {
+            JSONObject([
+                "reference": $0.reference, "verified": $0.isVerified, "resource": try? $0.json.json,
+            ])
+        }
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return try encoder.encode(document).json.setting(["cited": cited, "claim": view.resource])
+            .bytes
+    }
+}
+
+/// A policy in the API. Empty texts and lists are left out.
+struct PolicyDocument: Codable, Sendable {
+    let id, member, insurer, plan, planName, start, signCommand: String
+    let status: PolicyView.Status
+    let signedByInsurer, signedByPatient: Bool
+    let patient, reference, end: String?
+    let terms: [String]
+    let actions: [PolicyView.Action]?
+
+    init(_ view: PolicyView) {
+        (id, status, member, insurer) = (view.id, view.status, view.member, view.insurer)
+        (signedByInsurer, signedByPatient) = (view.isSignedByInsurer, view.isSignedByPatient)
+        (patient, reference) = (view.patientName.nonEmpty, view.patient.map { "Patient/" + $0 })
+        (plan, planName, terms) = (view.plan.id, view.plan.name, view.plan.terms)
+        (start, end, signCommand) = (view.start, view.end?.nonEmpty, view.signCommand)
+        actions = PolicyView.Action.allCases.filter(view.actions.contains).nonEmpty
+    }
+}
+
+extension InsurancePlan {
+    /// Of a plan's file: docs/reference/insurance-plans.md.
+    static var schema: JSONSchema {
+        let (value, codes) = (APISchema.of(Lenient.self), APISchema.of(LenientList.self))
+        let (count, coverage) = (
+            APISchema.count, APISchema.words(Coverage.allCases.map(\.rawValue))
+        )
+        let copayment = APISchema.object([("amount?", value), ("percent?", value)])
+        let service = APISchema.object([
+            ("name?", value), ("code?", codes), ("category?", codes), ("coverage?", coverage),
+            ("tariff?", value), ("copayment?", copayment), ("deductible?", APISchema.flag),
+            ("priorAuthorisation?", APISchema.flag), ("quantityMax?", count),
+        ])
+        let review = APISchema.object([
+            ("amount?", value), ("quantity?", count), ("patientClaimsPerDay?", count),
+            ("providerClaimsPerDay?", count),
+        ])
+        return APISchema.object([
+            ("id", value), ("name?", value), ("currency?", APISchema.string),
+            ("deductible?", value),
+            ("copayment?", copayment), ("annualLimit?", value),
+            ("services?", APISchema.list(service)),
+            ("otherServices?", coverage),
+            ("totalMismatch?", APISchema.words(TotalRule.allCases.map(\.rawValue))),
+            ("bundles?", APISchema.list(APISchema.object([("code", value), ("parts", codes)]))),
+            ("review?", review),
+        ])
+    }
+}
+
+extension ClaimView {
+    fileprivate func decimal(_ minor: Int64?) -> String? {
+        minor.flatMap { adjudication?.money($0).decimalText }
+    }
+}
+
+extension Collection {
+    fileprivate var nonEmpty: Self? { isEmpty ? nil : self }
+}

@@ -1,0 +1,191 @@
+import AccessPolicy
+import FHIR
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import Identity
+import NodeSupport
+import RecordStore
+
+/// Answers the API and the pages of insurance. The service decides what the caller sees.
+struct InsuranceHandler: RouteHandler {
+    let context: RouteContext
+    let caller: Caller
+    let reader: RecordReader
+
+    init(context: RouteContext) throws {
+        (self.context, caller, reader) = (context, try context.caller, try context.reader)
+    }
+
+    var service: InsuranceService { node.insurance }
+    /// The path's argument.
+    var id: String { call.argument(0) }
+
+    // MARK: FHIR operations
+
+    func submit() async throws -> Response {
+        try await operation { body, insurer in
+            let responses = try await service.submit(
+                reader, body: body, insurer: insurer, idempotencyKey: call.header(.idempotencyKey),
+                base: call.serverBase
+            ).map { try $0.claimResponse() }
+            guard responses.count > 1 else { return responses.flatMap(\.bytes) }
+            let entries = responses.map { JSONObject(["resource": $0]) }
+            return JSONObject(["resourceType": "Bundle", "type": "collection", "entry": entries])
+                .bytes
+        }
+    }
+
+    func checkEligibility() async throws -> Response {
+        try await operation {
+            try await service.eligibility(reader, $0, insurer: $1, base: call.serverBase)
+        }
+    }
+
+    private func operation(_ run: ([UInt8], _ insurer: String?) async throws -> [UInt8])
+        async throws -> Response
+    {
+        let query = try call.fhirParameters()
+        try query.requireOnly(["insurer"])
+        try ContentNegotiation.requireJSONBody(call)
+        let json = try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) {
+            try await run($0, query.value("insurer"))
+        }
+        return .json(json, isFHIR: true)
+    }
+
+    // MARK: Claims
+
+    func claims() async throws -> ClaimList {
+        let views = try await service.claims(
+            reader, status: statuses(), patient: parameters.value("patient"), limit: count())
+        return ClaimList(claims: views.map(ClaimDocument.init))
+    }
+
+    func read() async throws -> Response {
+        try await step { (_: NoBody) in try await service.claim(reader, id) }
+    }
+
+    func decide() async throws -> Response {
+        try await step { try await service.decide(reader, id, review($0)) }
+    }
+
+    func pay() async throws -> Response {
+        try await step { (body: PaymentRequest) in
+            try await service.pay(reader, id, reference: body.reference ?? "", amount: body.amount)
+        }
+    }
+
+    func confirm() async throws -> Response {
+        try await step { (_: NoFields) in try await service.confirmPayment(reader, id) }
+    }
+
+    func cancel() async throws -> Response {
+        try await step { (_: NoFields) in try await service.cancel(reader, id) }
+    }
+
+    func appeal() async throws -> Response {
+        try await step { (body: StatementRequest) in
+            try await service.appeal(reader, id, text: body.text ?? "")
+        }
+    }
+
+    func dispute() async throws -> Response {
+        try await step { (body: StatementRequest) in
+            try await service.dispute(reader, id, text: body.text ?? "")
+        }
+    }
+
+    func proof() async throws -> Response {
+        try requireNoQuery()
+        let proof = try await service.proof(reader, id, number: Int(call.argument(1)) ?? -1)
+        return .bytes(proof, mediaType: Response.octets)
+    }
+
+    /// Answers with the whole claim. `Endpoint.json` would re-encode its resources' decimals.
+    private func step<Input: Decodable>(_ run: (Input) async throws -> ClaimView) async throws
+        -> Response
+    {
+        try requireNoQuery()
+        let view = try await call.json(Input.self, limitBytes: InsurancePlan.bytesMax, run)
+        return .json(try ClaimDocument.bytes(of: view), isFHIR: false)
+    }
+
+    private func count() throws -> Int {
+        guard let count = Int(try parameters.value("count") ?? "100"),
+            (1...InsuranceService.listMax).contains(count)
+        else { throw NodeError(.badRequest, "count must be from 1 to \(InsuranceService.listMax)") }
+        return count
+    }
+
+    private func statuses() throws -> Set<ClaimStatus> {
+        try (parameters.value("status") ?? "").split(separator: ",").reduce(into: []) { all, word in
+            if word == "queue" { return all.formUnion(ClaimStatus.queue) }
+            guard let status = ClaimStatus(rawValue: String(word)) else {
+                let words = ClaimStatus.allCases.map(\.rawValue).joined(separator: ", ")
+                throw NodeError(.badRequest, "status must be queue, \(words)")
+            }
+            all.insert(status)
+        }
+    }
+
+    /// The officer's decision, with amounts in the claim's currency.
+    private func review(_ body: DecisionRequest) async throws -> OfficerReview {
+        let currency = try await service.claim(reader, id).adjudication?.currency ?? ""
+        func minor(_ text: String) throws -> Int64 {
+            try readable { try Money(parsing: text, currency: currency).minor }
+        }
+        var review = OfficerReview(
+            benefitMax: try body.amount.map(minor), allowsAll: body.asBilled ?? false,
+            isDenial: body.approve == false, note: body.note ?? "")
+        for (key, value) in body.lines ?? [:] {
+            guard let line = Int(key), let amount = value.wrappedValue else {
+                throw NodeError(.badRequest, #"lines must look like {"1": "80.00"}"#)
+            }
+            review.amounts[line] = try minor(amount)
+        }
+        return review
+    }
+
+    // MARK: Plans and policies
+
+    func insurers() throws -> InsurerList {
+        InsurerList(insurers: try service.insurers().map { .init(id: "\($0.id)", name: $0.name) })
+    }
+
+    func plans() async throws -> Response {
+        try parameters.requireOnly(["insurer"])
+        let plans = try await service.plans(reader, insurer: parameters.value("insurer"))
+        let all = JSONValue.keeping(try plans.map { try JSONDocument(parsing: $0.json).root })
+        return .json(JSONObject(["plans": all]).bytes, isFHIR: false)
+    }
+
+    func savePlan() async throws -> Response {
+        try requireNoQuery()
+        let json = try await call.body.collect(limitBytes: InsurancePlan.bytesMax) {
+            try await service.savePlan(reader, $0).json
+        }
+        return .json(json, isFHIR: false)
+    }
+
+    func policies() async throws -> PolicyList {
+        let views = try await service.policies(
+            reader, patient: parameters.value("patient"), limit: count())
+        return PolicyList(policies: views.map(PolicyDocument.init))
+    }
+
+    func request(_ body: NewPolicyRequest) async throws -> PolicyDocument {
+        guard let patient = body.patient, let insurer = body.insurer else {
+            throw NodeError(
+                .badRequest, "\(body.patient == nil ? "patient" : "insurer") is required")
+        }
+        let request = PolicyRequest(
+            patient: patient, insurer: insurer, plan: body.plan ?? InsurancePlan.standard.id,
+            start: body.start, end: body.end)
+        return PolicyDocument(try await service.requestPolicy(reader, request))
+    }
+
+    func policy() async throws -> PolicyDocument { .init(try await service.policy(reader, id)) }
+    func issue() async throws -> PolicyDocument { .init(try await service.issuePolicy(reader, id)) }
+    func end() async throws -> PolicyDocument { .init(try await service.endPolicy(reader, id)) }
+}
