@@ -8,6 +8,7 @@ import FeatureKit
 import Foundation
 import Identity
 import LedgerCore
+import struct LedgerCore.Digest
 import LedgerRuntime
 import NodeSupport
 @testable import NodeTestSupport
@@ -16,7 +17,6 @@ import Proofs
 import RecordStore
 import SearchIndex
 import Testing
-import struct LedgerCore.Digest
 
 /// What holds for every feature's values about patients, from the files of 0.5.0 on.
 @Suite struct PatientRecordTests {
@@ -149,7 +149,7 @@ import struct LedgerCore.Digest
         let requests = try await services[CorrectionRequests.self].waiting(about: [patient])
         let note = try await services[ReviewNotes.self]
             .note(on: try required(Digest(patient.bytes + patient.bytes)))
-        return sent.map(\.text) + requests.map(\.content.text) + [note].compactMap { $0 }
+        return sent.map(\.text) + requests.map(\.content.text) + [note?.text].compactMap { $0 }
     }
 
     private static func pseudonym(_ patient: Identifier) -> String { "amber-\(patient)" }
