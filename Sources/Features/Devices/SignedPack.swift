@@ -1,6 +1,5 @@
 import DevicesParser
 import FHIR
-import FHIRAPI
 package import Identity
 import LedgerCore
 import NodeSupport
@@ -22,7 +21,7 @@ package struct SignedPack: Sendable {
     /// The message that a device sends.
     package static func sign(_ pack: [UInt8], with key: WalletKey, atMs: UInt64) throws -> [UInt8] {
         let header = JSONObject([
-            "alg": key.scheme.joseName, "iat": JSONDecimal(Double(atMs) / 1_000),
+            "alg": key.scheme.joseName, "iat": JSONValue.number((Double(atMs) / 1_000).decimalText),
         ])
         let signed = Array("\(Base64.encodeURL(header.bytes)).\(Base64.encodeURL(pack))".utf8)
         return signed + ".\(Base64.encodeURL(try key.sign(signed)))".utf8
@@ -43,7 +42,7 @@ package struct SignedPack: Sendable {
             let pack = Base64.decodeURL(parts[1])
         else { return nil }
         (self.pack, digest) = (pack, Digest.sha256(signed))
-        issuedMs = header.root["iat"]?.numberText.flatMap(Double.init).flatMap {
+        issuedMs = header.root["iat"]?.double.flatMap {
             (0...Self.secondsMax).contains($0) ? Int64(($0 * 1_000).rounded()) : nil
         }
         isUnique = issuedMs != nil || header.root["jti"] != nil
@@ -80,14 +79,4 @@ extension NodeError {
             throw NodeError(.unprocessable, error.message, hint: "see docs/guides/devices.md")
         }
     }
-}
-
-/// A finite Double in a JSON object.
-struct JSONDecimal: JSONWritable {
-    private let value: Double
-    let isEmptyJSON = false
-
-    init(_ value: Double) { self.value = value }
-
-    func write(to writer: inout JSONWriter) { writer.raw(Array(value.decimalText.utf8)[...]) }
 }

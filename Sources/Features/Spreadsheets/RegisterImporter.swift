@@ -1,5 +1,5 @@
+import CivilTime
 import FHIR
-import FHIRAPI
 import Intake
 import NodeSupport
 import SearchIndex
@@ -14,10 +14,10 @@ struct RegisterImporter: Importer {
         isOrdered: false, hasOnePatient: true)
 
     /// Where the day begins first, it is this much later than in UTC.
-    private static let earliestZoneMs: UInt64 = 14 * 3_600_000
+    private static let earliestZoneMs = Duration.hours(14).ms
 
     private var today: String {
-        String(Instant.format(Int64(clamping: clock() + Self.earliestZoneMs)).prefix(10))
+        FHIRTime.date(Int64(clamping: clock() + Self.earliestZoneMs))
     }
 
     func recognises(_ head: [UInt8]) -> Bool { Register.recognises(head) }

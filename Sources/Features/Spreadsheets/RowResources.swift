@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import FHIRPath
 import Glibc
 import SpreadsheetsParser

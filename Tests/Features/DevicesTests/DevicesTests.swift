@@ -108,7 +108,7 @@ import Testing
         #expect(try await other.get("/devices/\(watch.id)").status == 404)
         #expect(
             try await other.get(watch.path + "/chart?after=1").text
-                == #"{"points":[],"alerts":[],"cursor":1}"#)
+                == #"{"alerts":[],"cursor":1,"points":[]}"#)
     }
 
     private func refuses(_ watch: TestDevice) async throws {

@@ -5,6 +5,7 @@ import FHIR
 import FHIRAPI
 import FeatureKit
 @testable import Intake
+@testable import IntakeQueue
 import LedgerCore
 import LedgerRuntime
 import NodeSupport

@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import Foundation
 import LedgerCore
@@ -13,7 +14,7 @@ struct PackLedger {
 
     var state = StateOverlay.empty
     /// 15 January 2027.
-    var nowMs: UInt64 = 20_833 * ExpiryDate.dayMs
+    var nowMs: UInt64 = Duration.days(20_833).ms
     private var steps = 0
 
     init() throws {

@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import Foundation
 import LedgerCore
@@ -162,7 +163,7 @@ import Testing
             PackToken.product(PackLedger.gtin).bytes.field, units
         )
         let (kind, lot) = (pick(Array(0..<100)), pick(Self.lots).bytes.field)
-        ledger.nowMs += ExpiryDate.dayMs / 2
+        ledger.nowMs += Duration.hours(12).ms
         try ledger.apply(by: actor) {
             switch kind {
             case 0..<22: $0.aggregate = packing

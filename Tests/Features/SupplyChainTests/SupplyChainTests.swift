@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import EPCIS
 import FHIR
@@ -26,7 +27,7 @@ import Testing
             let dealer = try await network[2].enrol(.supplyChainOfficer)
             try await maker.act("products", Self.product)
             try await dealer.act("products", Self.product, fails: "another member")
-            let expiry = FHIRTime.date(Int64(network.nowMs + 30 * ExpiryDate.dayMs))
+            let expiry = FHIRTime.date(Int64(network.nowMs + Duration.days(30).ms))
             let lot = #""gtin":"\#(Self.gtin)","lot":"L7""#
             let order = #"{\#(lot),"expiry":"\#(expiry)","count":5}"#
             try await dealer.act("commission", order, fails: "belongs to Maker")
@@ -68,7 +69,7 @@ import Testing
                 journey.items("temperatures").map { $0["celsius"]?.numberText } == ["8", "-0.5"])
             let plot = try await pharmacist.get("/packs/journey?code=\(codes[1])")
             #expect(
-                plot.shows("Maker → Whole Sale → Pharmacy", "1 outside", #"<circle class="out""#))
+                plot.shows("Maker → Whole Sale → Pharmacy", "1 outside", #"<circle class="alarm""#))
             #expect(try await pharmacist.get("/packs/journey?code=\(codes[4])").status == 403)
 
             try await dealer.act("recall", "{\(lot)}", fails: "belongs to Maker")

@@ -1,6 +1,7 @@
 import ClinicalDocumentsParser
 import DocumentExchangeParser
 import FHIR
+import FHIRXML
 
 /// What an XDS.b request brings: a line that is its `Content-Type`, then a SOAP message.
 enum XDSEntry {
@@ -22,7 +23,7 @@ enum XDSEntry {
             let slots = object.slots + object.classifications.flatMap(\.slots)
             try (slots.flatMap(\.values) + object.identifiers.values).forEach(values)
             let list = Markup("list", ["xmlns:rim": Namespace.rim], [object.markup])
-            do { _ = try XMLNode(parsing: Array(list.xml.utf8)) } catch {
+            do { _ = try XMLTree(document: Array(list.xml.utf8)) } catch {
                 throw BrokenPromise("an object is written as malformed XML: \(error)")
             }
         }

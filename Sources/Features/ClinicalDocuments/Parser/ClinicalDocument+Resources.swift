@@ -1,9 +1,11 @@
+package import FHIR
+
 extension ClinicalDocument {
     /// A resource as it is stored.
     package struct Resource: Sendable {
         /// `Type/id`.
         package let reference: String
-        package let json: FHIRValue
+        package let json: JSONValue
         /// Whether it is the DocumentReference to the original.
         package let isOriginal: Bool
     }
@@ -39,16 +41,16 @@ extension ClinicalDocument {
                 var content = Self.linked($0, patient, names)
                 // A generated narrative says nothing more, and each sender words it differently.
                 if content["text"]?["status"]?.string == "generated" { content.set("text", nil) }
-                return "\($0.type)/\(digest(content.bytes))"
+                return "\($0.type)/\(digest(content.sorted.bytes))"
             }
         }
         var seen: Set<String> = []
         var stored = zip(names, labelled).filter { seen.insert($0.0).inserted }.map {
             ($0, Self.linked($1, patient, names))
         }
-        let file = FHIRValue([
+        let file = JSONValue.element([
             "contentType": attachment.mediaType, "url": attachment.url, "title": title,
-            "size": FHIRValue.literal(String(attachment.sizeBytes)), "creation": date,
+            "size": attachment.sizeBytes.jsonValue, "creation": date,
         ])
         stored.append(
             (
@@ -59,45 +61,45 @@ extension ClinicalDocument {
             var json = json
             json.set("id", reference.split(separator: "/").last.map(String.init))
             return Resource(
-                reference: reference, json: json, isOriginal: reference == stored.last?.0)
+                reference: reference, json: json.sorted, isOriginal: reference == stored.last?.0)
         }
     }
 
-    private func documentReference(_ patient: String, _ file: FHIRValue, related: [String])
-        -> FHIRValue
+    private func documentReference(_ patient: String, _ file: JSONValue, related: [String])
+        -> JSONValue
     {
         var resource = header
-        var context = header["context"] ?? FHIRValue([:])
-        context.set("related", related.map { FHIRValue(["reference": $0]) })
+        var context = header["context"] ?? JSONValue.element([:])
+        context.set("related", related.map { JSONValue.element(["reference": $0]) })
         resource.set("resourceType", "DocumentReference")
         resource.set("status", "current")
-        resource.set("subject", FHIRValue(["reference": patient]))
+        resource.set("subject", JSONValue.element(["reference": patient]))
         resource.set("date", date?.contains("T") == true ? date : nil)
-        resource.set("author", authors.map { FHIRValue(["display": $0]) })
-        resource.set("custodian", FHIRValue(["display": custodian]))
+        resource.set("author", authors.map { JSONValue.element(["display": $0]) })
+        resource.set("custodian", JSONValue.element(["display": custodian]))
         resource.set("description", title)
-        resource.set("securityLabel", [FHIRValue.term("v3-Confidentiality", confidentiality)])
-        resource.set("content", [FHIRValue(["attachment": file])])
+        resource.set("securityLabel", [JSONValue.term("v3-Confidentiality", confidentiality)])
+        resource.set("content", [JSONValue.element(["attachment": file])])
         resource.set("context", context)
         return resource
     }
 
     /// What a restricted document says about the patient is restricted too.
-    private func labelled(_ resource: FHIRValue) -> FHIRValue {
+    private func labelled(_ resource: JSONValue) -> JSONValue {
         guard confidentiality == "R" || confidentiality == "V",
             resource["subject"] != nil || resource["patient"] != nil
         else { return resource }
-        let label = FHIRValue([
+        let label = JSONValue.element([
             "system": CodeSystems.hl7 + "v3-Confidentiality", "code": confidentiality,
         ])
-        var (resource, meta) = (resource, resource["meta"] ?? FHIRValue([:]))
+        var (resource, meta) = (resource, resource["meta"] ?? JSONValue.element([:]))
         meta.set("security", (meta["security"]?.items ?? []) + [label])
         resource.set("meta", meta)
         return resource
     }
 
     /// Puts references in place of links.
-    static func linked(_ value: FHIRValue, _ patient: String, _ names: [String]) -> FHIRValue {
+    static func linked(_ value: JSONValue, _ patient: String, _ names: [String]) -> JSONValue {
         switch value {
         case .string(let text) where text.utf8.first == linkMark.utf8.first:
             guard text != patientLink else { return .string(patient) }
@@ -105,9 +107,7 @@ extension ClinicalDocument {
                 return value
             }
             return .string(names[index])
-        case .array(let items): return .array(items.map { linked($0, patient, names) })
-        case .object(let members): return .object(members.mapValues { linked($0, patient, names) })
-        default: return value
+        default: return value.mapValues { linked($0, patient, names) }
         }
     }
 }

@@ -1,4 +1,5 @@
-import FHIR
+package import FHIR
+import FHIRXML
 
 /// A CDA document or an International Patient Summary: what people read, and its resources.
 package struct ClinicalDocument: Sendable {
@@ -38,7 +39,7 @@ package struct ClinicalDocument: Sendable {
     /// Sentences about what is mapped only in part.
     package private(set) var remarks: [String] = []
     /// A Patient without an id or references.
-    package internal(set) var patient = FHIRValue([:])
+    package internal(set) var patient = JSONValue.element([:])
     /// The content without its encoding and layout: equal for a document that is saved again.
     package internal(set) var fingerprint: [UInt8] = []
     /// `Type/id` of a summary's entries as the Bundle names them, if its Composition has an id.
@@ -46,9 +47,9 @@ package struct ClinicalDocument: Sendable {
     package internal(set) var ownReferences: [String] = []
 
     /// They refer to each other by `link(to:)`, and to the patient by `patientLink`.
-    var resources: [FHIRValue] = []
+    var resources: [JSONValue] = []
     /// The members of the DocumentReference that depend on the format.
-    var header = FHIRValue([:])
+    var header = JSONValue.element([:])
     /// A code of HL7's Confidentiality.
     var confidentiality: String?
 
@@ -60,8 +61,9 @@ package struct ClinicalDocument: Sendable {
     package init(_ bytes: [UInt8], format: Format) throws {
         self =
             format == .cda
-            ? try CDAReader(XMLNode(parsing: bytes)).read()
+            ? try CDAReader(XMLTree(document: bytes)).read()
             : try IPSReader.read(bytes, isXML: format == .ipsXML)
+        patient = patient.sorted
     }
 
     /// The omissions and the remarks, for whoever sent the document.

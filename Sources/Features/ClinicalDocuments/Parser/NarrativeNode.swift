@@ -1,3 +1,5 @@
+import FHIRXML
+
 /// Narrative reduced to an allow-list: text, lists, tables and emphasis. It has no links, images,
 /// styles or scripts.
 package enum NarrativeNode: Sendable {
@@ -30,7 +32,7 @@ package enum NarrativeNode: Sendable {
     private static let spanMax = 100
 
     /// The content of a CDA section's `text`, or of an XHTML `div`.
-    static func content(of node: XMLNode) -> [NarrativeNode] {
+    static func content(of node: XMLTree) -> [NarrativeNode] {
         node.content.flatMap { part -> [NarrativeNode] in
             switch part {
             case .text(let text): [.text(text)]
@@ -41,11 +43,11 @@ package enum NarrativeNode: Sendable {
 
     /// XHTML that is not well-formed is shown as its source.
     static func content(ofXHTML div: String) -> [NarrativeNode] {
-        (try? XMLNode(parsing: Array(div.utf8))).map(content) ?? [.text(div)]
+        (try? XMLTree(document: Array(div.utf8))).map(content) ?? [.text(div)]
     }
 
     /// An element that is not on the list leaves its content.
-    private static func nodes(_ node: XMLNode, in parent: String) -> [NarrativeNode] {
+    private static func nodes(_ node: XMLTree, in parent: String) -> [NarrativeNode] {
         func span(_ name: String) -> Int {
             min(max(node.attributes[name].flatMap { Int($0) } ?? 1, 1), spanMax)
         }

@@ -2,7 +2,6 @@ import AccessPolicy
 import ClinicalDocumentsParser
 import Contracts
 import FHIR
-import FHIRAPI
 import Intake
 import LedgerCore
 import NodeSupport
@@ -66,8 +65,7 @@ struct DocumentImporter: Importer {
         }
         guard let row = try document.ownReferences.first.flatMap(stored) else { return [] }
         // Some senders give each summary of a patient the same ids.
-        let composition = try JSONDocument(parsing: try await reader.records.open(row).served())
-            .root
+        let composition = try await reader.records.open(row).parsed()
         guard composition["date"]?.string == document.date else { return [] }
         return try document.ownReferences.filter { try stored($0) != nil }
     }
@@ -79,14 +77,9 @@ struct DocumentImporter: Importer {
         if let row = try resource.stored(in: records) {
             return row.deleted ? nil : .unchanged(resource.reference)
         }
-        let json = try JSONDocument(parsing: resource.json.bytes).root
-        var written = JSONObject([:])
-        for (key, value) in json.members { written.add(key.string ?? "", value) }
-        if resource.isOriginal { written.add("meta", JSONObject(["security": labels])) }
-        return JSONObject([
-            "resource": written,
-            "request": JSONObject(["method": "PUT", "url": resource.reference]),
-        ])
+        var json = resource.json
+        if resource.isOriginal { json["meta"] = JSONObject(["security": labels]).jsonValue }
+        return .updating(resource.reference, with: json)
     }
 
     /// The labels that the DocumentReference must state, because the original is read through it.
@@ -103,11 +96,7 @@ struct DocumentImporter: Importer {
             classes.formUnion(
                 try records.index.found(type: type, fhirID: id)?.data.sensitivity.codes ?? [])
         }
-        return classes.sorted().map {
-            let system = $0 == "r" ? "v3-Confidentiality" : "v3-ActCode"
-            return .coding(
-                "http://terminology.hl7.org/CodeSystem/\(system)", SensitivityMark.code(of: $0))
-        }
+        return JSONObject.labels(classes)
     }
 }
 

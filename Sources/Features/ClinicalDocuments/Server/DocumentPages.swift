@@ -8,6 +8,7 @@ import FHIRAPI
 package import HTTPKit
 import HTTPTypes
 import Hummingbird
+import Intake
 import LedgerCore
 import NodeSupport
 import RecordStore
@@ -15,12 +16,12 @@ import SearchIndex
 
 extension ClinicalDocumentsFeature: EndpointProvider {
     package static let endpoints = [
-        Endpoint(
-            .get, "/patients/{id}/documents/{rid}", name: "clinicalDocumentPage",
+        Endpoint.page(
+            "/patients/{id}/documents/{rid}", name: "clinicalDocumentPage",
             permission: .rolesOrOwnRecord(Permissions.authors),
-            traits: [.page, .onRecords, .inEmergencies],
-            documentation: .page("Shows the sections of a C-CDA document or a patient summary.")
-        ) { try await $0.clinicalDocumentPage($1) }
+            traits: [.onRecords, .inEmergencies],
+            summary: "Shows the sections of a C-CDA document or a patient summary.", problems: [404]
+        ) { try await DocumentPage($0).response() }
     ]
 }
 
@@ -46,7 +47,7 @@ extension ClinicalDocumentsFeature: PageContributor {
                 }
             }
         case .record(let stored, let patient) where stored.row.type == "DocumentReference":
-            let type = try JSONDocument(parsing: try stored.served()).root.attachment?[
+            let type = try stored.parsed().attachment?[
                 "contentType"]
             let bare = String(type?.string?.prefix { $0 != ";" } ?? "")
             guard (mediaTypes + ["text/xml", "application/xml"]).contains(bare) else { return nil }
@@ -73,9 +74,9 @@ extension ClinicalDocumentsFeature: PageContributor {
         for found in try reader.records.index.rows(query, in: reader.scope)
         where try reader.note(.opening, found) {
             let stored = try await reader.opened(found.row)
-            let reading = Reading(resource: try JSONDocument(parsing: try stored.served()).root)
+            let reading = Reading(resource: try stored.parsed())
             let facts = [
-                reading.mistake, reading.resource["custodian"]?["display"]?.filled,
+                reading.mistake, reading.resource.reference("custodian")?.display,
                 reading.resource.attachment?["creation"]?.string.map {
                     FHIRTime.words(String($0.prefix(10)))
                 },
@@ -95,28 +96,30 @@ extension JSONView {
     fileprivate var attachment: JSONView? { self["content"]?.first?["attachment"] }
 }
 
-extension Handlers {
+private struct DocumentPage: RouteHandler {
+    let context: RouteContext
+
     /// The largest file that can be imported.
     private static let documentBytesMax = 32 << 20
 
-    func clinicalDocumentPage(_ call: Call) async throws -> Response {
-        let reader = try reader(call)
+    func response() async throws -> Response {
+        let reader = try reader
         let patient = try await reader.read(type: "Patient", id: call.resourceID(0))
         let row = try reader.row(
             ofPatient: patient.row.record, type: "DocumentReference", id: call.resourceID(1))
         let stored = try await reader.opened(row)
-        let reference = try JSONDocument(parsing: try stored.served()).root
+        let reference = try stored.parsed()
         let document = try Self.document(try await Self.original(reference.attachment, reader))
-        let person = try JSONDocument(parsing: try patient.served()).root
+        let person = try patient.parsed()
         let path = "/patients/\(patient.row.fhirID)"
         // An import lists its entries. A document that came another way may have brought none.
         var missingCount = 0
         if reference["context"]?["related"] == nil, stored.sidecar.origin == nil,
-            let subject = reference["subject"]?["reference"]?.string
+            let subject = reference.reference("subject")?.literal
         {
             missingCount = try document.newEntries(of: subject, in: reader.records).count
         }
-        return await page(call, title: document.title, kind: "document") { html in
+        return await page(title: document.title, kind: "document") { html in
             html.styleSheet("documents.css")
             html.element("p", [("class", "quiet")]) { html in
                 html.element("a", [("href", path)], person["name"]?.humanName ?? "No name")
@@ -130,16 +133,16 @@ extension Handlers {
             }
             if let status = reference["status"]?.string, status != "current" {
                 let words = status == "superseded" ? "has been replaced" : "was entered in error"
-                html.element("p", [("class", "alert")], "This document \(words).")
+                html.paragraph("This document \(words).", style: "alert")
             }
             html.element("p", [("class", "buttons")]) {
                 $0.linkButton("Download original", "\(path)/records/\(row.reference)/files/0")
             }
             if missingCount > 0 {
-                html.element(
-                    "p", [("class", "alert")],
+                html.paragraph(
                     "The record lacks \(missingCount) of this document's entries. It was stored "
-                        + "only as a file, or its header does not match the patient.")
+                        + "only as a file, or its header does not match the patient.",
+                    style: "alert")
             }
             html.omissions(of: document)
             html.body(of: document)
@@ -155,10 +158,7 @@ extension Handlers {
         }
         let file = try await reader.file(id: kept.id, version: kept.version)
         guard file.sizeBytes <= documentBytesMax else { throw unreadable("it is too large") }
-        guard file.sidecar.form.isFile else {
-            return try BinaryResource.content(try await reader.opened(file.row).content).bytes
-        }
-        return try await reader.head(of: file, bytes: file.sizeBytes)
+        return try await reader.content(of: file)
     }
 
     private static func document(_ bytes: [UInt8]) throws -> ClinicalDocument {

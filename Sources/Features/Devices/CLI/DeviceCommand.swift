@@ -3,8 +3,8 @@ package import CLIKit
 import CairnClient
 import DevicesParser
 import FHIR
-import FHIRAPI
 import Identity
+import NodeSupport
 
 extension DevicesFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
@@ -48,24 +48,6 @@ struct DeviceCommand: ParsableCommand {
         }
     }
 
-    private static func line(_ item: JSONView) -> String {
-        ["id", "status", "patient", "name", "time", "text"].compactMap { item[$0]?.string }
-            .joined(separator: "  ")
-    }
-
-    private static func change(
-        _ method: ClientRequest.Method, _ target: String, _ body: [UInt8],
-        _ server: ServerOptions, _ output: OutputOptions
-    ) async throws {
-        let request = ClientRequest(
-            method, "/api/v1/" + target, headers: [("Content-Type", "application/json")],
-            body: .bytes(body, digest: nil))
-        let answer = try await server.withClient { client, _ in try await client.send(request).body
-        }
-        output.json
-            ? Output.json(answer) : Output.line(line(try JSONDocument(parsing: answer).root))
-    }
-
     struct Enrol: AsyncParsableCommand {
         static let configuration = DeviceCommand.configuration(
             "enrol", "Enrol a device for a patient; its readings are written in your name.",
@@ -90,7 +72,9 @@ struct DeviceCommand: ParsableCommand {
                 "name": name, "patient": String(patient.trimmingPrefix("Patient/")),
                 "public_key": key, "policy": try policy.map(DeviceCommand.policy),
             ])
-            try await change(.post, "devices", body.bytes, server, output)
+            var call = try DeviceRoutes.enrol.call()
+            call.request = .json(.post, call.request.target, body.bytes)
+            try await server.show(call, output) { [$0.line] }
         }
     }
 
@@ -103,12 +87,9 @@ struct DeviceCommand: ParsableCommand {
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            let query = patient.map {
-                "?patient=" + SearchLinks.encoded(String($0.trimmingPrefix("Patient/")))
-            }
-            try await server.list(
-                "devices", at: "/api/v1/devices" + (query ?? ""), output, nothing: "no devices"
-            ) { line($0) }
+            let id = patient.map { String($0.trimmingPrefix("Patient/")) }
+            let call = try DeviceRoutes.list.call(query: ["patient": id])
+            try await server.show(call, output, nothing: "no devices") { $0.devices.map(\.line) }
         }
     }
 
@@ -123,9 +104,9 @@ struct DeviceCommand: ParsableCommand {
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            let body = Array(try policy(file).rawBytes)
-            try await change(
-                .put, "devices/\(SearchLinks.encoded(id))/policy", body, server, output)
+            var call = try DeviceRoutes.setPolicy.call(id)
+            call.request = .json(.put, call.request.target, Array(try policy(file).rawBytes))
+            try await server.show(call, output) { [$0.line] }
         }
     }
 
@@ -138,7 +119,7 @@ struct DeviceCommand: ParsableCommand {
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            try await change(.post, "devices/\(SearchLinks.encoded(id))/revoke", [], server, output)
+            try await server.show(DeviceRoutes.revoke.call(id), output) { [$0.line] }
         }
     }
 
@@ -150,9 +131,9 @@ struct DeviceCommand: ParsableCommand {
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            try await server.list(
-                "alerts", at: "/api/v1/device-alerts", output, nothing: "no open alerts"
-            ) { line($0) }
+            try await server.show(DeviceRoutes.alerts.call(), output, nothing: "no open alerts") {
+                $0.alerts.map(\.line)
+            }
         }
     }
 
@@ -165,8 +146,17 @@ struct DeviceCommand: ParsableCommand {
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            let target = "device-alerts/\(SearchLinks.encoded(id))/acknowledge"
-            try await change(.post, target, [], server, output)
+            try await server.show(DeviceRoutes.acknowledge.call(id), output) { [$0.line] }
         }
+    }
+}
+
+extension DeviceEntry {
+    fileprivate var line: String { [id, status.rawValue, patient, name].joined(separator: "  ") }
+}
+
+extension AlertEntry {
+    fileprivate var line: String {
+        [id, status.rawValue, patient, time, text].compactMap { $0 }.joined(separator: "  ")
     }
 }

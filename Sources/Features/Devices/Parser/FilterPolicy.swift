@@ -1,3 +1,4 @@
+import CivilTime
 import FHIR
 
 /// What becomes of a device's readings, and when they raise an alert.
@@ -35,8 +36,8 @@ package struct FilterPolicy: Sendable {
     /// For readings that no rule names.
     package private(set) var fallback = Rule()
 
-    private static let windows = 1...3_600
-    private static let silences = 1...(31 * 86_400)
+    private static let windows = 1...Duration.hours(1).wholeSeconds
+    private static let silences = 1...Duration.days(31).wholeSeconds
 
     /// Reads the JSON form. Unknown fields are refused: a misspelt threshold would never fire.
     package init(_ bytes: [UInt8]) throws(DeviceInputError) {

@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import CivilTime
 import Contracts
 package import FeatureKit
 import Identity
@@ -31,7 +32,7 @@ final class AlertNotices: UrgentNoticeSource {
     /// The newest ones are told.
     private static let openMax = 1_000
     /// While an alert is this young and open, the same cause raises no other.
-    private static let repeatMs: Int64 = 15 * 60_000
+    private static let repeatMs = Duration.minutes(15).signedMs
     private static let isOpen: [IndexClause] = [
         .token(
             parameter: "code", anyOf: [.exact(system: AlertCause.system, code: AlertCause.code)]),

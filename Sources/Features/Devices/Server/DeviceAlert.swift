@@ -1,6 +1,5 @@
 import DevicesParser
 import FHIR
-import FHIRAPI
 import LedgerCore
 import NodeSupport
 import RecordStore
@@ -24,9 +23,7 @@ struct AlertCause {
 
     func entry(_ device: EnrolledDevice, nowMs: Int64) -> JSONObject {
         let task = JSONObject([
-            "identifier": [
-                JSONObject(["system": Self.keySystem, "value": device.recordID("cause", key)])
-            ],
+            "identifier": [JSONObject.identifier(Self.keySystem, device.recordID("cause", key))],
             "status": "requested", "intent": "order", "priority": "urgent",
             "code": JSONObject.concept(Self.system, Self.code, "Device alert"),
             "description": words,
@@ -36,7 +33,7 @@ struct AlertCause {
             "authoredOn": Instant.format(nowMs),
             "requester": JSONObject.reference(device.row.reference),
         ])
-        return .writing("Task", id: alertID(device), task)
+        return .putting("Task", id: alertID(device), task)
     }
 }
 
@@ -67,7 +64,7 @@ struct DeviceAlert: Sendable {
 
     init(_ stored: StoredVersion) throws {
         row = stored.row
-        task = try JSONDocument(parsing: try stored.served()).root
+        task = try stored.parsed()
     }
 
     /// The id of the Device, from that of an alert.
@@ -76,26 +73,23 @@ struct DeviceAlert: Sendable {
     }
 
     var words: String { task["description"]?.string ?? "" }
-    var patient: String? { task["for"]?["reference"]?.string }
+    var patient: String? { task.reference("for")?.literal }
     var isOpen: Bool { task["status"]?.isString("requested") ?? false }
-    var isAlert: Bool {
-        task["code"]?.items("coding").first?["code"]?.string == AlertCause.code
-    }
+    var isAlert: Bool { task.codings("code").first?.code == AlertCause.code }
     /// When the reading was taken, or the silence began.
     var atMs: Int64 {
         task["executionPeriod"]?["start"]?.string.flatMap(Instant.parse) ?? row.lastUpdatedMs
     }
 
-    var json: JSONObject {
-        JSONObject([
-            "id": row.fhirID, "device": Self.device(of: row.fhirID), "patient": patient,
-            "status": isOpen ? "open" : "acknowledged", "text": words, "time": Instant.format(atMs),
-        ])
+    var entry: AlertEntry {
+        AlertEntry(
+            id: row.fhirID, device: Self.device(of: row.fhirID), patient: patient,
+            status: isOpen ? .open : .acknowledged, text: task["description"]?.filled,
+            time: Instant.format(atMs))
     }
 
     func acknowledgement(by clinician: JSONObject) -> JSONObject {
-        var next = task.object(without: ["status", "owner"])
-        next.add(contentsOf: JSONObject(["status": "completed", "owner": clinician]))
+        let next = task.setting(["status": "completed", "owner": clinician])
         return .updating(row.reference, with: next, etag: row.etag)
     }
 }

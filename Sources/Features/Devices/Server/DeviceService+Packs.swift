@@ -1,6 +1,5 @@
 import DevicesParser
 import FHIR
-import FHIRAPI
 import LedgerCore
 import NodeSupport
 import RecordStore

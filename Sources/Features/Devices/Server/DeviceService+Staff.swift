@@ -3,7 +3,6 @@ import AccessPolicy
 import Contracts
 import DevicesParser
 import FHIR
-import FHIRAPI
 import LedgerCore
 import NodeSupport
 import RecordStore
@@ -35,7 +34,7 @@ extension DeviceService {
         }
         let members = EnrolledDevice.members(
             name: name, patient: owner.reference, keyPEM: keyPEM, policy: policy)
-        try await reader.write(transaction: [.writing("Device", id: id, members)])
+        try await reader.write(transaction: [.putting("Device", id: id, members)])
         hasChanged.store(true, ordering: .releasing)
         return try await read(id, as: reader)
     }

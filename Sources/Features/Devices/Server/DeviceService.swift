@@ -2,7 +2,6 @@ import AccessAudit
 import AccessPolicy
 import Contracts
 import FHIR
-import FHIRAPI
 import HTTPKit
 import Identity
 import LedgerCore
@@ -114,7 +113,7 @@ final class DeviceService: Sendable {
 extension RecordReader {
     /// Writes as the caller, all or nothing.
     func write(transaction entries: [JSONObject]) async throws {
-        let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries])
+        let bundle = JSONObject.transaction(entries)
         _ = try await records.bundle(
             bundle.bytes, WriteRequest(caller: request.caller, reader: self))
     }

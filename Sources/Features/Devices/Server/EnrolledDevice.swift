@@ -1,6 +1,5 @@
 import DevicesParser
 import FHIR
-import FHIRAPI
 import Identity
 import LedgerCore
 import NodeSupport
@@ -33,10 +32,10 @@ struct EnrolledDevice: Sendable {
     /// `nil` for any other Device, and for a copy of another member's.
     init?(_ stored: StoredVersion) throws {
         guard !stored.row.deleted, stored.sidecar.origin == nil else { return nil }
-        let resource = try JSONDocument(parsing: try stored.served()).root
+        let resource = try stored.parsed()
         guard let key = resource.extensionText(Self.keyExtension).flatMap(DeviceKey.publicKey),
             DeviceKey.deviceID(key) == stored.row.fhirID,
-            let patient = resource["patient"]?["reference"]?.string, patient.hasPrefix("Patient/"),
+            let patient = resource.reference("patient")?.literal, patient.hasPrefix("Patient/"),
             let text = resource.extensionText(Self.policyExtension),
             let policy = try? FilterPolicy(Array(text.utf8))
         else { return nil }
@@ -60,13 +59,12 @@ struct EnrolledDevice: Sendable {
 
     /// The transaction entry of the next version.
     func entry(status: String, policy: String) -> JSONObject {
-        var next = resource.object(without: ["status", "extension"])
         let others = resource.items("extension").filter {
             $0["url"]?.string != Self.policyExtension
         }
-        next.add("status", status)
-        next.add(
-            "extension", others.map { $0.object() } + [.text(Self.policyExtension, policy)])
+        let extensions =
+            others.map { JSONObject(copying: $0) } + [.text(Self.policyExtension, policy)]
+        let next = resource.setting(["status": status, "extension": extensions])
         return .updating(row.reference, with: next, etag: row.etag)
     }
 
@@ -79,19 +77,10 @@ struct EnrolledDevice: Sendable {
 
 extension JSONView {
     func extensionText(_ url: String) -> String? {
-        items("extension").first { $0["url"]?.string == url }?["valueString"]?.string
+        extensions(url).first?["valueString"]?.string
     }
 
     var hasActiveStatus: Bool { self["status"]?.isString("active") ?? false }
-    var double: Double? { numberText.flatMap(Double.init) }
-
-    func object(without names: [String] = []) -> JSONObject {
-        var object = JSONObject([:])
-        for (key, value) in members {
-            if let name = key.string, !names.contains(name) { object.add(name, value) }
-        }
-        return object
-    }
 }
 
 extension JSONObject {
@@ -100,12 +89,4 @@ extension JSONObject {
         JSONObject(["url": url, "valueString": text])
     }
 
-    /// A transaction entry that writes a resource under a given id.
-    static func writing(_ type: String, id: String, _ members: Self) -> Self {
-        var resource = JSONObject(["resourceType": type, "id": id])
-        resource.add(contentsOf: members)
-        return JSONObject([
-            "resource": resource, "request": JSONObject(["method": "PUT", "url": "\(type)/\(id)"]),
-        ])
-    }
 }

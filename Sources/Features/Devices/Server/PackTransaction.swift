@@ -1,24 +1,17 @@
 import DevicesParser
 import FHIR
-import FHIRAPI
 import LedgerCore
 import NodeSupport
 import RecordStore
 
 /// What became of a pack's readings. Each counts in one of the first four.
-struct PackOutcome: Sendable {
+struct PackOutcome: Codable {
     var stored = 0
     var summarised = 0
     var dropped = 0
     var repeated = 0
     var alarms = 0
 
-    var json: JSONObject {
-        JSONObject([
-            "stored": stored, "summarised": summarised, "dropped": dropped, "repeated": repeated,
-            "alarms": alarms,
-        ])
-    }
 }
 
 /// Applies a device's policy to one pack, and gives the entries of the transaction that stores it.
@@ -111,7 +104,7 @@ struct PackTransaction {
     private func stored(_ id: String) async throws -> ReadingSummary {
         guard let row = try records.index.current(type: "Observation", fhirID: id), !row.deleted
         else { return ReadingSummary() }
-        let observation = try JSONDocument(parsing: try await records.open(row).served()).root
+        let observation = try await records.open(row).parsed()
         return Series.summary(in: observation) ?? ReadingSummary()
     }
 
@@ -158,7 +151,7 @@ struct PackTransaction {
             "agent": [JSONObject(["who": who])],
             "entity": [JSONObject(["role": "source", "what": policy])], "signature": [signature],
         ])
-        return written.map { .writing("Observation", id: $0.key, $0.value) }
-            + [.writing("Provenance", id: id, provenance)]
+        return written.map { .putting("Observation", id: $0.key, $0.value) }
+            + [.putting("Provenance", id: id, provenance)]
     }
 }

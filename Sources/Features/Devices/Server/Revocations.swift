@@ -32,7 +32,7 @@ final class Revocations: Sendable {
 
     private func isActive(_ row: VersionRow, for patient: String) async throws -> Bool {
         guard !row.deleted else { return false }
-        let device = try JSONDocument(parsing: try await records.open(row).served()).root
-        return device.hasActiveStatus && device["patient"]?["reference"]?.string == patient
+        let device = try await records.open(row).parsed()
+        return device.hasActiveStatus && device.reference("patient")?.literal == patient
     }
 }

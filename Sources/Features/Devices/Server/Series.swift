@@ -1,6 +1,5 @@
 import DevicesParser
 import FHIR
-import FHIRAPI
 import RecordStore
 
 /// The readings of one name and unit, and how they look as Observations.
@@ -123,7 +122,7 @@ struct Series {
         // In SenML "%" is a ratio from 0 to 1, yet most devices mean per cent.
         let code = unit == "%" && abs(value) <= 1 ? nil : unit.flatMap { ucum[$0] }
         return JSONObject([
-            "value": JSONDecimal(value),
+            "value": JSONValue.number(value.decimalText),
             "unit": unit?.allSatisfy(\.isWhitespace) == true ? nil : unit,
             "system": code == nil ? nil : "http://unitsofmeasure.org", "code": code,
         ])

@@ -1,5 +1,5 @@
+import CivilTime
 import DevicesParser
-import FHIRAPI
 import FeatureKit
 import LedgerCore
 import NodeSupport
@@ -20,7 +20,7 @@ struct SilenceWatch: PrimaryWorker {
     /// Between looks for devices that were changed through FHIR, and attempts after a failure.
     private static let refreshMs: Int64 = 30_000
     /// After a start, devices and the broker get this long to send what they held back.
-    private static let graceMs: Int64 = 60_000
+    private static let graceMs = Duration.minutes(1).signedMs
     /// Checked side by side, so that the alerts of a whole ward share blocks and syncs.
     private static let checksMax = 128
 

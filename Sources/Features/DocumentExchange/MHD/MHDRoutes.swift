@@ -23,9 +23,9 @@ extension Call {
 }
 
 /// `/fhir/mhd`, apart from searches.
-extension Handlers {
+extension ExchangeHandler {
     /// ITI-65.
-    func provideDocumentBundle(_ call: Call) async throws -> Response {
+    func provideDocumentBundle() async throws -> Response {
         try call.fhirParameters().requireOnly([])
         try ContentNegotiation.requireJSONBody(call)
         return try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) { body in
@@ -34,7 +34,7 @@ extension Handlers {
             do {
                 let (outcomes, warnings) = try await submit(
                     sent, by: .mhd, body: body,
-                    options: [SubmissionImporter.baseOption: call.fhirBase], call)
+                    options: [SubmissionImporter.baseOption: call.fhirBase])
                 return Response.json(Self.response(outcomes, warnings), isFHIR: true)
             } catch let error as RegistryError {
                 return Response.json(
@@ -43,18 +43,18 @@ extension Handlers {
         }
     }
 
-    func mhdRead(_ call: Call) async throws -> Response {
+    func mhdRead() async throws -> Response {
         let (type, id) = (try call.resourceType(), try call.resourceID())
         guard type != "Binary" else {
-            return try await binary(try await reader(call).file(id: id), call)
+            return try await handlers.binary(try await reader.file(id: id), call)
         }
         try call.fhirParameters().requireOnly([])
-        let found = try Registered(try await reader(call).read(type: type, id: id))
+        let found = try Registered(try await reader.read(type: type, id: id))
         return Response.json(
             call.withAbsoluteURLs(found.json), isFHIR: true, headers: [.eTag: found.row.etag])
     }
 
-    func mhdCapabilities(_ call: Call) throws -> Response {
+    func mhdCapabilities() throws -> Response {
         let resources = [Registry.document, Registry.list].map { type in
             let parameters = MHDSearch.parameters(of: type).map {
                 JSONObject(["name": $0.name, "type": $0.kind])
@@ -71,14 +71,14 @@ extension Handlers {
         ])
         let statement = JSONObject([
             "resourceType": "CapabilityStatement", "status": "active",
-            "date": Instant.format(Int64(clamping: startedMs)), "kind": "instance",
+            "date": Instant.format(Int64(clamping: handlers.startedMs)), "kind": "instance",
             "instantiates": ["Recipient", "Responder"].map {
                 "\(MHD.root)/CapabilityStatement/IHE.MHD.Document\($0)"
             },
             "implementation": JSONObject(["description": "Cairn, IHE MHD", "url": call.mhdBase]),
             "fhirVersion": "4.0.1", "format": ["json", "xml"], "rest": [rest],
         ])
-        return try capabilityResponse(call) { statement.bytes }
+        return try handlers.capabilityResponse(call) { statement.bytes }
     }
 
     private static func response(

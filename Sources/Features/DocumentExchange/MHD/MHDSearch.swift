@@ -85,12 +85,12 @@ struct MHDSearch {
     }
 }
 
-extension Handlers {
+extension ExchangeHandler {
     /// Pages of the index that one request passes over without a match.
     private static let emptyPagesMax = 20
 
-    func mhdSearch(_ call: Call, query: String) async throws -> Response {
-        let (type, registry) = (try call.resourceType(), Registry(reader: try reader(call)))
+    func mhdSearch(query: String) async throws -> Response {
+        let (type, registry) = (try call.resourceType(), Registry(reader: try reader))
         var (asked, turn) = (query, 0)
         while true {
             turn += 1

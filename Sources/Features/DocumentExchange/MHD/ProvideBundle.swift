@@ -1,6 +1,5 @@
 import DocumentExchangeParser
 import FHIR
-import FHIRAPI
 import NodeSupport
 
 /// The body of a Provide Document Bundle request (ITI-65).

@@ -1,4 +1,4 @@
-package import ClinicalDocumentsParser
+package import FHIRXML
 
 /// The parameters of a stored query (ITI TF-2, 3.18.4.1.2.3).
 package struct QueryParameters {
@@ -23,7 +23,7 @@ package struct QueryParameters {
         "$XDSSubmissionSetSubmissionTime": "submissionTime",
     ]
 
-    package init(_ query: XMLNode) throws {
+    package init(_ query: XMLTree) throws {
         slots = try Slot.all(in: query).map { slot in
             let values = try slot.values.flatMap { try Self.values($0, of: slot.name) }
             guard values.count <= ExchangeLimits.valuesMax else {

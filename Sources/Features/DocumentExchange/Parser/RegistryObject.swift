@@ -1,4 +1,4 @@
-package import ClinicalDocumentsParser
+package import FHIRXML
 
 /// A named list of values.
 package struct Slot {
@@ -11,7 +11,7 @@ package struct Slot {
     package init(name: String, values: [String]) { (self.name, self.values) = (name, values) }
 
     /// The slots of an element, without empty values.
-    package static func all(in element: XMLNode) -> [Slot] {
+    package static func all(in element: XMLTree) -> [Slot] {
         element.all("Slot").map { slot in
             let values = slot["ValueList"]?.all("Value").map(\.text.trimmed) ?? []
             return Slot(name: slot.attributes["name"] ?? "", values: values.filter { !$0.isEmpty })
@@ -116,8 +116,8 @@ package struct RegistryObject {
 
 extension RegistryObject {
     /// - Parameter others: classifications of it that stand beside it.
-    package init(_ element: XMLNode, classifiedBy others: [XMLNode]) {
-        func text(_ element: XMLNode?) -> String? {
+    package init(_ element: XMLTree, classifiedBy others: [XMLTree]) {
+        func text(_ element: XMLTree?) -> String? {
             element?["LocalizedString"]?.attributes["value"]?.trimmed
         }
         self.init(id: element.attributes["id"] ?? "", isDocument: element.name == "ExtrinsicObject")

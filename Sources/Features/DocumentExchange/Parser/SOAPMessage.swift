@@ -1,5 +1,6 @@
-package import ClinicalDocumentsParser
+import ClinicalDocumentsParser
 import FHIR
+package import FHIRXML
 import ImagingParser
 import LedgerCore
 
@@ -32,7 +33,7 @@ package struct SOAPMessage {
     package static let mediaType = "application/soap+xml"
 
     package let isMultipart: Bool
-    private let envelope: XMLNode
+    private let envelope: XMLTree
     /// By Content-ID.
     private var parts: [String: MultipartReader.Part] = [:]
 
@@ -61,7 +62,7 @@ package struct SOAPMessage {
                 }
                 root = try (start ?? all.first).map(Self.decoded) ?? []
             }
-            envelope = try XMLNode(parsing: root)
+            envelope = try XMLTree(document: root)
         } catch let fault as SOAPFault {
             throw fault
         } catch {
@@ -70,7 +71,7 @@ package struct SOAPMessage {
     }
 
     /// The element in the body, once the envelope and its headers are found acceptable.
-    package func request() throws -> XMLNode {
+    package func request() throws -> XMLTree {
         guard envelope.name == "Envelope" else {
             throw SOAPFault(reason: "The root element must be a SOAP 1.2 Envelope.")
         }
@@ -104,7 +105,7 @@ package struct SOAPMessage {
 
     /// The bytes of an element: its base64 text, or the part that it includes. `nil` if that part
     /// is missing.
-    package func content(of element: XMLNode) throws -> [UInt8]? {
+    package func content(of element: XMLTree) throws -> [UInt8]? {
         guard let include = element["Include"] else {
             guard let bytes = Base64.decode(mime: element.text) else {
                 throw SOAPFault(reason: "A Document is not valid base64.")
@@ -117,7 +118,7 @@ package struct SOAPMessage {
         return try (parts[decoded ?? id] ?? parts[id]).map(Self.decoded)
     }
 
-    private func addressing(_ name: String) -> XMLNode? {
+    private func addressing(_ name: String) -> XMLTree? {
         envelope["Header"]?.all(name).first { $0.namespace == Namespace.addressing }
     }
 
@@ -133,7 +134,7 @@ package struct SOAPMessage {
     }
 }
 
-extension XMLNode {
+extension XMLTree {
     /// The size of all texts and attribute values in it.
     fileprivate var valueBytes: Int {
         content.reduce(attributes.values.reduce(0) { $0 + $1.utf8.count }) { sum, part in

@@ -1,6 +1,5 @@
 import DocumentExchangeParser
 import FHIR
-import FHIRAPI
 import LedgerCore
 
 /// Canonical URLs of MHD.
@@ -46,13 +45,13 @@ extension JSONView {
     var uniqueID: String? {
         let others = items("identifier").filter { !$0.isEntryUUID }
         return OID.uniqueID(
-            self["masterIdentifier"] ?? others.first { $0["type"]?.hasCode("uniqueId") == true }
+            self["masterIdentifier"] ?? others.first { $0["type"]?.hasCode(["uniqueId"]) == true }
                 ?? others.first { $0["use"]?.string == "usual" }
                 ?? (self["mode"] == nil ? nil : others.first))
     }
 
     var isSubmissionSet: Bool {
-        self["resourceType"]?.string == "List" && self["code"]?.hasCode("submissionset") == true
+        self["resourceType"]?.string == "List" && self["code"]?.hasCode(["submissionset"]) == true
     }
 
     /// Of a DocumentReference.
@@ -69,11 +68,7 @@ extension JSONView {
 
     private var isEntryUUID: Bool {
         self["value"]?.string?.hasPrefix(UUIDName.prefix) == true
-            && (self["type"]?.hasCode("entryUUID") ?? (self["use"]?.string == "official"))
-    }
-
-    private func hasCode(_ code: String) -> Bool {
-        items("coding").contains { $0["code"]?.string == code }
+            && (self["type"]?.hasCode(["entryUUID"]) ?? (self["use"]?.string == "official"))
     }
 }
 

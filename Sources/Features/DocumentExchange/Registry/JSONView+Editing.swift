@@ -1,20 +1,6 @@
 import FHIR
-import FHIRAPI
 
 extension JSONView {
-    /// This object with some members set; `nil` removes one.
-    func setting(_ changes: KeyValuePairs<String, (any JSONWritable)?>) -> JSONObject {
-        var object = JSONObject([:])
-        for (key, value) in members {
-            guard let name = key.string, !changes.contains(where: { $0.key == name }) else {
-                continue
-            }
-            object.add(name, value)
-        }
-        object.add(contentsOf: JSONObject(changes))
-        return object
-    }
-
     /// The JSON with another text in each `reference` and `url` for which `change` returns one.
     func relinked(_ change: (_ key: String, _ link: String) -> String?) -> [UInt8] {
         var writer = JSONWriter()
@@ -45,12 +31,4 @@ extension JSONView {
         }
     }
 
-    /// The extensions with this URL.
-    func extensions(_ url: String) -> [JSONView] {
-        items("extension").filter { $0["url"]?.string == url }
-    }
-}
-
-extension JSONObject {
-    var view: JSONView { get throws { try JSONDocument(parsing: bytes).root } }
 }

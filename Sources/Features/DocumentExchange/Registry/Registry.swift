@@ -1,8 +1,8 @@
 import AccessPolicy
 import DocumentExchangeParser
 import FHIR
-import FHIRAPI
 import FHIRSearch
+import Intake
 import LedgerCore
 import NodeSupport
 import RecordStore
@@ -16,7 +16,7 @@ struct Registered {
 
     init(_ stored: StoredVersion) throws {
         (row, isCopy) = (stored.row, stored.sidecar.origin != nil)
-        json = try JSONDocument(parsing: try stored.served()).root
+        json = try stored.parsed()
     }
 
     /// Removes the content that a DocumentReference holds inline.
@@ -26,7 +26,7 @@ struct Registered {
         let bare = parts.map {
             $0.setting(["attachment": $0["attachment"]?.setting(["data": nil])])
         }
-        json = try json.setting(["content": bare]).view
+        json = try json.setting(["content": bare]).parsed()
     }
 
     var entryUUID: String { json.entryUUID ?? UUIDName.of(row.record.bytes) }
@@ -116,8 +116,7 @@ struct Registry {
         let file = try await reader.file(id: id, version: version)
         // A Binary resource holds its content in base64.
         try requireRoom(for: file.sizeBytes / 4 * (file.sidecar.form.isFile ? 4 : 3))
-        let bytes = try await reader.head(of: file, bytes: file.sizeBytes)
-        return file.sidecar.form.isFile ? bytes : try BinaryResource.content(bytes).bytes
+        return try await reader.content(of: file)
     }
 
     /// The Practitioner and Organization behind a Reference of a resource, contained or stored.

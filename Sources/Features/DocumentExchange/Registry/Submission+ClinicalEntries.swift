@@ -4,7 +4,6 @@ import ClinicalDocuments
 import ClinicalDocumentsParser
 import DocumentExchangeParser
 import FHIR
-import FHIRAPI
 import Identity
 import LedgerCore
 import NodeSupport
@@ -63,9 +62,7 @@ extension Submission {
         var (writes, targets) = ([JSONObject](), [patient] + repeated)
         for resource in try document.newEntries(of: patient, in: reader.records) {
             let json = try JSONDocument(parsing: resource.json.bytes).root
-            let request = JSONObject(["method": "PUT", "url": resource.reference])
-            writes.append(
-                JSONObject(["resource": Self.adding(labels, to: json), "request": request]))
+            writes.append(.updating(resource.reference, with: Self.adding(labels, to: json)))
             targets.append(resource.reference)
         }
         let needsLink =
@@ -73,7 +70,7 @@ extension Submission {
             && reader.records.provenances("entity", stored.row).isEmpty
         guard !writes.isEmpty || needsLink else { return }
         writes.append(provenance(of: targets, from: [stored.row.reference], labels: labels))
-        let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": writes])
+        let bundle = JSONObject.transaction(writes)
         _ = try await reader.records.bundle(
             bundle.bytes, WriteRequest(caller: reader.request.caller, reader: reader))
     }
@@ -85,7 +82,7 @@ extension Submission {
         }
         // Staff have decided whom the submission's identifiers mean.
         guard assigned != nil else { return false }
-        let sent = try Self.patient(describedIn: entries.map(\.sent)).view
+        let sent = try Self.patient(describedIn: entries.map(\.sent)).parsed()
         return sent.items("identifier").contains { one in
             header.items("identifier").contains { OID.uniqueID($0) == OID.uniqueID(one) }
         }
@@ -94,7 +91,7 @@ extension Submission {
     /// What the metadata restricts stays restricted, even if the document itself does not say so.
     private static func adding(_ labels: [JSONView], to resource: JSONView) -> JSONObject {
         guard !labels.isEmpty, resource["subject"] ?? resource["patient"] != nil else {
-            return resource.setting([:])
+            return JSONObject(copying: resource)
         }
         let security = (resource["meta"]?.items("security") ?? []) + labels
         let meta = resource["meta"]?.setting(["security": security])

@@ -2,7 +2,6 @@ import AccessPolicy
 import Crypto
 import DocumentExchangeParser
 import FHIR
-import FHIRAPI
 import LedgerCore
 import RecordStore
 
@@ -73,7 +72,7 @@ extension Submission {
         let known = stored.json.items("identifier")
         if let uuid = sent.entryUUID, !known.contains(where: { $0["value"]?.string == uuid }) {
             let names = stored.json.entryUUID == nil ? [stored.entryUUID, uuid] : [uuid]
-            let added = try names.map { try JSONObject.entryUUID($0).view }
+            let added = try names.map { try JSONObject.entryUUID($0).parsed() }
             try update(stored, ["identifier": known + added])
         }
     }
@@ -98,7 +97,7 @@ extension Submission {
         _ stored: Registered, _ changes: KeyValuePairs<String, (any JSONWritable)?>
     ) throws {
         let before = updates[stored.row.reference]?.resource ?? stored.json
-        updates[stored.row.reference] = (stored.row.etag, try before.setting(changes).view)
+        updates[stored.row.reference] = (stored.row.etag, try before.setting(changes).parsed())
     }
 
     private func hasSameContent(_ place: Int, _ stored: Registered) async throws -> Bool {

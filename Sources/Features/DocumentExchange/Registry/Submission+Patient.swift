@@ -1,7 +1,6 @@
 import AccessPolicy
 import DocumentExchangeParser
 import FHIR
-import FHIRAPI
 import NodeSupport
 import PatientIdentity
 import RecordStore
@@ -129,8 +128,10 @@ extension Submission {
         } else if case .relative("Patient", let id, _) = ReferenceTarget(link ?? "") {
             found = try reader.records.index.found(type: "Patient", fhirID: id)
         } else if case .conditional("Patient", let query) = ReferenceTarget(link ?? "") {
-            let matches = try await registry.list("Patient", (try? QueryString.pairs(query)) ?? [])
-            found = matches.count == 1 && !query.isEmpty ? matches[0] : nil
+            // Without criteria, as from a malformed query, every patient would match.
+            let criteria = (try? QueryString.pairs(query)) ?? []
+            let matches = criteria.isEmpty ? [] : try await registry.list("Patient", criteria)
+            found = matches.count == 1 ? matches[0] : nil
         } else if let identifier = subject["identifier"] {
             found = try identify(identifier)
         }
@@ -153,9 +154,11 @@ extension Submission {
         let system = identifier["system"]?.string
         let forms = system.map(OID.spellings)?.map { identifier.setting(["system": $0]) }
         let described = JSONObject([
-            "resourceType": "Patient", "identifier": forms ?? [identifier.setting([:])],
+            "resourceType": "Patient", "identifier": forms ?? [JSONObject(copying: identifier)],
         ])
-        guard case .known(let found) = try reader.identify(try described.view) else { return nil }
+        guard case .known(let found) = try reader.identify(try described.parsed()) else {
+            return nil
+        }
         return found
     }
 }

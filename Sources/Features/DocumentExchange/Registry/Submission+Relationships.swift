@@ -1,6 +1,5 @@
 import DocumentExchangeParser
 import FHIR
-import FHIRAPI
 import RecordStore
 
 /// References from a submission to registered documents.
@@ -15,7 +14,7 @@ extension Submission {
                 entries[other].isWritten, other != place
             {
                 if replaces { try set(["status": "superseded"], at: other) }
-                relations.append(relation.setting([:]))
+                relations.append(JSONObject(copying: relation))
                 continue
             }
             let target = try await document(relation["target"])
@@ -36,7 +35,7 @@ extension Submission {
         for member in entries[set].resource?.items("entry") ?? [] {
             var item = member["item"]
             if item?["reference"] == nil {
-                item = try JSONObject.reference(try await document(item).row.reference).view
+                item = try JSONObject.reference(try await document(item).row.reference).parsed()
             } else if let link = item?["reference"]?.string, place(of: link) == nil,
                 ReferenceTarget(link).typeName == Registry.document
             {

@@ -128,10 +128,8 @@ struct Submission {
         }
         let provenance = provenance(
             of: targets, from: files.compactMap { links[$0] }, as: format)
-        let bundle = JSONObject([
-            "resourceType": "Bundle", "type": "transaction",
-            "entry": changes + (mayWrite(.create, "Provenance") ? [provenance] : []),
-        ])
+        let bundle = JSONObject.transaction(
+            try changes + (mayWrite(.create, "Provenance") ? [provenance] : []))
         let request = WriteRequest(caller: reader.request.caller, base: base, reader: reader)
         let results = try await reader.records.bundle(bundle.bytes, request).entries
         var outcomes = storedOutcomes
@@ -143,8 +141,11 @@ struct Submission {
     }
 
     /// Whether the caller's token has a scope for it. An application's may cover only documents.
-    func mayWrite(_ interaction: TokenScope.Interactions, _ type: String) -> Bool {
-        (try? reader.requireScope(to: interaction, type, about: reader.request.only)) != nil
+    func mayWrite(_ interaction: TokenScope.Interactions, _ type: String) throws -> Bool {
+        do {
+            try reader.requireScope(to: interaction, type, about: reader.request.only)
+            return true
+        } catch let error as NodeError where error.code == .forbidden { return false }
     }
 
     /// The outcomes as far as the entries were stored before.
@@ -155,19 +156,9 @@ struct Submission {
         of targets: [String], from sources: [String], as format: ImportFormat? = nil,
         labels: [JSONView] = []
     ) -> JSONObject {
-        let person = JSONObject([
-            "system": Records.personSystem, "value": "\(reader.request.caller.person)",
-        ])
-        let members = JSONObject([
-            "meta": JSONObject(["security": labels]),
-            "target": targets.map { JSONObject.reference($0) },
-            "recorded": Instant.format(Int64(clamping: reader.records.clock())),
-            "activity": format.map { JSONObject.concept("urn:cairn:import", $0.name, $0.title) },
-            "agent": [JSONObject(["who": JSONObject(["identifier": person])])],
-            "entity": sources.map {
-                JSONObject(["role": "source", "what": JSONObject.reference($0)])
-            },
-        ])
+        let members = reader.records.provenance(
+            of: targets, format?.activity, by: reader.request.caller.person,
+            entities: sources.map { .source($0) }, labels: labels.map(\.jsonValue))
         return .creating("Provenance", members)
     }
 
@@ -175,7 +166,7 @@ struct Submission {
     func place(of link: String?) -> Int? { link.flatMap { places[$0] } }
 
     mutating func set(_ changes: KeyValuePairs<String, (any JSONWritable)?>, at place: Int) throws {
-        entries[place].resource = try entries[place].resource?.setting(changes).view
+        entries[place].resource = try entries[place].resource?.setting(changes).parsed()
     }
 
     /// A DocumentReference that is updated, as older editions of MHD supersede one, is not new.
@@ -213,7 +204,7 @@ struct Submission {
     private mutating func name(_ place: Int) async throws {
         guard let resource = entries[place].resource, let type = entries[place].type else { return }
         guard let uuid = resource.entryUUID else {
-            let added = try JSONObject.entryUUID(RandomUUID.urn()).view
+            let added = try JSONObject.entryUUID(RandomUUID.urn()).parsed()
             return try set(["identifier": resource.items("identifier") + [added]], at: place)
         }
         guard try await registry.find(type, entryUUID: uuid) == nil else {

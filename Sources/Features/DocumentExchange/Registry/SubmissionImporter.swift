@@ -1,7 +1,6 @@
 import AccessPolicy
 import DocumentExchangeParser
 import FHIR
-import FHIRAPI
 import Intake
 import LedgerCore
 import NodeSupport
@@ -39,7 +38,7 @@ struct SubmissionImporter: Importer {
             let type = input.options[Self.typeOption]
             let message = try SOAPMessage(input.bytes, contentType: type)
             let request = try ProvideRequest(try message.request(), message, repositoryID)
-            return item(try request.entries.map { try $0.view })
+            return item(try request.entries.map { try $0.parsed() })
         } catch let fault as SOAPFault {
             throw NodeError(.unprocessable, fault.reason)
         } catch let error as RegistryError {
@@ -65,7 +64,7 @@ struct SubmissionImporter: Importer {
         item.finish = { patient, reader in
             var submission = Submission(sent, reader, assigned: "Patient/\(patient)")
             // The document's page says if entries are missing. The documents are stored anyway.
-            guard (try? await submission.prepare()) == false else { return }
+            do { if try await submission.prepare() { return } } catch is RegistryError { return }
             _ = await submission.importClinicalEntries(submission.storedOutcomes)
         }
         (item.authority, item.locks) = (.refers, Submission.locks(of: sent))

@@ -1,6 +1,5 @@
 import DocumentExchangeParser
 import FHIR
-import FHIRAPI
 
 /// Between the HL7 v2 data types and FHIR's.
 extension HL7Values {
@@ -26,12 +25,11 @@ extension HL7Values {
 
     /// The XCN of a person.
     static func xcn(_ person: JSONView) -> String? {
-        guard let name = person.items("name").first else { return nil }
-        let given = name.items("given").compactMap(\.string)
+        guard let name = person.names.first else { return nil }
         let parts = [
-            nil, name["family"]?.string ?? name["text"]?.string, given.first,
-            given.dropFirst().joined(separator: " "), name.items("suffix").first?.string,
-            name.items("prefix").first?.string,
+            nil, name.family ?? name.text, name.given.first,
+            name.given.dropFirst().joined(separator: " "),
+            name.json.strings("suffix").first, name.json.strings("prefix").first,
         ]
         return parts.map(escaped).reversed().drop(while: \.isEmpty).reversed().joined(
             separator: "^")

@@ -1,7 +1,7 @@
-import ClinicalDocumentsParser
 import DocumentExchangeParser
 import FHIR
 import FHIRAPI
+import FHIRXML
 import LedgerCore
 
 /// A Provide and Register Document Set-b request (ITI-41), as the entries of an MHD bundle.
@@ -17,7 +17,7 @@ struct ProvideRequest {
     /// The `fullUrl` of each document's entry, by its id.
     private var urls: [String: String] = [:]
 
-    init(_ request: XMLNode, _ message: SOAPMessage, _ repositoryID: String) throws {
+    init(_ request: XMLTree, _ message: SOAPMessage, _ repositoryID: String) throws {
         self.repositoryID = repositoryID
         let all = request["SubmitObjectsRequest"]?["RegistryObjectList"]?.children ?? []
         guard all.count <= ExchangeLimits.entriesMax else {
@@ -77,7 +77,7 @@ struct ProvideRequest {
     }
 
     private mutating func addDocuments(
-        _ contents: [XMLNode], _ message: SOAPMessage
+        _ contents: [XMLTree], _ message: SOAPMessage
     ) throws {
         if let stray = contents.first(where: { urls[$0.attributes["id"] ?? ""] == nil }) {
             throw RegistryError(

@@ -1,6 +1,5 @@
 import DocumentExchangeParser
 import FHIR
-import FHIRAPI
 import LedgerCore
 
 /// XDS metadata as the resources of MHD (ITI TF-3, 4.5).
@@ -155,7 +154,7 @@ extension RegistryObject {
         }
         return JSONObject([
             "resourceType": "Patient", "id": "patient",
-            "identifier": [JSONObject(["system": id.system, "value": id.value])],
+            "identifier": [JSONObject.identifier(id.system, id.value)],
             "name": HL7Values.name(field(5), family: 1),
             "gender": ["F": "female", "M": "male", "O": "other", "U": "unknown"][field(8)],
             "birthDate": HL7Values.dateTime(String(field(7).prefix(8))),
@@ -169,9 +168,7 @@ extension RegistryObject {
         func contain(_ type: String, _ members: JSONObject) -> JSONObject? {
             guard !members.isEmptyJSON else { return nil }
             let id = "author\(contained.count + 1)"
-            var resource = JSONObject(["resourceType": type, "id": id])
-            resource.add(contentsOf: members)
-            contained.append(resource)
+            contained.append(.resource(type, id: id, members))
             return .reference("#" + id)
         }
         let xcn = slots["authorPerson"].first ?? ""

@@ -1,7 +1,6 @@
-import ClinicalDocumentsParser
 import DocumentExchangeParser
 import FHIR
-import FHIRAPI
+import FHIRXML
 import RecordStore
 
 /// One Registry Stored Query (ITI-18).
@@ -34,7 +33,7 @@ struct StoredQuery {
     private static let documents = "$XDSDocumentEntry"
     private static let sets = "$XDSSubmissionSet"
 
-    init(_ request: XMLNode, _ xds: XDSRegistry) throws {
+    init(_ request: XMLTree, _ xds: XDSRegistry) throws {
         let id = request["AdhocQuery"]?.attributes["id"]
         guard let query = request["AdhocQuery"],
             let name = id?.lowercased().without(UUIDName.prefix).flatMap(Name.init)

@@ -1,11 +1,11 @@
-import ClinicalDocumentsParser
 import DocumentExchangeParser
 import FHIR
+import FHIRXML
 import NodeSupport
 
 extension XDSRegistry {
     /// Retrieve Document Set (ITI-43). A document that is hidden looks absent.
-    func retrieve(_ request: XMLNode) async throws -> SOAPReply {
+    func retrieve(_ request: XMLTree) async throws -> SOAPReply {
         let wanted = request.all("DocumentRequest")
         guard (1...ExchangeLimits.documentsMax).contains(wanted.count) else {
             throw RegistryError(

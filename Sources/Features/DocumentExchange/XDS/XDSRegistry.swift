@@ -1,6 +1,5 @@
 import DocumentExchangeParser
 import FHIR
-import FHIRAPI
 import LedgerCore
 import RecordStore
 
@@ -15,7 +14,7 @@ struct XDSRegistry {
     static func patient(_ cx: String, repositoryID: String) -> JSONObject? {
         guard let (system, value) = HL7Values.identifier(cx) else { return nil }
         guard system != OID.prefix + repositoryID else { return .reference("Patient/\(value)") }
-        return JSONObject(["identifier": JSONObject(["system": system, "value": value])])
+        return JSONObject(["identifier": JSONObject.identifier(system, value)])
     }
 
     /// - Parameter patientID: as the query named the patient, if it did.

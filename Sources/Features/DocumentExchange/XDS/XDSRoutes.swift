@@ -1,8 +1,7 @@
 import AccessPolicy
-import ClinicalDocumentsParser
 import DocumentExchangeParser
 import FHIR
-import FHIRAPI
+import FHIRXML
 import FeatureKit
 import HTTPKit
 import HTTPTypes
@@ -37,21 +36,27 @@ enum XDSTransaction: String {
     }
 }
 
+/// What an XDS.b system needs to know of this node.
+struct XDSConfiguration: Codable {
+    enum CodingKeys: String, CodingKey {
+        case repositoryID = "repository_unique_id", repository, registry
+    }
+
+    let repositoryID, repository, registry: String
+}
+
 /// `/xds`.
-extension Handlers {
+extension ExchangeHandler {
     var repositoryID: String { node.identity.member.oid }
 
-    func xdsConfiguration(_ call: Call) throws -> Response {
-        try FHIRParameters(try call.parameters()).requireOnly([])
-        let json = JSONObject([
-            "repository_unique_id": repositoryID, "repository": call.origin + "/xds/repository",
-            "registry": call.origin + "/xds/registry",
-        ])
-        return Response.json(json.bytes, isFHIR: false)
+    func xdsConfiguration() -> XDSConfiguration {
+        XDSConfiguration(
+            repositoryID: repositoryID, repository: call.origin + "/xds/repository",
+            registry: call.origin + "/xds/registry")
     }
 
     /// Answers a SOAP request for one of these transactions.
-    func xds(_ call: Call, _ offered: [XDSTransaction]) async throws -> Response {
+    func xds(_ offered: [XDSTransaction]) async throws -> Response {
         guard SOAPMessage.takes(call.header(.contentType)) else {
             throw NodeError(
                 .unsupportedMediaType,
@@ -66,7 +71,7 @@ extension Handlers {
                 messageID = message.messageID
                 let request = try message.request()
                 let transaction = try Self.transaction(message, request, among: offered)
-                return try await reply(transaction, request, message, body, call).response(
+                return try await reply(transaction, request, message, body).response(
                     action: transaction.rawValue + "Response", to: messageID,
                     isMultipart: message.isMultipart || transaction == .retrieve)
             } catch let fault as SOAPFault {
@@ -82,7 +87,7 @@ extension Handlers {
     }
 
     private static func transaction(
-        _ message: SOAPMessage, _ request: XMLNode, among offered: [XDSTransaction]
+        _ message: SOAPMessage, _ request: XMLTree, among offered: [XDSTransaction]
     ) throws -> XDSTransaction {
         guard let action = message.action else {
             throw SOAPFault(
@@ -99,15 +104,14 @@ extension Handlers {
     }
 
     private func reply(
-        _ transaction: XDSTransaction, _ request: XMLNode, _ message: SOAPMessage, _ body: [UInt8],
-        _ call: Call
+        _ transaction: XDSTransaction, _ request: XMLTree, _ message: SOAPMessage, _ body: [UInt8]
     ) async throws -> SOAPReply {
         let xds = XDSRegistry(
-            registry: Registry(reader: try reader(call), omitsData: transaction == .query),
+            registry: Registry(reader: try reader, omitsData: transaction == .query),
             repositoryID: repositoryID, fhirBase: call.fhirBase)
         do {
             switch transaction {
-            case .provide: return try await provide(request, message, body, call)
+            case .provide: return try await provide(request, message, body)
             case .retrieve: return try await xds.retrieve(request)
             case .query:
                 var query = try StoredQuery(request, xds)
@@ -125,18 +129,18 @@ extension Handlers {
     }
 
     private func provide(
-        _ request: XMLNode, _ message: SOAPMessage, _ body: [UInt8], _ call: Call
+        _ request: XMLTree, _ message: SOAPMessage, _ body: [UInt8]
     ) async throws -> SOAPReply {
         // Readers retrieve from the same URL, so the route's permission does not cover this.
         guard
             Permissions.decide(
-                .roles(Permissions.authors), try call.requireCaller(), subject: nil,
+                .roles(Permissions.authors), try caller, subject: nil,
                 home: node.identity.member) == .permitted
         else { throw NodeError(.forbidden, "you have no role that may write records") }
         let provided = try ProvideRequest(request, message, repositoryID)
         let (_, warnings) = try await submit(
-            try provided.entries.map { try $0.view }, by: .xds, body: body,
-            options: [SubmissionImporter.typeOption: call.header(.contentType) ?? ""], call)
+            try provided.entries.map { try $0.parsed() }, by: .xds, body: body,
+            options: [SubmissionImporter.typeOption: call.header(.contentType) ?? ""])
         return SOAPReply(body: RegistryResponse(errors: provided.warnings + warnings).markup)
     }
 }

@@ -6,7 +6,7 @@ import HTTPKit
 
 extension EPCISFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .clinicians: [EPCISCommand.self]
+        .pharmaciesAndInsurers: [EPCISCommand.self]
     ]
 }
 
@@ -86,7 +86,7 @@ struct CaptureCommand: AsyncParsableCommand {
             Output.json(json)
             return succeeded
         }
-        func count(_ name: String) -> Int { job[name]?.numberText.flatMap { Int($0) } ?? 0 }
+        func count(_ name: String) -> Int { job[name]?.integer ?? 0 }
         let others = [
             (count("duplicateEvents"), "already there"), (count("refusedEvents"), "refused"),
         ]

@@ -46,21 +46,21 @@ struct EventsCommand: AsyncParsableCommand {
                 }
                 let events = try JSONDocument(parsing: response.body).root
                     .values(at: ["epcisBody", "queryResults", "resultsBody", "eventList"])
-                for event in events {
-                    Output.line(Self.line(EPCISEvent(json: event, recordTimeMs: 0)))
-                }
+                let rows = events.map { Self.row(EPCISEvent(json: $0, recordTimeMs: 0)) }
+                for line in TextTable.lines(rows, widthsMin: [0, 19, 7, 16]) { Output.line(line) }
                 if events.isEmpty { Output.error("no events match\n") }
             }
         }
     }
 
-    private static func line(_ event: EPCISEvent) -> String {
+    private static func row(_ event: EPCISEvent) -> [String] {
         let objects = EventField.anyObject.texts(in: event.json)
-        let columns = [(event.type, 19), (event.action ?? "-", 7), (event.bizStep ?? "-", 16)]
-            .map { text, width in text + String(repeating: " ", count: max(0, width - text.count)) }
         let subject =
             (objects.first ?? "-") + (objects.count > 1 ? " and \(objects.count - 1) more" : "")
-        return ([Instant.format(event.eventTimeMs)] + columns + [subject]).joined(separator: "  ")
-            + (event.isErrorDeclaration ? "  (error declaration)" : "")
+        return [
+            Instant.format(event.eventTimeMs), event.type, event.action ?? "-",
+            event.bizStep ?? "-",
+            subject + (event.isErrorDeclaration ? "  (error declaration)" : ""),
+        ]
     }
 }

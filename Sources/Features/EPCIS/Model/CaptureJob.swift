@@ -42,35 +42,19 @@ package struct CaptureJob: Sendable {
 
     /// As the REST binding has it, with three counts of this server's own.
     var json: [UInt8] {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("captureID", id)
-        writer.member("createdAt", Instant.format(createdMs))
-        writer.member("finishedAt", Instant.format(finishedMs))
-        writer.key("running")
-        writer.boolean(false)
-        writer.key("success")
-        writer.boolean(success)
-        writer.member("captureErrorBehaviour", behaviour.rawValue)
-        for (name, count) in [
-            ("stored", stored), ("duplicate", duplicates), ("refused", errors.count),
-        ] {
-            writer.key(name + "Events")
-            writer.integer(count)
+        let listed = errors.prefix(Self.errorsMax).map {
+            JSONObject([
+                "type": "epcisException:ValidationException",
+                "title": $0.isInvalid ? "Invalid event" : "Event refused", "status": 400,
+                "detail": $0.text,
+            ])
         }
-        writer.key("errors")
-        writer.beginArray()
-        for error in errors.prefix(Self.errorsMax) {
-            writer.beginObject()
-            writer.member("type", "epcisException:ValidationException")
-            writer.member("title", error.isInvalid ? "Invalid event" : "Event refused")
-            writer.key("status")
-            writer.integer(400)
-            writer.member("detail", error.text)
-            writer.endObject()
-        }
-        writer.endArray()
-        writer.endObject()
-        return writer.bytes
+        return JSONObject([
+            "captureID": id, "createdAt": Instant.format(createdMs),
+            "finishedAt": Instant.format(finishedMs), "running": false, "success": success,
+            "captureErrorBehaviour": behaviour.rawValue, "storedEvents": stored,
+            "duplicateEvents": duplicates, "refusedEvents": errors.count,
+            "errors": JSONValue.keeping(listed),
+        ]).bytes
     }
 }

@@ -92,9 +92,6 @@ package struct SensorReading: Sendable, Hashable {
 extension JSONView {
     var timeMs: Int64? { string.flatMap(Instant.parse) }
 
-    /// A string, or a number or boolean as it was written.
-    var scalarText: String? { string ?? numberText ?? bool.map(String.init) }
-
     /// The values below a path of keys, with each element in the place of an array.
     func values(at path: [String]) -> [JSONView] {
         guard let first = path.first, let top = self[first] else { return [] }

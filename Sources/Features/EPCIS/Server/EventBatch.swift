@@ -66,13 +66,9 @@ struct EventBatch {
             writer.key("context")
             context.write(to: &writer)
             writer.key("identities")
-            writer.beginArray()
-            for entry in taken { writer.string(entry.identity) }
-            writer.endArray()
+            taken.map(\.identity).write(to: &writer)
             writer.key("events")
-            writer.beginArray()
-            for entry in taken { writer.raw(entry.event.json.rawBytes) }
-            writer.endArray()
+            taken.map(\.event.json).write(to: &writer)
             writer.endObject()
             batches.append(writer.bytes)
         }

@@ -48,9 +48,7 @@ struct MessageTransaction {
             guard let link = links[.draft(index)] else { continue }
             let resource = draft.resource(over: stored[index]?.resource, links: links)
             guard let (row, old) = stored[index] else {
-                let request = JSONObject(["method": "POST", "url": draft.type])
-                entries.append(
-                    JSONObject(["fullUrl": link, "resource": resource, "request": request]))
+                entries.append(.entry("POST", draft.type, resource: resource, fullURL: link))
                 continue
             }
             if draft.type == "DiagnosticReport" { try Self.requireNotStale(resource, old) }
@@ -93,8 +91,7 @@ struct MessageTransaction {
             patient = message.patient.retiring(prior.identifiers, in: patient)
         }
         guard patient != old else { return [] }
-        let request = JSONObject(["method": "PUT", "url": context.patient, "ifMatch": etag])
-        return [JSONObject(["resource": patient, "request": request])]
+        return [.updating(context.patient, with: patient, etag: etag)]
     }
 
     /// The stored resources that the drafts are about, among the patient's own and those of the
@@ -180,10 +177,8 @@ extension MappedMessage {
     }
 }
 
-extension FHIRValue: JSONWritable {
-    package var isEmptyJSON: Bool { false }
-
+extension FHIRValue {
     init(_ stored: StoredVersion) throws {
-        self.init(try JSONDocument(parsing: try stored.served()).root)
+        self.init(try stored.parsed())
     }
 }

@@ -1,8 +1,7 @@
 package import ArgumentParser
 package import CLIKit
 import CairnClient
-import FHIR
-import FHIRAPI
+import NodeSupport
 
 extension SignalsFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
@@ -38,28 +37,14 @@ struct SignalCommand: ParsableCommand {
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
 
-        /// The node's answer; `nil` once it is printed, with `--json`.
-        func ask(
-            _ path: String, _ query: [(String, String?)] = [], method: ClientRequest.Method = .get
-        ) async throws -> JSONView? {
-            let parts = recording.split(separator: "/").map { SearchLinks.encoded(String($0)) }
+        /// The arguments of the routes.
+        func name() throws -> (type: String, id: String) {
+            let parts = recording.split(separator: "/").map(String.init)
             guard (1...2).contains(parts.count) else {
                 throw CommandFailure.usage(
                     "\"\(recording)\" names no recording", hint: "write DocumentReference/ID")
             }
-            let name = ([RecordingDocument.type] + parts).suffix(2).joined(separator: "/")
-            let pairs = query.compactMap { key, value in
-                value.map { "\(key)=\(SearchLinks.encoded($0))" }
-            }
-            let target =
-                "/api/v1/signals/\(name)\(path)" + (pairs.isEmpty ? "" : "?")
-                + pairs.joined(separator: "&")
-            let body = try await server.withClient { client, _ in
-                try await client.send(ClientRequest(method, target)).body
-            }
-            guard output.json else { return try JSONDocument(parsing: body).root }
-            Output.json(body)
-            return nil
+            return parts.count == 1 ? (RecordingDocument.type, parts[0]) : (parts[0], parts[1])
         }
     }
 
@@ -67,8 +52,6 @@ struct SignalCommand: ParsableCommand {
         @Option(help: "Seconds since the first sample (default: 0).") var start: String?
         @Option(help: "In seconds (default: 10 for a window, otherwise to the end).")
         var duration: String?
-
-        var query: [(String, String?)] { [("start", start), ("duration", duration)] }
     }
 
     /// A text of the file as a CSV cell, which no spreadsheet takes for a formula.
@@ -87,17 +70,17 @@ struct SignalCommand: ParsableCommand {
         @OptionGroup var source: Source
 
         func run() async throws {
-            guard let json = try await source.ask("") else { return }
-            let start = json["start_local"]?.string ?? "an unknown time"
-            Output.line("\(json.text("format")), \(json.text("duration")) s from \(start)")
-            for channel in json.items("channels") {
-                let rate = channel.text("rate_hz") + " Hz"
-                let fields = [
-                    channel.text("number"), channel.text("label"), rate, channel.text("unit"),
-                ]
-                Output.line(fields.filter { !$0.isEmpty }.joined(separator: "  "))
+            let (type, id) = try source.name()
+            try await source.server.show(SignalRoutes.describe.call(type, id), source.output) {
+                facts in
+                let start = facts.startLocal ?? "an unknown time"
+                let channels = (facts.channels ?? []).map {
+                    ["\($0.number)", $0.label, $0.rateHz.text + " Hz", $0.unit].compactMap { $0 }
+                        .joined(separator: "  ")
+                }
+                return ["\(facts.format), \(facts.duration.text) s from \(start)"] + channels
+                    + (facts.warnings ?? []).map { "note: \($0)" }
             }
-            for warning in json.items("warnings") { Output.line("note: \(warning.string ?? "")") }
         }
     }
 
@@ -113,17 +96,21 @@ struct SignalCommand: ParsableCommand {
         @OptionGroup var source: Source
 
         func run() async throws {
-            let query = span.query + channel.map { ("channel", $0) } + [("points", "\(points)")]
-            guard let json = try await source.ask("/window", query) else { return }
-            Output.line("channel,unit,seconds,min,max")
-            for trace in json.items("channels") {
-                let name = cell(trace.text("label")) + "," + cell(trace.text("unit"))
-                let columns =
-                    (trace["bucket"] == nil ? ["time", "value", "value"] : ["time", "min", "max"])
-                    .map { trace.items($0).compactMap(\.numberText) }
-                for (time, (low, high)) in zip(columns[0], zip(columns[1], columns[2])) {
-                    Output.line("\(name),\(time),\(low),\(high)")
+            let (type, id) = try source.name()
+            var call = try SignalRoutes.window.call(
+                type, id,
+                query: ["start": span.start, "duration": span.duration, "points": "\(points)"])
+            for name in channel { call.request.target += "&channel=" + RequestTarget.segment(name) }
+            try await source.server.show(call, source.output) { window in
+                var lines = ["channel,unit,seconds,min,max"]
+                for trace in window.channels ?? [] {
+                    let name = cell(trace.label ?? "") + "," + cell(trace.unit ?? "")
+                    let values = zip(trace.value ?? trace.min ?? [], trace.value ?? trace.max ?? [])
+                    for (time, (low, high)) in zip(trace.time ?? [], values) {
+                        lines.append("\(name),\(time.text),\(low.text),\(high.text)")
+                    }
                 }
+                return lines
             }
         }
     }
@@ -137,14 +124,17 @@ struct SignalCommand: ParsableCommand {
         @OptionGroup var source: Source
 
         func run() async throws {
-            guard let json = try await source.ask("/annotations", span.query) else { return }
-            Output.line("onset,duration,text")
-            for one in json.items("annotations") {
-                Output.line(
-                    "\(one.text("onset")),\(one.text("duration")),\(cell(one.text("text")))")
-            }
-            if json["more_annotations"]?.bool == true {
-                Output.error("there are more annotations; use --start and --duration\n")
+            let (type, id) = try source.name()
+            let call = try SignalRoutes.annotations.call(
+                type, id, query: ["start": span.start, "duration": span.duration])
+            try await source.server.show(call, source.output) { list in
+                if list.more {
+                    Output.error("there are more annotations; use --start and --duration\n")
+                }
+                return ["onset,duration,text"]
+                    + (list.annotations ?? []).map {
+                        "\($0.onset.text),\($0.duration?.text ?? ""),\(cell($0.text ?? ""))"
+                    }
             }
         }
     }
@@ -161,21 +151,19 @@ struct SignalCommand: ParsableCommand {
         @OptionGroup var source: Source
 
         func run() async throws {
-            let query = span.query + [("channel", channel)]
-            guard let json = try await source.ask("/heart-rate", query, method: save ? .post : .get)
-            else { return }
-            let place =
-                "in \(json["channel"]?.text("label") ?? ""), "
-                + "from second \(json.text("start")) to \(json.text("end"))"
-            guard let rate = json["beats_per_minute"]?.numberText else {
-                return Output.line("too few clear beats for a heart rate \(place)")
+            let (type, id) = try source.name()
+            let call = try (save ? SignalRoutes.storeHeartRate : SignalRoutes.heartRate).call(
+                type, id,
+                query: ["start": span.start, "duration": span.duration, "channel": channel])
+            try await source.server.show(call, source.output) { rate in
+                let place =
+                    "in \(rate.channel.label ?? ""), from second \(rate.start.text) to \(rate.end.text)"
+                guard let perMinute = rate.perMinute else {
+                    return ["too few clear beats for a heart rate \(place)"]
+                }
+                return ["\(perMinute.text) beats/min: \(rate.beats) beats \(place)"]
+                    + (rate.observation.map { ["stored as \($0)"] } ?? [])
             }
-            Output.line("\(rate) beats/min: \(json.text("beats")) beats \(place)")
-            if let stored = json["observation"]?.string { Output.line("stored as \(stored)") }
         }
     }
-}
-
-extension JSONView {
-    fileprivate func text(_ name: String) -> String { self[name]?.scalarText ?? "" }
 }

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import Intake
 import SignalsParser
 

@@ -1,22 +1,15 @@
+import CivilTime
 import FHIR
-import FHIRAPI
 import Glibc
 import LedgerCore
 import SignalsParser
 
-/// A finite number in JSON.
-struct Number: JSONWritable {
-    let value: Double
+extension Double {
+    /// Seconds, rounded to the microsecond. Adding zero turns -0 into 0.
+    var toMicrosecond: Double { (self * 1e6).rounded() / 1e6 + 0 }
 
-    init(_ value: Double) { self.value = value }
-
-    /// A time, to the microsecond.
-    init(seconds: Double) { value = (seconds * 1e6).rounded() / 1e6 }
-
-    var isEmptyJSON: Bool { false }
-    var text: String { Int(exactly: value).map(String.init) ?? "\(value)" }
-
-    func write(to writer: inout JSONWriter) { writer.raw(text.utf8) }
+    /// A whole number has no fraction.
+    var text: String { Int(exactly: self).map(String.init) ?? "\(self)" }
 }
 
 /// What FHIR resources say of a recording.
@@ -51,9 +44,12 @@ extension Recording {
                 ? !EDFChannel.ecg(among: channels).isEmpty
                 : channels.contains { $0.label.uppercased().hasPrefix(kind) }
         }
-        let whole = Int(seconds.rounded())
-        let length = [(whole / 3_600, "h"), (whole / 60 % 60, "min"), (whole % 60, "s")]
-            .filter { $0.0 > 0 }.prefix(2).map { "\($0) \($1)" }.joined(separator: " ")
+        let whole = Duration.seconds(Int(seconds.rounded()))
+        let length = [
+            (whole.wholeHours, "h"), (whole.wholeMinutes % 60, "min"),
+            (whole.wholeSeconds % 60, "s"),
+        ]
+        .filter { $0.0 > 0 }.prefix(2).map { "\($0) \($1)" }.joined(separator: " ")
         let name = kinds.isEmpty ? "Recording" : kinds.joined(separator: "/") + " recording"
         let count = "\(channels.count) \(channels.count == 1 ? "channel" : "channels")"
         return [channels.isEmpty ? "Annotations" : name, length, channels.isEmpty ? "" : count]
@@ -89,7 +85,7 @@ extension Recording {
     ) -> JSONObject? {
         guard let perMinute = rate.perMinute else { return nil }
         let (from, to) = (
-            Number(seconds: rate.span.lowerBound).text, Number(seconds: rate.span.upperBound).text
+            rate.span.lowerBound.toMicrosecond.text, rate.span.upperBound.toMicrosecond.text
         )
         let value = Int(perMinute.rounded())
         // With the result, because anonymised recordings all start at the same time.
@@ -103,9 +99,9 @@ extension Recording {
         let category = JSONObject.concept(
             "http://terminology.hl7.org/CodeSystem/observation-category", "vital-signs",
             "Vital Signs")
-        let resource = JSONObject([
-            "resourceType": "Observation", "meta": JSONObject(["security": labels]),
-            "identifier": [JSONObject(["system": Self.heartRateSystem, "value": "\(key)"])],
+        let members = JSONObject([
+            "meta": JSONObject(["security": labels]),
+            "identifier": [JSONObject.identifier(Self.heartRateSystem, "\(key)")],
             "status": "preliminary", "category": [category],
             "code": JSONObject.concept(Self.loinc, "8867-4", "Heart rate"),
             "subject": JSONObject.reference(patient), "effectivePeriod": period(rate.span),
@@ -117,10 +113,7 @@ extension Recording {
             "method": JSONObject(["text": "Pan-Tompkins QRS detection"]),
             "derivedFrom": [JSONObject.reference(document)],
         ])
-        let request = JSONObject([
-            "method": "POST", "url": "Observation",
-            "ifNoneExist": "identifier=\(Self.heartRateSystem)|\(key)",
-        ])
-        return JSONObject(["resource": resource, "request": request])
+        return .creating(
+            "Observation", members, ifNoneExist: "identifier=\(Self.heartRateSystem)|\(key)")
     }
 }

@@ -22,7 +22,7 @@ struct RecordingDocument: Sendable {
 
     /// Takes the first attachment that is marked as a recording, or else the first file.
     init?(_ stored: StoredVersion) throws {
-        json = try JSONDocument(parsing: try stored.served()).root
+        json = try stored.parsed()
         let files = json.items("content").compactMap { $0["attachment"] }.compactMap { attachment in
             attachment["url"]?.string.flatMap(Attachments.file(at:)).map { (attachment, $0) }
         }

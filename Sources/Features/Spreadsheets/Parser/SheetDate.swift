@@ -1,3 +1,4 @@
+import CivilTime
 import FHIR
 
 /// The order of day, month and year.
@@ -162,7 +163,7 @@ struct SheetDate {
         switch words.map(\.utf8.count) {
         case [4]: add(nil, numbers[0], nil, nil)
         case [5]:
-            let day = Instant.format(Int64(numbers[0] - Self.serialOfEpoch) * 86_400_000).prefix(10)
+            let day = "\(CivilDate(dayNumber: numbers[0] - Self.serialOfEpoch))"
             read(day.split(separator: "-"), isDashed: true)
         case [8]: add(nil, numbers[0] / 10_000, numbers[0] / 100 % 100, numbers[0] % 100)
         case [4, 2]: add(nil, numbers[0], numbers[1], nil)

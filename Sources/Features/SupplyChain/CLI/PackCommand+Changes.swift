@@ -32,9 +32,7 @@ extension PackCommand {
         @OptionGroup var change: Change
 
         func run() async throws {
-            try await change.perform(.location) {
-                $0.gln = gln
-            }
+            try await change.perform(.location) { $0.gln = gln }
         }
     }
 
@@ -99,9 +97,7 @@ extension PackCommand {
         @OptionGroup var change: Change
 
         func run() async throws {
-            try await change.perform(.ship) {
-                ($0.codes, $0.to) = (try codes.all(), to)
-            }
+            try await change.perform(.ship) { ($0.codes, $0.to) = (try codes.all(), to) }
         }
     }
 
@@ -113,9 +109,7 @@ extension PackCommand {
         @OptionGroup var change: Change
 
         func run() async throws {
-            try await change.perform(.receive) {
-                $0.setShipmentOrCodes(try codes.all())
-            }
+            try await change.perform(.receive) { $0.setShipmentOrCodes(try codes.all()) }
         }
     }
 
@@ -127,9 +121,7 @@ extension PackCommand {
         @OptionGroup var change: Change
 
         func run() async throws {
-            try await change.perform(.cancel) {
-                $0.setShipmentOrCodes(try codes.all())
-            }
+            try await change.perform(.cancel) { $0.setShipmentOrCodes(try codes.all()) }
         }
     }
 
@@ -161,9 +153,7 @@ extension PackCommand {
         @OptionGroup var change: Change
 
         func run() async throws {
-            try await change.perform(.dispense) {
-                $0.codes = try codes.all()
-            }
+            try await change.perform(.dispense) { $0.codes = try codes.all() }
         }
     }
 
@@ -175,9 +165,7 @@ extension PackCommand {
         @OptionGroup var change: Change
 
         func run() async throws {
-            try await change.perform(.undo) {
-                $0.codes = try codes.all()
-            }
+            try await change.perform(.undo) { $0.codes = try codes.all() }
         }
     }
 
@@ -189,9 +177,7 @@ extension PackCommand {
         @OptionGroup var change: Change
 
         func run() async throws {
-            try await change.perform(.destroy) {
-                $0.codes = try codes.all()
-            }
+            try await change.perform(.destroy) { $0.codes = try codes.all() }
         }
     }
 
@@ -206,9 +192,7 @@ extension PackCommand {
         @OptionGroup var change: Change
 
         func run() async throws {
-            try await change.perform(.recall) {
-                ($0.gtin, $0.lot, $0.reason) = (gtin, lot, reason)
-            }
+            try await change.perform(.recall) { ($0.gtin, $0.lot, $0.reason) = (gtin, lot, reason) }
         }
     }
 }

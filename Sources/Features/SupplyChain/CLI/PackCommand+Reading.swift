@@ -1,7 +1,8 @@
 import ArgumentParser
 import CLIKit
+import CairnClient
 import FHIR
-import FHIRAPI
+import NodeSupport
 import SupplyChainContract
 
 extension PackCommand {
@@ -11,11 +12,21 @@ extension PackCommand {
             example: "'(01)09521234543213(21)S1(10)L7(17)300600'")
 
         @Argument(help: "The pack's DataMatrix string or Digital Link.") var code: String
-        @OptionGroup var connection: Connection
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            let pack: Verification = try await connection.ask("verify", PackRequest(code: code))
-            connection.show(pack.lines)
+            let call = try PackRoutes.verify.call(
+                body: .init(code: code), idempotencyKey: "\(Fresh.identifier())")
+            let answer = try await server.withClient { client, _ in
+                try await client.send(call.request).body
+            }
+            let pack = try call.decode(answer)
+            if output.json {
+                Output.json(answer)
+            } else {
+                for line in pack.lines { Output.line(line) }
+            }
             if pack.verdict != .genuine { throw QuietExit(status: .checkFailed) }
         }
     }
@@ -26,20 +37,23 @@ extension PackCommand {
             example: "'(01)09521234543213(21)S1'")
 
         @Argument(help: "The pack's DataMatrix string or Digital Link.") var code: String
-        @OptionGroup var connection: Connection
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            let journey: Journey = try await connection.ask(
-                "journey?code=\(SearchLinks.encoded(code))")
-            var lines =
-                journey.pack.lines + journey.steps.map { "\($0.time)  \($0.member)  \($0.words)" }
-            let values = journey.temperatures.map(\.celsius)
-            if let low = values.min(), let high = values.max() {
-                lines.append(
-                    "\(Counted.text(values.count, "reading")) from \(low) to \(high) °C"
-                        + (journey.product?.range.map { "; storage range \($0)" } ?? ""))
+            try await server.show(PackRoutes.journey.call(query: ["code": code]), output) {
+                journey in
+                var lines =
+                    journey.pack.lines
+                    + journey.steps.map { "\($0.time)  \($0.member)  \($0.words)" }
+                let values = journey.temperatures.map(\.celsius)
+                if let low = values.min(), let high = values.max() {
+                    lines.append(
+                        "\(Counted.text(values.count, "reading")) from \(low) to \(high) °C"
+                            + (journey.product?.range.map { "; storage range \($0)" } ?? ""))
+                }
+                return lines + journey.unreachable.map { "\($0) cannot be reached" }
             }
-            connection.show(lines + journey.unreachable.map { "\($0) cannot be reached" })
         }
     }
 
@@ -47,21 +61,22 @@ extension PackCommand {
         static let configuration = PackCommand.configuration(
             "stock", "List this member's packs by lot, with expiry and waste.", example: "--json")
 
-        @OptionGroup var connection: Connection
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            let answer: [String: [StockLine]] = try await connection.ask("stock")
-            let lines = answer["lots", default: []].map { lot in
-                let others = [
-                    (lot.blocked, "unusable"), (lot.incoming, "incoming"),
-                    (lot.outgoing, "outgoing"),
-                    (lot.dispensed, "dispensed"), (lot.destroyed, "destroyed"),
-                ].filter { $0.0 > 0 }.map { ", \($0.0) \($0.1)" }
-                let reason = lot.recallReason.map { " (\($0))" } ?? ""
-                return "\(lot.expiry)  \(lot.title)  \(lot.status.rawValue)\(reason)  "
-                    + "\(lot.available) available\(others.joined())"
+            try await server.show(PackRoutes.stock.call(), output, nothing: "no packs") {
+                $0.lots.map { lot in
+                    let others = [
+                        (lot.blocked, "unusable"), (lot.incoming, "incoming"),
+                        (lot.outgoing, "outgoing"),
+                        (lot.dispensed, "dispensed"), (lot.destroyed, "destroyed"),
+                    ].filter { $0.0 > 0 }.map { ", \($0.0) \($0.1)" }
+                    let reason = lot.recallReason.map { " (\($0))" } ?? ""
+                    return "\(lot.expiry)  \(lot.title)  \(lot.status.rawValue)\(reason)  "
+                        + "\(lot.available) available\(others.joined())"
+                }
             }
-            connection.show(lines, orElse: "no packs")
         }
     }
 
@@ -70,15 +85,18 @@ extension PackCommand {
             "shipments", "List the shipments in transit from and to this member.", example: "--json"
         )
 
-        @OptionGroup var connection: Connection
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            let answer: [String: [ShipmentLine]] = try await connection.ask("shipments")
-            let lines = answer["shipments", default: []].map {
-                "\($0.id)  \($0.shippedAt)  \(Counted.text(Int($0.packs), "pack")) "
-                    + ($0.isIncoming ? "from \($0.from)" : "to \($0.to)")
+            try await server.show(
+                PackRoutes.shipments.call(), output, nothing: "nothing is in transit"
+            ) { answer in
+                answer.shipments.map {
+                    "\($0.id)  \($0.shippedAt)  \(Counted.text(Int($0.packs), "pack")) "
+                        + ($0.isIncoming ? "from \($0.from)" : "to \($0.to)")
+                }
             }
-            connection.show(lines, orElse: "nothing is in transit")
         }
     }
 }

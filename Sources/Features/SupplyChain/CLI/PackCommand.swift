@@ -8,7 +8,7 @@ import NodeSupport
 
 extension SupplyChainFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .clinicians: [PackCommand.self]
+        .pharmaciesAndInsurers: [PackCommand.self]
     ]
 }
 
@@ -41,68 +41,34 @@ struct PackCommand: AsyncParsableCommand {
             discussion: CommandStatus.discussion(examples: "  cairn pack \(name) \(example)"))
     }
 
-    /// What every subcommand takes.
-    struct Connection: ParsableArguments {
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
-
-        /// Sends a request, and prints the answer if JSON was asked for.
-        func ask<Answer: Decodable>(_ path: String, _ body: PackRequest? = nil, key: String? = nil)
-            async throws -> Answer
-        {
-            let target = "/api/v1/packs/\(path)"
-            let headers = [
-                (name: "Content-Type", value: "application/json"),
-                (name: "Idempotency-Key", value: key ?? "\(Fresh.identifier())"),
-            ]
-            let request = try body.map {
-                ClientRequest(
-                    .post, target, headers: headers,
-                    body: .bytes(try PackJSON.encode($0), digest: nil))
-            }
-            let bytes = try await server.withClient { client, _ in
-                try await client.send(request ?? ClientRequest(.get, target)).body
-            }
-            guard let answer: Answer = try? PackJSON.decode(bytes) else {
-                throw ClientError.unexpected(what: "the answer is not in the expected format")
-            }
-            if output.json { Output.json(bytes) }
-            return answer
-        }
-
-        func show(_ lines: [String], orElse nothing: String = "") {
-            guard !output.json else { return }
-            if lines.isEmpty { Output.error(nothing + "\n") }
-            for line in lines { Output.line(line) }
-        }
-    }
-
     /// What every subcommand takes that changes something.
     struct Change: ParsableArguments {
         @Option(help: "Repeating the command with the same key changes nothing more.")
         var idempotencyKey: String?
 
-        @OptionGroup var connection: Connection
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
 
         func perform(_ action: PackAction, _ fill: (inout PackRequest) throws -> Void) async throws
         {
             var request = PackRequest()
             try fill(&request)
             let key = idempotencyKey ?? "\(Fresh.identifier())"
-            let outcome: PackOutcome
+            let call = try PackRoutes.perform(action).call(body: request, idempotencyKey: key)
             do {
-                outcome = try await connection.ask(action.rawValue, request, key: key)
+                try await server.show(call, output) { outcome in
+                    // Only codes go to standard output, for a printer or a later command.
+                    if outcome.codes != nil {
+                        Output.error(TerminalText.escaped(outcome.summary) + "\n")
+                    }
+                    return outcome.codes ?? [outcome.summary]
+                }
             } catch let error as ClientError where CommandFailure(error).exit == .server {
                 throw CommandFailure(
                     .server, error.code, error.message,
                     hint: "repeat the command with --idempotency-key \(key), which changes "
                         + "nothing twice")
             }
-            // Codes alone go to standard output, so that it can be a printer's or a later input.
-            if outcome.codes != nil, !connection.output.json {
-                Output.error(TerminalText.escaped(outcome.summary) + "\n")
-            }
-            connection.show(outcome.codes ?? [outcome.summary])
         }
     }
 

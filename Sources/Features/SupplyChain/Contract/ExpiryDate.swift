@@ -1,10 +1,10 @@
+import CivilTime
+
 /// The last day on which a pack may be used, in UTC.
 package struct ExpiryDate: Hashable, Sendable, CustomStringConvertible {
     /// Days since 1970.
     package let day: UInt32
 
-    /// The length of a day.
-    package static let dayMs: UInt64 = 86_400_000
     /// The years that the two digits of a GS1 date stand for.
     private static let years = 2000...2099
     /// 2000-01-01.
@@ -27,33 +27,21 @@ package struct ExpiryDate: Hashable, Sendable, CustomStringConvertible {
             parts = (number(0..<4), number(5..<7), number(8..<10))
         default: return nil
         }
-        guard case (let year?, let month?, let day?) = parts, ExpiryDate.years.contains(year),
-            (1...12).contains(month), day <= ExpiryDate.length(year, month)
+        guard case (let year?, let month?, let day?) = parts, ExpiryDate.years.contains(year)
         else { return nil }
-        let leapDays = (year - 1997) / 4
-        let months = (1..<month).reduce(0) { $0 + ExpiryDate.length(year, $1) }
-        let inMonth = day == 0 ? ExpiryDate.length(year, month) : day
-        self.day = UInt32(
-            ExpiryDate.firstDay + (year - 2000) * 365 + leapDays + months + inMonth - 1)
-    }
-
-    private static func length(_ year: Int, _ month: Int) -> Int {
-        month == 2 ? (year % 4 == 0 ? 29 : 28) : [4, 6, 9, 11].contains(month) ? 30 : 31
+        let last = CivilDate.daysInMonth(year: year, month: month)
+        let date = CivilDate(year: year, month: month, day: day == 0 ? last : day)
+        guard date.isValid else { return nil }
+        self.day = UInt32(date.dayNumber)
     }
 
     /// Days of use that remain after today; negative once it has expired.
-    package func daysLeft(atMs: UInt64) -> Int { Int(day) - Int(atMs / ExpiryDate.dayMs) }
+    package func daysLeft(atMs: UInt64) -> Int { Int(day) - CivilDate.dayNumber(ms: atMs) }
 
     /// `YYMMDD`.
     package var gs1: String {
-        var rest = max(0, Int(day) - ExpiryDate.firstDay)
-        var (year, month) = (2000 + rest / 1_461 * 4, 1)
-        rest %= 1_461
-        while rest >= ExpiryDate.length(year, month) {
-            rest -= ExpiryDate.length(year, month)
-            (year, month) = month == 12 ? (year + 1, 1) : (year, month + 1)
-        }
-        return [year % 100, month, rest + 1].map { $0 < 10 ? "0\($0)" : "\($0)" }.joined()
+        let date = CivilDate(dayNumber: max(Int(day), ExpiryDate.firstDay))
+        return [date.year % 100, date.month, date.day].map { $0 < 10 ? "0\($0)" : "\($0)" }.joined()
     }
 
     /// `YYYY-MM-DD`.

@@ -1,3 +1,4 @@
+import CivilTime
 package import Contracts
 package import LedgerCore
 
@@ -10,7 +11,7 @@ package enum Packs: LedgerContract {
     package static let admitsNodes = true
 
     /// How long a dispense can be undone, in ms: the 10 days of Regulation (EU) 2016/161.
-    package static let undoMs: UInt64 = 10 * ExpiryDate.dayMs
+    package static let undoMs = Duration.days(10).ms
     /// Packs and containers that one command may touch: a full pallet, in about a second.
     package static let unitsMax = 50_000
     /// Entries in one container's list, which is read whenever the container moves.

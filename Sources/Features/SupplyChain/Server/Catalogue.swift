@@ -1,6 +1,5 @@
 import Contracts
 import FHIR
-import FHIRAPI
 import FeatureKit
 import FoundationEssentials
 import Identity
@@ -36,8 +35,11 @@ package final class Catalogue: Sendable {
     }
 
     /// A registered product; `nil` also if its owner is needed and cannot be reached.
-    package func product(gtin: String) async -> Product? {
-        try? await product(PackToken.product(gtin))
+    package func product(gtin: String) async throws -> Product? {
+        let token = PackToken.product(gtin)
+        if let known = try await product(token, asks: false) { return known }
+        // Whatever fails at the owner's node must not stop this one.
+        return try? await product(token)
     }
 
     /// - Parameter asks: whether to ask the owner if there is no copy.
@@ -79,8 +81,13 @@ package final class Catalogue: Sendable {
 
     /// Copies lots and their products while their owners can be reached.
     func prefetch(lots tokens: Set<Identifier>) async {
-        let lots = (try? await lots(Array(tokens))) ?? [:]
-        for gtin in Set(lots.values.map(\.gtin)) { _ = await product(gtin: gtin) }
+        do {
+            for gtin in Set(try await lots(Array(tokens)).values.map(\.gtin)) {
+                _ = try await product(gtin: gtin)
+            }
+        } catch {
+            // The packs are received by now. The next reader fetches again, and gets the error.
+        }
     }
 
     /// A shipment's manifest, from its sender if there is none here.
@@ -165,8 +172,7 @@ package final class Catalogue: Sendable {
             if let lot = entry as? Lot, lot.recallReason == nil { return }
         }
         let id = "gs1-\(entry.id)"
-        var resource = JSONObject(["resourceType": Entry.resourceType, "id": id])
-        resource.add(contentsOf: entry.elements)
+        let resource = JSONObject.resource(Entry.resourceType, id: id, entry.elements)
         _ = try await records.update(
             type: Entry.resourceType, id: id, body: resource.bytes, WriteRequest(caller: caller))
     }

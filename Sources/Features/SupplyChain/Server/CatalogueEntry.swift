@@ -1,5 +1,4 @@
 package import FHIR
-import FHIRAPI
 import LedgerCore
 import SupplyChainContract
 
@@ -55,7 +54,7 @@ package struct Product: CatalogueEntry {
     }
 
     static func concept(_ gtin: String, _ name: String?) -> JSONObject {
-        JSONObject(["coding": [JSONObject(["system": gtinSystem, "code": gtin])], "text": name])
+        JSONObject(["coding": [JSONObject.coding(gtinSystem, gtin)], "text": name])
     }
 }
 
@@ -127,18 +126,9 @@ extension Manifest {
 }
 
 extension Temperature: JSONWritable {
-    package var isEmptyJSON: Bool { false }
     package func write(to writer: inout JSONWriter) { writer.raw(description.utf8) }
 }
 
 extension JSONView {
-    fileprivate var gtin: String? {
-        self["code"]?["coding"]?.elements.first { $0["system"]?.string == Product.gtinSystem }?[
-            "code"]?
-            .string
-    }
-
-    fileprivate func extensions(_ url: String) -> [JSONView] {
-        self["extension"]?.elements.filter { $0["url"]?.string == url } ?? []
-    }
+    fileprivate var gtin: String? { codes("code", in: Product.gtinSystem).first }
 }

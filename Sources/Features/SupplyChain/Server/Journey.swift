@@ -67,7 +67,7 @@ extension SupplyChain {
             throw NodeError(
                 .forbidden, "only members that hold, held or await a pack can see its journey")
         }
-        let product = await catalogue.product(gtin: check.code.gtin)
+        let product = try await catalogue.product(gtin: check.code.gtin)
         let uri = EPC.sgtin(gtin: check.code.gtin, serial: check.code.serial).uri
         var (containers, asked) = (Set<String>(), [Identifier: Int]())
         var (answers, silent) = ([Identifier: [JourneyEvent]](), [Identifier]())
@@ -86,8 +86,8 @@ extension SupplyChain {
             asked[next] = containers.count
         }
         var seen = Set<Identifier>()
-        let events = pack.members.filter { seen.insert($0).inserted }.flatMap { holder in
-            (answers[holder] ?? []).map { (name(of: holder), $0) }
+        let events = try pack.members.filter { seen.insert($0).inserted }.flatMap { holder in
+            try (answers[holder] ?? []).map { (try name(of: holder), $0) }
         }
         var (steps, readings) = SupplyChain.replay(events, pack: uri)
         // A prescription's dispense is on the ledger alone.
@@ -95,12 +95,14 @@ extension SupplyChain {
             steps.append(
                 Journey.Step(
                     time: Instant.format(Int64(clamping: pack.statusMs)),
-                    member: name(of: Identifier(pack.holder)), step: "dispensing", container: nil))
+                    member: try name(of: Identifier(pack.holder)), step: "dispensing",
+                    container: nil))
         }
         return Journey(
             pack: try await verify(text), product: product,
-            holders: ([Identifier](packed: pack.formerHolders) + [Identifier](packed: pack.holder))
-                .map(name), unreachable: silent.map(name), steps: steps, temperatures: readings)
+            holders: try
+                ([Identifier](packed: pack.formerHolders) + [Identifier](packed: pack.holder))
+                .map(name), unreachable: try silent.map(name), steps: steps, temperatures: readings)
     }
 
     /// Keeps the events about the pack, and about containers while it was inside.

@@ -1,4 +1,5 @@
 import FHIR
+import FoundationEssentials
 import LedgerCore
 import NodeSupport
 import SupplyChainContract
@@ -50,6 +51,13 @@ struct PackRequest: Codable, Sendable {
                 "\(name) must be one line of at most \(EventPlan.reasonCharactersMax) characters")
         }
         return value
+    }
+
+    /// Event ids and serial numbers follow from it, so its encoding must not change.
+    func digest() throws -> Digest {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return Digest.sha256([UInt8](try encoder.encode(self)))
     }
 
     var allCodes: [String] { (codes ?? []) + (code.map { [$0] } ?? []) }

@@ -1,7 +1,6 @@
 import Contracts
 import EPCIS
 import FHIR
-import FHIRAPI
 import Identity
 import LedgerCore
 import LedgerRuntime
@@ -26,7 +25,7 @@ extension SupplyChain {
                 .taken.first
         }
         let seed = "\(secret?.description ?? Identifier(using: &random).description) "
-        let digest = Digest.sha256(try PackJSON.encode(request))
+        let digest = try request.digest()
         let run = ActionRun(
             service: self, request: request, caller: caller, seed: "\(seed)\(action) \(digest)")
         do {
@@ -100,7 +99,8 @@ private struct ActionRun {
         plan.eventKey = seed
         try plan.add { $0.claimLocation = PackToken.location(gln).bytes.field }
         try await service.submit(plan.steps)
-        return PackOutcome(summary: "registered GLN \(gln) for \(service.name(of: service.member))")
+        return PackOutcome(
+            summary: "registered GLN \(gln) for \(try service.name(of: service.member))")
     }
 
     private func gtin() throws -> String { try GS1.gtin(request.required(\.gtin, "gtin")) }
@@ -115,7 +115,7 @@ private struct ActionRun {
                 hint: "its owner registers it with `cairn pack register`")
         }
         guard Identifier(owner.member) == service.member else {
-            let name = service.name(of: Identifier(owner.member))
+            let name = try service.name(of: Identifier(owner.member))
             throw NodeError(.forbidden, "GTIN \(lot.gtin) belongs to \(name)")
         }
         return lot
@@ -166,8 +166,10 @@ private struct ActionRun {
         let isNew = if case .container = try TradeUnit(text) { isAdding } else { false }
         let parent = isNew ? EPC(try TradeUnit(text).uri) : try unit(text).epc
         let children = isAdding || !request.allCodes.isEmpty ? try units() : []
-        var fields = JSONObject(["parentID": parent.uri])
-        fields.add("childEPCs", EPCList(uris: children.map(\.epc.uri)))
+        // EPCIS says "all children" with an empty list.
+        let fields = JSONObject([
+            "parentID": parent.uri, "childEPCs": JSONValue.keeping(children.map(\.epc.uri)),
+        ])
         let what = children.isEmpty ? "everything" : counted(children)
         return try await capture(
             isAdding
@@ -200,7 +202,7 @@ private struct ActionRun {
         let state = service.overlay
         outcome.shipment = try units.last.flatMap { try state.pack($0.token) }
             .flatMap { Identifier($0.shipment) }?.description
-        outcome.summary += " to \(service.name(of: recipient))"
+        outcome.summary += " to \(try service.name(of: recipient))"
         outcome.summary += outcome.shipment.map { " as shipment \($0)" } ?? ""
         return outcome
     }
@@ -233,7 +235,7 @@ private struct ActionRun {
         guard !units.isEmpty else { throw unknown }
         if isReceiving, parties[1] == service.member {
             throw NodeError(
-                .conflict, "only \(service.name(of: parties[0])) can receive this shipment")
+                .conflict, "only \(try service.name(of: parties[0])) can receive this shipment")
         }
         try await service.catalogue.write(manifest, by: caller)
         let run = ActionRun(
@@ -351,12 +353,4 @@ private struct ActionRun {
     private func counted(_ count: Int, _ noun: String) -> String {
         "\(count) \(noun)\(count == 1 ? "" : "s")"
     }
-}
-
-/// A list that is written even if it is empty, as EPCIS wants it for "all children".
-private struct EPCList: JSONWritable {
-    let uris: [String]
-    let isEmptyJSON = false
-
-    func write(to writer: inout JSONWriter) { uris.write(to: &writer) }
 }

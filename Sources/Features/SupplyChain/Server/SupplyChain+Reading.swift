@@ -28,7 +28,7 @@ struct Verification: Codable, Sendable {
 
 /// A member's packs of one lot.
 struct StockLine: Codable, Sendable {
-    enum Status: String, Codable, Sendable {
+    enum Status: String, Codable, CaseIterable {
         case recalled, expired
         case expiresSoon = "expires-soon"
         case inDate = "in-date"
@@ -80,10 +80,10 @@ extension SupplyChain {
             expiry: (code.expiry ?? check.lot.map { ExpiryDate(day: $0.expiryDay) })?.description,
             isInStock: false)
         guard let pack = check.pack else { return answer }
-        answer.product = try? await catalogue.product(PackToken.product(code.gtin), asks: false)?
+        answer.product = try await catalogue.product(PackToken.product(code.gtin), asks: false)?
             .name
-        answer.holder = name(of: Identifier(pack.holder))
-        answer.shippedTo = Identifier(pack.recipient).map(name)
+        answer.holder = try name(of: Identifier(pack.holder))
+        answer.shippedTo = try Identifier(pack.recipient).map(name)
         guard Identifier(pack.holder) == member else { return answer }
         answer.isInStock = pack.status == .active && pack.shipment.isEmpty
         if pack.status == .dispensed, records.clock() <= pack.statusMs + Packs.undoMs {
@@ -106,7 +106,7 @@ extension SupplyChain {
         let lots = try await catalogue.lots(held.map(\.token))
         var names: [String: String] = [:]
         for gtin in Set(lots.values.map(\.gtin)) {
-            names[gtin] = await catalogue.product(gtin: gtin)?.name
+            names[gtin] = try await catalogue.product(gtin: gtin)?.name
         }
         let nowMs = records.clock()
         return held.map { token, state, holding in
@@ -136,7 +136,7 @@ extension SupplyChain {
             guard let shipment = try state.shipment(id) else { return nil }
             let (from, to) = (Identifier(shipment.sender), Identifier(shipment.recipient))
             guard from == member || to == member else { return nil }
-            return ShipmentLine(
+            return try ShipmentLine(
                 id: "\(id)", from: name(of: from), to: name(of: to),
                 shippedAt: Instant.format(Int64(clamping: shipment.atMs)), isIncoming: to == member,
                 packs: shipment.packs)

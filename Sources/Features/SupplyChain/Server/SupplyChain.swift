@@ -70,15 +70,15 @@ package final class SupplyChain: Sendable {
 
     // MARK: Members
 
-    func name(of member: Identifier?) -> String {
-        (try? member.flatMap(records.state.member))?.description_p.name ?? "an unknown member"
+    func name(of member: Identifier?) throws -> String {
+        try member.flatMap(records.state.member)?.description_p.name ?? "an unknown member"
     }
 
     /// The other members that take part, by name.
     func partners() throws -> [(id: Identifier, name: String)] {
         let state = overlay
         return try records.state.members().filter { try $0 != member && state.takesPart($0) }
-            .map { ($0, name(of: $0)) }.sorted { $0.1 < $1.1 }
+            .map { ($0, try name(of: $0)) }.sorted { $0.1 < $1.1 }
     }
 
     /// The other member with this id or name, also as `urn:cairn:member:…`, or with this GLN.

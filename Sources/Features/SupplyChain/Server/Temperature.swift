@@ -7,6 +7,8 @@ package struct Temperature: Hashable, Comparable, Sendable, Codable, CustomStrin
     /// Far beyond what a logger survives; readings past it count as this.
     private static let limit = 1_000.0
 
+    var degrees: Double { Double(milli) / 1_000 }
+
     init(milli: Int) { self.milli = milli }
 
     init?(celsius: Double) {
@@ -30,7 +32,7 @@ package struct Temperature: Hashable, Comparable, Sendable, Codable, CustomStrin
     }
 
     package func encode(to encoder: any Encoder) throws {
-        try (Double(milli) / 1_000).encode(to: encoder)
+        try degrees.encode(to: encoder)
     }
 
     package static func < (left: Self, right: Self) -> Bool { left.milli < right.milli }

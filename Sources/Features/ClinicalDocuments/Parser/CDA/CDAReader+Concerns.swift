@@ -1,3 +1,6 @@
+import FHIR
+import FHIRXML
+
 /// Problems and allergies.
 extension CDAReader {
     private static let clinicalStatuses = [
@@ -18,7 +21,7 @@ extension CDAReader {
     private static let contexts = ["408729009": "410515003", "408732007": "410604004"]
 
     /// Throws for a problem whose type or qualifiers say that the patient may not have it.
-    private func requireOwn(_ node: XMLNode) throws {
+    private func requireOwn(_ node: XMLTree) throws {
         if concept(node["code"])?.codes.contains(where: Self.familyTypes.contains) == true {
             throw DocumentError("it is about another person")
         }
@@ -31,7 +34,7 @@ extension CDAReader {
         }
     }
 
-    func condition(_ node: XMLNode, _ context: Context) throws -> FHIRValue {
+    func condition(_ node: XMLTree, _ context: Context) throws -> JSONValue {
         try requireOwn(node)
         guard var code = concept(node["value"]) ?? uncoded(node) else {
             throw DocumentError("it names no problem")
@@ -61,12 +64,12 @@ extension CDAReader {
             context.sectionCode == Self.problemList || context.concern?.has(.healthConcern) == true
         let isDiagnosis = !isListed && context.concern?.has(.problemConcern) == false
         let category = isListed ? "problem-list-item" : isDiagnosis ? "encounter-diagnosis" : nil
-        return FHIRValue([
+        return JSONValue.element([
             "resourceType": "Condition",
-            "clinicalStatus": FHIRValue.term(
+            "clinicalStatus": JSONValue.term(
                 "condition-clinical", verification == nil ? status : nil),
-            "verificationStatus": FHIRValue.term("condition-ver-status", verification),
-            "category": [FHIRValue.term("condition-category", category)], "code": code,
+            "verificationStatus": JSONValue.term("condition-ver-status", verification),
+            "category": [JSONValue.term("condition-category", category)], "code": code,
             "bodySite": node.all("targetSiteCode").map { concept($0) },
             "onsetDateTime": onset(node),
             "abatementDateTime": verification == nil ? end : nil,
@@ -75,12 +78,12 @@ extension CDAReader {
     }
 
     /// A problem that has no code is named by its narrative.
-    private func uncoded(_ node: XMLNode) -> FHIRValue? {
+    private func uncoded(_ node: XMLTree) -> JSONValue? {
         node["value"]?.nullFlavor == "OTH" ? concept(nil, text: text(node["text"])) : nil
     }
 
     /// Senders also end an allergy when a reaction ends, so an active concern decides.
-    private func allergyStatus(_ node: XMLNode, _ context: Context) -> String? {
+    private func allergyStatus(_ node: XMLTree, _ context: Context) -> String? {
         let (end, concern) = (node.at("effectiveTime/high"), concernStatus(context))
         let isOver = end?.attribute("value") != nil || concern != nil && end?.nullFlavor == "UNK"
         return isOver && concern != "active" ? "resolved" : concern
@@ -97,7 +100,7 @@ extension CDAReader {
         }
     }
 
-    private func verification(_ node: XMLNode, _ context: Context, isRefuted: Bool) -> String? {
+    private func verification(_ node: XMLTree, _ context: Context, isRefuted: Bool) -> String? {
         [node.status, context.concern?.status].contains("nullified")
             ? "entered-in-error" : isRefuted ? "refuted" : nil
     }
@@ -134,7 +137,7 @@ extension CDAReader {
         "255604002": "mild", "6736007": "moderate", "24484000": "severe",
     ]
 
-    func allergy(_ node: XMLNode, _ context: Context) throws -> FHIRValue {
+    func allergy(_ node: XMLTree, _ context: Context) throws -> JSONValue {
         let agent = node.all("participant").compactMap { $0.at("participantRole/playingEntity") }
         guard agent.count <= 1 else { throw DocumentError("it names several substances") }
         let substance = concept(agent.first?["code"], text: agent.first?["name"].flatMap(text))
@@ -150,13 +153,13 @@ extension CDAReader {
         let status =
             stated.flatMap { Self.clinicalStatuses[$0] } ?? allergyStatus(node, context)
             ?? "active"
-        var resource = FHIRValue([
+        var resource = JSONValue.element([
             "resourceType": "AllergyIntolerance", "code": code,
-            "clinicalStatus": FHIRValue.term(
+            "clinicalStatus": JSONValue.term(
                 "allergyintolerance-clinical",
                 verification == "entered-in-error" ? nil : verification == nil ? status : "inactive"
             ),
-            "verificationStatus": FHIRValue.term("allergyintolerance-verification", verification),
+            "verificationStatus": JSONValue.term("allergyintolerance-verification", verification),
             "recordedDate": authorTime(node),
         ])
         guard denial == nil else { return resource }
@@ -174,10 +177,10 @@ extension CDAReader {
     }
 
     /// The concept for "no known allergy", if that is what the observation says.
-    private func denial(_ node: XMLNode, _ code: XMLNode?, _ substance: FHIRValue?) throws
-        -> FHIRValue?
+    private func denial(_ node: XMLTree, _ code: XMLTree?, _ substance: JSONValue?) throws
+        -> JSONValue?
     {
-        func denying(_ category: String?) -> FHIRValue? {
+        func denying(_ category: String?) -> JSONValue? {
             Self.denials[category].flatMap { .concept(CodeSystems.snomed, $0.code, $0.text) }
         }
         let isUncoded = substance?.codes.isEmpty ?? true
@@ -200,14 +203,14 @@ extension CDAReader {
     }
 
     /// FHIR keeps a severity only in a reaction, so one without a manifestation is kept for it.
-    private func reaction(_ node: XMLNode?, severity overall: XMLNode?) -> FHIRValue? {
+    private func reaction(_ node: XMLTree?, severity overall: XMLTree?) -> JSONValue? {
         let severity = node?.related(.severity).first?["value"] ?? overall
         let unnamed = severity?.code == nil ? nil : "Reaction not stated"
         guard
             let sign = concept(node?["value"]) ?? concept(nil, text: text(node?["text"]) ?? unnamed)
         else { return nil }
         let level = severity?.code.flatMap { Self.severities[$0] }
-        return FHIRValue([
+        return JSONValue.element([
             "manifestation": [sign], "onset": node.flatMap(onset), "severity": level,
             // Such as "moderate to severe", for which FHIR has no code.
             "description": level == nil ? concept(severity)?.label.map { "Severity: \($0)" } : nil,

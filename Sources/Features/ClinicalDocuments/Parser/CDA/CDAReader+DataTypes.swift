@@ -1,4 +1,5 @@
 import FHIR
+import FHIRXML
 
 /// HL7 v3 data types as FHIR's. A value that is absent or has a `nullFlavor` gives `nil`; one that
 /// is malformed throws.
@@ -6,7 +7,7 @@ extension CDAReader {
     private static let sides = ["7771000": "left", "24028007": "right", "51440002": "bilateral"]
 
     /// ED: its own text, or the narrative that it points to.
-    func text(_ node: XMLNode?) -> String? {
+    func text(_ node: XMLTree?) -> String? {
         guard let node else { return nil }
         guard let target = node["reference"]?.attribute("value") else { return node.words }
         let id = target.hasPrefix("#") ? String(target.dropFirst()) : target
@@ -27,12 +28,12 @@ extension CDAReader {
     }
 
     /// CD, with its translations. Qualifiers, such as the side of the body, go into the text.
-    func concept(_ node: XMLNode?, text fallback: String? = nil) -> FHIRValue? {
-        guard let node else { return FHIRValue(["text": fallback]).fhir }
+    func concept(_ node: XMLTree?, text fallback: String? = nil) -> JSONValue? {
+        guard let node else { return JSONValue.element(["text": fallback]).fhir }
         let codings = ([node] + node.all("translation")).filter {
             $0.code != nil && $0.nullFlavor == nil
         }.map {
-            FHIRValue([
+            JSONValue.element([
                 "system": $0.attribute("codeSystem").flatMap(CodeSystems.uri), "code": $0.code,
                 "display": $0.attribute("displayName"),
             ])
@@ -49,25 +50,25 @@ extension CDAReader {
         {
             words = "\(words ?? node.code ?? "Unknown") (\(qualifiers.joined(separator: ", ")))"
         }
-        return FHIRValue(["coding": codings, "text": words]).fhir
+        return JSONValue.element(["coding": codings, "text": words]).fhir
     }
 
     /// II, of each `id` of an element.
-    func identifiers(_ node: XMLNode?) -> [FHIRValue] {
+    func identifiers(_ node: XMLTree?) -> [JSONValue] {
         (node?.all("id") ?? []).compactMap { id in
             guard id.nullFlavor == nil else { return nil }
             let root = id.attribute("root")
             if let value = id.attribute("extension") {
-                return FHIRValue(["system": root.flatMap(CodeSystems.uri), "value": value])
+                return JSONValue.element(["system": root.flatMap(CodeSystems.uri), "value": value])
             }
             return root.flatMap(CodeSystems.urn).map {
-                FHIRValue(["system": "urn:ietf:rfc:3986", "value": $0])
+                JSONValue.element(["system": "urn:ietf:rfc:3986", "value": $0])
             }
         }
     }
 
     /// TS. FHIR has no time of day without an offset, so such a time is left out.
-    func time(_ node: XMLNode?, dateOnly: Bool = false) throws -> String? {
+    func time(_ node: XMLTree?, dateOnly: Bool = false) throws -> String? {
         guard let node, node.nullFlavor == nil, let value = node.attribute("value") else {
             return nil
         }
@@ -99,18 +100,18 @@ extension CDAReader {
     }
 
     /// When a TS or IVL_TS begins.
-    func start(_ node: XMLNode?) throws -> String? {
+    func start(_ node: XMLTree?) throws -> String? {
         try time(node) ?? time(node?["low"]) ?? time(node?["center"])
     }
 
     /// IVL_TS with at least one bound.
-    func period(_ node: XMLNode?) throws -> FHIRValue? {
-        FHIRValue(["start": try time(node?["low"]), "end": try time(node?["high"])]).fhir
+    func period(_ node: XMLTree?) throws -> JSONValue? {
+        JSONValue.element(["start": try time(node?["low"]), "end": try time(node?["high"])]).fhir
     }
 
     /// Sets `nameDateTime` or `namePeriod`. With `isPoint`, a start alone is a point in time.
     func setTime(
-        _ name: String, _ node: XMLNode?, in resource: inout FHIRValue, isPoint: Bool = true
+        _ name: String, _ node: XMLTree?, in resource: inout JSONValue, isPoint: Bool = true
     )
         throws
     {
@@ -123,7 +124,7 @@ extension CDAReader {
     }
 
     /// REAL, with its digits.
-    func number(_ node: XMLNode?) throws -> FHIRValue? {
+    func number(_ node: XMLTree?) throws -> JSONValue? {
         guard let node, node.nullFlavor == nil, let value = node.attribute("value") else {
             return nil
         }
@@ -135,11 +136,11 @@ extension CDAReader {
         guard unsigned.prefix(2).contains(where: \.isNumber),
             (try? JSONDocument(parsing: Array(text.utf8)))?.root.numberText == text
         else { throw DocumentError("\(node.place) is not a number such as 1.5") }
-        return .literal(text)
+        return .number(text)
     }
 
     /// PQ. A unit outside UCUM stands in a translation.
-    func quantity(_ node: XMLNode?) throws -> FHIRValue? {
+    func quantity(_ node: XMLTree?) throws -> JSONValue? {
         guard let value = try number(node) else {
             guard let other = node?["translation"], let digits = other.attributes["value"] else {
                 return nil
@@ -147,36 +148,38 @@ extension CDAReader {
             var plain = other
             plain.attributes = ["value": digits]
             return try number(plain).map {
-                FHIRValue(["value": $0, "unit": text(other["originalText"]) ?? other.code])
+                JSONValue.element(["value": $0, "unit": text(other["originalText"]) ?? other.code])
             }
         }
         guard let unit = node?.attribute("unit"), unit != "1" else {
-            return FHIRValue(["value": value])
+            return JSONValue.element(["value": value])
         }
-        return FHIRValue(["value": value, "unit": unit, "system": CodeSystems.ucum, "code": unit])
+        return JSONValue.element([
+            "value": value, "unit": unit, "system": CodeSystems.ucum, "code": unit,
+        ])
     }
 
     /// IVL_PQ with at least one bound.
-    func range(_ node: XMLNode?) throws -> FHIRValue? {
-        func bound(_ name: String) throws -> FHIRValue? {
+    func range(_ node: XMLTree?) throws -> JSONValue? {
+        func bound(_ name: String) throws -> JSONValue? {
             guard var limit = node?[name] else { return nil }
             if limit.attribute("unit") == nil { limit.attributes["unit"] = node?.attribute("unit") }
             return try quantity(limit)
         }
-        return FHIRValue(["low": try bound("low"), "high": try bound("high")]).fhir
+        return JSONValue.element(["low": try bound("low"), "high": try bound("high")]).fhir
     }
 
     /// Who an `assignedAuthor` or `assignedEntity` is.
-    func name(ofAssigned role: XMLNode?) -> String? {
+    func name(ofAssigned role: XMLTree?) -> String? {
         role?.at("assignedPerson/name")?.words
             ?? role?.at("assignedAuthoringDevice/softwareName")?.words
             ?? role?.at("representedOrganization/name")?.words
     }
 
     /// References that name the performers of a statement.
-    func performers(_ node: XMLNode) -> [FHIRValue] {
+    func performers(_ node: XMLTree) -> [JSONValue] {
         node.all("performer").compactMap {
-            FHIRValue(["display": name(ofAssigned: $0["assignedEntity"])]).fhir
+            JSONValue.element(["display": name(ofAssigned: $0["assignedEntity"])]).fhir
         }
     }
 }

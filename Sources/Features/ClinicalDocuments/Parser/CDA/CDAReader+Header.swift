@@ -1,3 +1,6 @@
+import FHIR
+import FHIRXML
+
 /// The header: the patient, and what the DocumentReference says.
 extension CDAReader {
     private static let genders = ["F": "female", "M": "male", "UN": "other"]
@@ -22,11 +25,11 @@ extension CDAReader {
             document.patient = try patient(role)
             document.date = try time(root["effectiveTime"])
         } catch { throw DocumentError("\(error)", needsReview: true) }
-        var context = FHIRValue([:])
+        var context = JSONValue.element([:])
         do { context.set("period", try period(visit)) } catch {
             document.note("The period of care is left out: \(error).")
         }
-        document.header = FHIRValue([
+        document.header = JSONValue.element([
             "masterIdentifier": identifiers(root).first, "type": type, "context": context,
         ])
         document.title = root["title"]?.words ?? type?.label ?? "Clinical document"
@@ -39,12 +42,12 @@ extension CDAReader {
         }
     }
 
-    private func patient(_ role: XMLNode) throws -> FHIRValue {
+    private func patient(_ role: XMLTree) throws -> JSONValue {
         let person = role["patient"]
         let gender = person?["administrativeGenderCode"]
         let death = try time(person?["deceasedTime"])
         let isDead = person?["deceasedInd"]?.attribute("value") == "true"
-        return FHIRValue([
+        return JSONValue.element([
             "resourceType": "Patient",
             // An OID alone often names the issuer, and would match all of its patients.
             "identifier": identifiers(role).filter {
@@ -62,20 +65,20 @@ extension CDAReader {
     }
 
     /// Senders fill in "unknown" or an SSN such as 999-99-9999, which would join twins.
-    private static func isPlaceholder(_ identifier: FHIRValue) -> Bool {
+    private static func isPlaceholder(_ identifier: JSONValue) -> Bool {
         let value = (identifier["value"]?.string ?? "").lowercased().filter { $0 != "-" }
         let isSSN = identifier["system"]?.string == "http://hl7.org/fhir/sid/us-ssn"
         return ["unk", "unknown", "ni", "na", "n/a", "none", "null"].contains(value)
             || isSSN && (Set(value).count <= 1 || value.contains("x") || value.contains("*"))
     }
 
-    private func humanName(_ node: XMLNode) -> FHIRValue {
+    private func humanName(_ node: XMLTree) -> JSONValue {
         func parts(_ name: String) -> [String] { node.all(name).compactMap(\.words) }
-        guard node.words != nil else { return FHIRValue([:]) }
+        guard node.words != nil else { return JSONValue.element([:]) }
         // A birth name may stand beside the current one.
         let current = node.all("family").filter { $0.attribute("qualifier") != "BR" }
         let family = current.isEmpty ? parts("family") : current.compactMap(\.words)
-        return FHIRValue([
+        return JSONValue.element([
             "use": node.attribute("use").flatMap { Self.nameUses[$0] },
             "text": node.children.isEmpty ? node.words : nil,
             "family": family.joined(separator: " "), "given": parts("given"),
@@ -83,9 +86,9 @@ extension CDAReader {
         ])
     }
 
-    private func address(_ node: XMLNode) -> FHIRValue {
-        guard node.words != nil else { return FHIRValue([:]) }
-        return FHIRValue([
+    private func address(_ node: XMLTree) -> JSONValue {
+        guard node.words != nil else { return JSONValue.element([:]) }
+        return JSONValue.element([
             "use": node.attribute("use").flatMap { Self.contactUses[$0] },
             "text": node.children.isEmpty ? node.words : nil,
             "line": node.all("streetAddressLine").compactMap(\.words), "city": node["city"]?.words,
@@ -94,13 +97,13 @@ extension CDAReader {
         ])
     }
 
-    private func contactPoint(_ node: XMLNode) -> FHIRValue? {
+    private func contactPoint(_ node: XMLTree) -> JSONValue? {
         guard let url = node.attribute("value") else { return nil }
         let scheme = url.prefix { $0 != ":" }
         let system = Self.schemes[scheme.lowercased()]
         let value = system == nil ? url[...] : url.dropFirst(scheme.count + 1).drop { $0 == " " }
         let use = node.attribute("use")
-        return FHIRValue([
+        return JSONValue.element([
             "system": system ?? "other", "value": String(value),
             "use": use == "MC" ? "mobile" : use.flatMap { Self.contactUses[$0] },
         ])

@@ -1,3 +1,6 @@
+import FHIR
+import FHIRXML
+
 /// Results, vital signs and social history.
 extension CDAReader {
     private static let resultStatuses = [
@@ -12,12 +15,12 @@ extension CDAReader {
     ]
     private static let pressures = ["8480-6", "8462-4"]
 
-    private func resultStatus(_ node: XMLNode) -> String {
+    private func resultStatus(_ node: XMLTree) -> String {
         node.status.flatMap { Self.resultStatuses[$0] } ?? "unknown"
     }
 
-    func addReport(_ node: XMLNode, _ context: Context) throws {
-        var results: [FHIRValue] = []
+    func addReport(_ node: XMLTree, _ context: Context) throws {
+        var results: [JSONValue] = []
         let organizer = node.inherited
         for part in node.statements(in: "component") {
             reporting(part, context) {
@@ -28,7 +31,7 @@ extension CDAReader {
         guard let code = concept(node["code"]) else {
             throw DocumentError("it names no panel, so its results stand alone")
         }
-        var report = FHIRValue([
+        var report = JSONValue.element([
             "resourceType": "DiagnosticReport", "status": resultStatus(node), "code": code,
             "performer": performers(node), "result": results,
         ])
@@ -37,8 +40,8 @@ extension CDAReader {
     }
 
     /// One systolic and one diastolic pressure of the same time become one blood pressure.
-    func addVitalSigns(_ node: XMLNode, _ context: Context) throws {
-        var signs: [(node: XMLNode, resource: FHIRValue)] = []
+    func addVitalSigns(_ node: XMLTree, _ context: Context) throws {
+        var signs: [(node: XMLTree, resource: JSONValue)] = []
         let organizer = node.inherited
         for part in node.statements(in: "component") {
             reporting(part, context) {
@@ -59,24 +62,25 @@ extension CDAReader {
         }
     }
 
-    private func bloodPressure(_ parts: [FHIRValue]) -> FHIRValue {
+    private func bloodPressure(_ parts: [JSONValue]) -> JSONValue {
         func isOfPart(_ name: String) -> Bool {
             name.hasPrefix("value")
                 || ["code", "dataAbsentReason", "interpretation", "referenceRange"].contains(name)
         }
-        func members(_ value: FHIRValue, ofPart: Bool) -> FHIRValue {
-            guard case .object(let members) = value else { return value }
-            return .object(members.filter { isOfPart($0.key) == ofPart })
+        func members(_ value: JSONValue, ofPart: Bool) -> JSONValue {
+            guard case .object(let object) = value else { return value }
+            return .object(
+                JSONObject(members: object.members.filter { isOfPart($0.name) == ofPart }))
         }
         var panel = members(parts[0], ofPart: false)
-        panel.set("code", FHIRValue.concept(CodeSystems.loinc, "85354-9", "Blood pressure"))
+        panel.set("code", JSONValue.concept(CodeSystems.loinc, "85354-9", "Blood pressure"))
         panel.set("component", parts.map { members($0, ofPart: true) })
         return panel
     }
 
     /// - Parameter category: `nil` for a result.
-    func observation(_ node: XMLNode, category: String?, in organizer: XMLNode? = nil) throws
-        -> FHIRValue
+    func observation(_ node: XMLTree, category: String?, in organizer: XMLTree? = nil) throws
+        -> JSONValue
     {
         guard node.name == "observation" else {
             throw DocumentError("entries of this kind are not imported")
@@ -84,7 +88,7 @@ extension CDAReader {
         guard !node.isNegated else { throw DocumentError("FHIR has no negated observation") }
         guard node.all("value").count <= 1 else { throw DocumentError("it has several values") }
         guard let code = concept(node["code"]) else { throw DocumentError("it names no test") }
-        var resource = FHIRValue([
+        var resource = JSONValue.element([
             "resourceType": "Observation", "code": code,
             "status": organizer?.status == "nullified" ? "entered-in-error" : resultStatus(node),
             "interpretation": node.all("interpretationCode").map { concept($0) },
@@ -103,17 +107,17 @@ extension CDAReader {
             resource.set("value" + name, value)
         } else {
             let reason = node["value"]?.nullFlavor.flatMap { Self.absentReasons[$0] } ?? "unknown"
-            resource.set("dataAbsentReason", FHIRValue.term("data-absent-reason", reason))
+            resource.set("dataAbsentReason", JSONValue.term("data-absent-reason", reason))
         }
         let stated = concept(node["category"] ?? organizer?["category"])
         let isImaging = [node, organizer].contains { $0?["code"].map(Self.isRadiology) == true }
         let known = category ?? (stated != nil ? nil : isImaging ? "imaging" : "laboratory")
-        resource.set("category", [FHIRValue.term("observation-category", known), stated])
+        resource.set("category", [JSONValue.term("observation-category", known), stated])
         return resource
     }
 
     /// CPT's radiology codes are 70000 to 79999.
-    private static func isRadiology(_ code: XMLNode) -> Bool {
+    private static func isRadiology(_ code: XMLTree) -> Bool {
         ([code] + code.all("translation")).contains {
             $0.attribute("codeSystem") == "2.16.840.1.113883.6.12"
                 && (70_000..<80_000).contains($0.code.flatMap { Int($0) } ?? 0)
@@ -121,9 +125,9 @@ extension CDAReader {
     }
 
     /// The name of its FHIR type, and the value; `nil` if it has none.
-    private func value(_ node: XMLNode?) throws -> (String, FHIRValue)? {
+    private func value(_ node: XMLTree?) throws -> (String, JSONValue)? {
         guard let node else { return nil }
-        let found: (name: String, value: FHIRValue?)
+        let found: (name: String, value: JSONValue?)
         switch node.dataType {
         case "PQ", "REAL": found = ("Quantity", try quantity(node))
         case "INT": found = ("Integer", try number(node))
@@ -136,7 +140,7 @@ extension CDAReader {
             found = ("Boolean", node.attribute("value").map { Bool($0)?.fhir ?? .string($0) })
         case "IVL_PQ": found = try interval(node)
         case "RTO", "RTO_PQ_PQ", "RTO_INT_INT", "RTO_QTY_QTY":
-            let ratio = FHIRValue([
+            let ratio = JSONValue.element([
                 "numerator": try quantity(node["numerator"]),
                 "denominator": try quantity(node["denominator"]),
             ])
@@ -148,7 +152,7 @@ extension CDAReader {
     }
 
     /// An interval with one bound, or from zero, is a quantity with a comparator.
-    private func interval(_ node: XMLNode) throws -> (String, FHIRValue?) {
+    private func interval(_ node: XMLTree) throws -> (String, JSONValue?) {
         guard let range = try range(node) else { return ("Quantity", try quantity(node)) }
         let isFromZero = node["low"]?.attribute("value").flatMap { Double($0) } == 0
         let isBelow = range["high"] != nil && (range["low"] == nil || isFromZero)
@@ -161,9 +165,9 @@ extension CDAReader {
     }
 
     /// Ranges of abnormal values are left out: FHIR's are normal unless they say otherwise.
-    private func referenceRange(_ node: XMLNode?) throws -> FHIRValue? {
+    private func referenceRange(_ node: XMLTree?) throws -> JSONValue? {
         guard let node, node["interpretationCode"]?.code ?? "N" == "N" else { return nil }
-        var result = try range(node["value"]) ?? FHIRValue([:])
+        var result = try range(node["value"]) ?? JSONValue.element([:])
         let words = node["value"]?.dataType == "ST" ? text(node["value"]) : nil
         result.set("text", text(node["text"]) ?? words ?? concept(node["value"])?.label)
         return result

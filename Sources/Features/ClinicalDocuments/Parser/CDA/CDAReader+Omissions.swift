@@ -1,3 +1,5 @@
+import FHIRXML
+
 /// The statements that stay only in the original.
 extension CDAReader {
     /// The nested statements that become a part of a resource, by its type.
@@ -14,7 +16,7 @@ extension CDAReader {
         "participant/participantRole/playingEntity/code",
     ]
 
-    func omit(_ node: XMLNode, _ context: Context, _ reason: String) {
+    func omit(_ node: XMLTree, _ context: Context, _ reason: String) {
         let isListed = document.omissions.count < DocumentLimits.omissionsMax
         document.omit(
             isListed ? name(ofStatement: node) : nil,
@@ -22,7 +24,7 @@ extension CDAReader {
     }
 
     /// Lists the statements in a mapped one for which its resource has no element.
-    func omitNested(in node: XMLNode, of type: String, _ context: Context) {
+    func omitNested(in node: XMLTree, of type: String, _ context: Context) {
         let parts = (Self.parts[type] ?? []) + [.comment, .entryReference]
         for relationship in node.all("entryRelationship") {
             for inner in relationship.statements {
@@ -37,7 +39,7 @@ extension CDAReader {
         }
     }
 
-    private func name(ofStatement node: XMLNode) -> String? {
+    private func name(ofStatement node: XMLTree) -> String? {
         // A name must not use up the text that resources may copy.
         let before = copiedBytes
         defer { copiedBytes = before }

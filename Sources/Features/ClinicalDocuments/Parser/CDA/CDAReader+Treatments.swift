@@ -1,3 +1,6 @@
+import FHIR
+import FHIRXML
+
 /// Medications, immunisations and procedures.
 extension CDAReader {
     private static let statuses = [
@@ -14,18 +17,18 @@ extension CDAReader {
     private static let medicationList = "10160-0"
     private static let minutes = ["min": 1.0, "h": 60]
 
-    private func product(_ node: XMLNode) -> FHIRValue? {
+    private func product(_ node: XMLTree) -> JSONValue? {
         let product = node.at("consumable/manufacturedProduct")
         let material = product?["manufacturedMaterial"] ?? product?["manufacturedLabeledDrug"]
         return concept(material?["code"], text: material?["name"]?.words)
     }
 
-    private func reasons(_ node: XMLNode) -> [FHIRValue] {
+    private func reasons(_ node: XMLTree) -> [JSONValue] {
         node.related(.indication).compactMap { concept($0["value"]) }
     }
 
     /// What is taken becomes a MedicationStatement, and what is intended a MedicationRequest.
-    func medication(_ node: XMLNode, _ context: Context) throws -> FHIRValue {
+    func medication(_ node: XMLTree, _ context: Context) throws -> JSONValue {
         let isRequest = node.attribute("moodCode") == "INT"
         // An active request would be listed as current medication, even with `doNotPerform`.
         if isRequest, node.isNegated { throw DocumentError("it says not to give a medicine") }
@@ -35,9 +38,9 @@ extension CDAReader {
             guard context.sectionCode ?? Self.medicationList == Self.medicationList,
                 node.status != "nullified"
             else { throw DocumentError("it does not say that the patient takes no medication") }
-            return FHIRValue([
+            return JSONValue.element([
                 "resourceType": "MedicationStatement", "status": "unknown",
-                "medicationCodeableConcept": FHIRValue.concept(
+                "medicationCodeableConcept": JSONValue.concept(
                     CodeSystems.snomed, "787481004", "No known medications"),
             ])
         }
@@ -46,7 +49,7 @@ extension CDAReader {
             !["PIVL_TS", "EIVL_TS"].contains($0.dataType)
         }
         let status = try medicationStatus(node, isRequest: isRequest, end: span?["high"])
-        var resource = FHIRValue([
+        var resource = JSONValue.element([
             "resourceType": isRequest ? "MedicationRequest" : "MedicationStatement",
             "status": status, "medicationCodeableConcept": product, "reasonCode": reasons(node),
         ])
@@ -56,7 +59,7 @@ extension CDAReader {
             resource.set("reportedBoolean", true)
             resource.set(
                 "requester",
-                FHIRValue(["display": name(ofAssigned: node.at("author/assignedAuthor"))]))
+                JSONValue.element(["display": name(ofAssigned: node.at("author/assignedAuthor"))]))
             resource.set("dosageInstruction", [dosage(node, during: span)])
         } else {
             try setTime("effective", span, in: &resource, isPoint: false)
@@ -65,7 +68,7 @@ extension CDAReader {
         return resource
     }
 
-    private func medicationStatus(_ node: XMLNode, isRequest: Bool, end: XMLNode?) throws -> String
+    private func medicationStatus(_ node: XMLTree, isRequest: Bool, end: XMLTree?) throws -> String
     {
         let status = node.status.flatMap { Self.statuses[$0] } ?? "unknown"
         if node.isNegated, status != "entered-in-error" { return "not-taken" }
@@ -83,22 +86,22 @@ extension CDAReader {
     }
 
     /// Of a dosage that cannot be mapped whole only the text is kept: a part would mislead.
-    private func dosage(_ node: XMLNode, during span: XMLNode?) -> FHIRValue {
+    private func dosage(_ node: XMLTree, during span: XMLTree?) -> JSONValue {
         detail("coded dosage", of: node) {
             let dosage = try codedDosage(node, during: span)
-            let probe = FHIRValue([
+            let probe = JSONValue.element([
                 "resourceType": "MedicationStatement", "status": "unknown", "dosage": [dosage],
-                "medicationCodeableConcept": FHIRValue(["text": "-"]),
-                "subject": FHIRValue(["display": "-"]),
+                "medicationCodeableConcept": JSONValue.element(["text": "-"]),
+                "subject": JSONValue.element(["display": "-"]),
             ])
             if let problem = probe.problem { throw DocumentError(problem) }
             return dosage
-        } ?? FHIRValue(["text": text(node.related(.freeTextSig).first?["text"])])
+        } ?? JSONValue.element(["text": text(node.related(.freeTextSig).first?["text"])])
     }
 
-    private func schedule(_ node: XMLNode, during span: XMLNode?) throws -> FHIRValue {
+    private func schedule(_ node: XMLTree, during span: XMLTree?) throws -> JSONValue {
         let times = node.all("effectiveTime")
-        var repeats = FHIRValue(["boundsPeriod": try period(span)])
+        var repeats = JSONValue.element(["boundsPeriod": try period(span)])
         let periodic = times.filter { $0.dataType == "PIVL_TS" && $0["period"] != nil }
         guard periodic.count <= 1 else { throw DocumentError("it has several frequencies") }
         if let every = periodic.first?["period"],
@@ -108,7 +111,7 @@ extension CDAReader {
             guard every["high"]?.attribute("unit") ?? unit == unit else {
                 throw DocumentError("the bounds of its period have different units")
             }
-            repeats.set("frequency", FHIRValue.literal("1"))
+            repeats.set("frequency", JSONValue.number("1"))
             repeats.set("period", length)
             repeats.set("periodMax", try number(every["high"]))
             repeats.set("periodUnit", unit)
@@ -117,8 +120,8 @@ extension CDAReader {
                 let hours = every.attribute("value").flatMap({ Int($0) }), hours > 0,
                 24 % hours == 0
             {
-                repeats.set("frequency", FHIRValue.literal(String(24 / hours)))
-                repeats.set("period", FHIRValue.literal("1"))
+                repeats.set("frequency", JSONValue.number(String(24 / hours)))
+                repeats.set("period", JSONValue.number("1"))
                 repeats.set("periodUnit", "d")
             }
         }
@@ -129,12 +132,12 @@ extension CDAReader {
             guard let factor = offset.attribute("unit").flatMap({ Self.minutes[$0] }),
                 let count = Double(value).flatMap({ UInt16(exactly: $0 * factor) })
             else { throw DocumentError("its offset is not a positive number of minutes") }
-            repeats.set("offset", FHIRValue.literal(String(count)))
+            repeats.set("offset", JSONValue.number(String(count)))
         }
         return repeats
     }
 
-    private func codedDosage(_ node: XMLNode, during span: XMLNode?) throws -> FHIRValue {
+    private func codedDosage(_ node: XMLTree, during span: XMLTree?) throws -> JSONValue {
         let isInSteps = node.statements(in: "entryRelationship").contains {
             $0["doseQuantity"].map { $0.nullFlavor == nil } == true && !$0.has(.freeTextSig)
         }
@@ -144,29 +147,29 @@ extension CDAReader {
         if dose?["unit"] == nil {
             dose?.set("unit", concept(node["administrationUnitCode"])?.label)
         }
-        let amounts = FHIRValue([
+        let amounts = JSONValue.element([
             "doseQuantity": dose, "doseRange": dose == nil ? try range(node["doseQuantity"]) : nil,
             "rateQuantity": try quantity(node["rateQuantity"]),
         ])
         let condition = node["precondition"]
         let reason = concept(condition?.at("criterion/value"))
-        return FHIRValue([
+        return JSONValue.element([
             "text": text(node.related(.freeTextSig).first?["text"]),
             "patientInstruction": node.related(.instruction).compactMap { text($0["text"]) }
                 .joined(separator: " "),
-            "timing": FHIRValue(["event": [try time(span)], "repeat": repeats]),
+            "timing": JSONValue.element(["event": [try time(span)], "repeat": repeats]),
             "asNeededCodeableConcept": reason,
             "asNeededBoolean": condition != nil && reason == nil ? true : nil,
             "site": concept(node["approachSiteCode"]), "route": concept(node["routeCode"]),
             "doseAndRate": [amounts],
-            "maxDosePerPeriod": FHIRValue([
+            "maxDosePerPeriod": JSONValue.element([
                 "numerator": try quantity(node.at("maxDoseQuantity/numerator")),
                 "denominator": try quantity(node.at("maxDoseQuantity/denominator")),
             ]),
         ])
     }
 
-    func immunization(_ node: XMLNode) throws -> FHIRValue {
+    func immunization(_ node: XMLTree) throws -> JSONValue {
         guard let vaccine = product(node) else { throw DocumentError("it names no vaccine") }
         let status =
             switch node.status {
@@ -178,21 +181,21 @@ extension CDAReader {
             }
         let product = node.at("consumable/manufacturedProduct")
         let date = try start(node["effectiveTime"])
-        return FHIRValue([
+        return JSONValue.element([
             "resourceType": "Immunization", "status": status, "vaccineCode": vaccine,
             "statusReason": concept(node.related(.refusalReason).first?["code"]),
             "occurrenceDateTime": date, "occurrenceString": date == nil ? "Unknown" : nil,
             "lotNumber": product?.at("manufacturedMaterial/lotNumberText")?.words,
-            "manufacturer": FHIRValue([
+            "manufacturer": JSONValue.element([
                 "display": product?.at("manufacturerOrganization/name")?.words
             ]),
             "site": concept(node["approachSiteCode"]), "route": concept(node["routeCode"]),
             "doseQuantity": try quantity(node["doseQuantity"]), "reasonCode": reasons(node),
-            "performer": performers(node).map { FHIRValue(["actor": $0]) },
+            "performer": performers(node).map { JSONValue.element(["actor": $0]) },
         ])
     }
 
-    func procedure(_ node: XMLNode) throws -> FHIRValue {
+    func procedure(_ node: XMLTree) throws -> JSONValue {
         guard let code = concept(node["code"]) else { throw DocumentError("it names no procedure") }
         let status =
             switch node.status {
@@ -202,11 +205,11 @@ extension CDAReader {
             case "active": "in-progress"
             default: node.status.flatMap { Self.statuses[$0] } ?? "unknown"
             }
-        var resource = FHIRValue([
+        var resource = JSONValue.element([
             "resourceType": "Procedure", "status": status, "code": code,
             "bodySite": node.all("targetSiteCode").map { concept($0) }, "reasonCode": reasons(node),
             "outcome": concept(node["value"]),
-            "performer": performers(node).map { FHIRValue(["actor": $0]) },
+            "performer": performers(node).map { JSONValue.element(["actor": $0]) },
         ])
         try setTime("performed", node["effectiveTime"], in: &resource)
         return resource

@@ -1,3 +1,6 @@
+import FHIR
+import FHIRXML
+
 /// Maps a CDA document as HL7's C-CDA on FHIR does (https://hl7.org/fhir/us/ccda/).
 final class CDAReader {
     /// What a statement takes from the section and the acts around it.
@@ -7,15 +10,15 @@ final class CDAReader {
         let sectionCode: String?
         /// Whether it is about somebody else, such as a relative.
         var isAboutOther: Bool
-        var concern: XMLNode?
+        var concern: XMLTree?
         /// Those of a concern with one statement, which they are about.
-        var comments: [XMLNode] = []
+        var comments: [XMLTree] = []
     }
 
-    let root: XMLNode
+    let root: XMLTree
     var document = ClinicalDocument()
     /// The elements of the narrative by their ID, and the texts of those that were needed.
-    private(set) var narrative: [String: XMLNode] = [:]
+    private(set) var narrative: [String: XMLTree] = [:]
     var texts: [String: String?] = [:]
     var copiedBytes = 0
 
@@ -28,7 +31,7 @@ final class CDAReader {
         .admissionMedication, .intervention,
     ]
 
-    init(_ root: XMLNode) { self.root = root }
+    init(_ root: XMLTree) { self.root = root }
 
     func read() throws -> ClinicalDocument {
         guard root.name == "ClinicalDocument", root.namespace == Self.namespace else {
@@ -44,12 +47,12 @@ final class CDAReader {
         return document
     }
 
-    private func index(_ node: XMLNode) {
+    private func index(_ node: XMLTree) {
         if let id = node.attribute("ID"), narrative[id] == nil { narrative[id] = node }
         node.children.forEach(index)
     }
 
-    private func readUnstructured(_ text: XMLNode?) {
+    private func readUnstructured(_ text: XMLTree?) {
         guard let text, text.attribute("representation") != "B64", text.words != nil else {
             return document.note("The body is an embedded or linked file. It is in the original.")
         }
@@ -58,7 +61,7 @@ final class CDAReader {
         ]
     }
 
-    private func readSections(in parent: XMLNode, depth: Int, isAboutOther: Bool) throws {
+    private func readSections(in parent: XMLTree, depth: Int, isAboutOther: Bool) throws {
         for section in parent.all("component").compactMap({ $0["section"] }) {
             let code = section["code"]
             let title = section["title"]?.words ?? code?.attribute("displayName") ?? "Untitled"
@@ -85,7 +88,7 @@ final class CDAReader {
         }
     }
 
-    private func map(_ node: XMLNode, _ context: Context) {
+    private func map(_ node: XMLTree, _ context: Context) {
         guard !node.has(.entryReference) else { return }
         reporting(node, context) {
             if let resource = try resource(node, context) {
@@ -120,7 +123,7 @@ final class CDAReader {
     }
 
     /// The resource of a statement that maps to exactly one.
-    private func resource(_ node: XMLNode, _ context: Context) throws -> FHIRValue? {
+    private func resource(_ node: XMLTree, _ context: Context) throws -> JSONValue? {
         for template in node.templates {
             switch template {
             case .problem: return try condition(node, context)
@@ -139,7 +142,7 @@ final class CDAReader {
     }
 
     /// Maps a statement that is a fact about the patient, and notes why any other is left out.
-    func reporting(_ node: XMLNode, _ context: Context, _ step: () throws -> Void) {
+    func reporting(_ node: XMLTree, _ context: Context, _ step: () throws -> Void) {
         do {
             guard !context.isAboutOther, node["subject"] == nil else {
                 throw DocumentError("it is about another person")
@@ -156,24 +159,24 @@ final class CDAReader {
     }
 
     /// A detail whose fault must not cost the entry, such as the onset of an allergy.
-    func detail<Value>(_ name: String, of node: XMLNode, _ read: () throws -> Value?) -> Value? {
+    func detail<Value>(_ name: String, of node: XMLTree, _ read: () throws -> Value?) -> Value? {
         do { return try read() } catch {
             document.note("The \(node.place) is mapped without its \(name): \(error).")
             return nil
         }
     }
 
-    func authorTime(_ node: XMLNode) -> String? {
+    func authorTime(_ node: XMLTree) -> String? {
         detail("author's time", of: node) { try time(node.at("author/time")) }
     }
 
-    func onset(_ node: XMLNode) -> String? {
+    func onset(_ node: XMLTree) -> String? {
         detail("onset", of: node) { try start(node["effectiveTime"]) }
     }
 
     /// Completes and validates a resource. Returns a reference to it.
     @discardableResult
-    func add(_ resource: FHIRValue, _ node: XMLNode, _ context: Context) throws -> FHIRValue {
+    func add(_ resource: JSONValue, _ node: XMLTree, _ context: Context) throws -> JSONValue {
         guard document.resources.count <= DocumentLimits.resourcesMax else {
             throw ClinicalDocument.tooManyEntries
         }
@@ -181,10 +184,11 @@ final class CDAReader {
         let subject = ["AllergyIntolerance", "Immunization"].contains(resource.type)
         resource.set("identifier", identifiers(node))
         resource.set(
-            subject ? "patient" : "subject", FHIRValue(["reference": ClinicalDocument.patientLink]))
+            subject ? "patient" : "subject",
+            JSONValue.element(["reference": ClinicalDocument.patientLink]))
         if resource.type != "DiagnosticReport" {
             let comments = node.related(.comment) + context.comments
-            resource.set("note", comments.map { FHIRValue(["text": text($0["text"])]) })
+            resource.set("note", comments.map { JSONValue.element(["text": text($0["text"])]) })
         }
         // A report's results are valid already.
         var checked = resource
@@ -194,7 +198,7 @@ final class CDAReader {
         }
         document.resources.append(resource)
         omitNested(in: node, of: resource.type, context)
-        return FHIRValue([
+        return JSONValue.element([
             "reference": ClinicalDocument.link(to: document.resources.count - 1),
             "display": resource["code"]?.label,
         ])

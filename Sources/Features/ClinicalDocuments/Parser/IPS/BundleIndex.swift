@@ -3,14 +3,14 @@ import FHIR
 /// An entry of a document Bundle.
 struct IPSEntry {
     let fullURL: String?
-    let resource: FHIRValue
+    let resource: JSONValue
     /// The texts of its literal references, and of its URLs.
     private(set) var references: Set<String> = []
     private(set) var urls: Set<String> = []
 
     init(_ entry: JSONView) {
         fullURL = entry["fullUrl"]?.string
-        resource = entry["resource"].map(FHIRValue.init(parsed:)) ?? FHIRValue([:])
+        resource = entry["resource"].map(JSONValue.init(copying:)) ?? JSONValue.element([:])
         for found in entry["resource"].map(ReferenceFinder.references(in:)) ?? [] {
             if found.kind == .reference {
                 references.insert(found.text)
@@ -30,13 +30,13 @@ struct IPSEntry {
     }
 
     /// The resource without what belongs to the server that it came from.
-    var content: FHIRValue {
+    var content: JSONValue {
         var content = resource
         let meta = resource["meta"]
         content.set("id", nil)
         // A sender may raise the sensitivity of a resource, but not lower it.
         let labels = meta?["security"]?.items.filter { $0["code"]?.string != "DECLASSIFYLABEL" }
-        content.set("meta", FHIRValue(["profile": meta?["profile"], "security": labels]))
+        content.set("meta", JSONValue.element(["profile": meta?["profile"], "security": labels]))
         return content
     }
 

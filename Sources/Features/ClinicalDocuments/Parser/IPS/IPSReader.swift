@@ -32,7 +32,7 @@ struct IPSReader {
             throw ClinicalDocument.tooManyEntries
         }
         var reader = try IPSReader(views.map(IPSEntry.init))
-        let bundle = FHIRValue(parsed: root)
+        let bundle = JSONValue(copying: root)
         reader.readComposition(identifier: bundle["identifier"])
         for meta in [bundle["meta"], reader.entries[0].resource["meta"]] {
             for label in meta?["security"]?.items ?? [] {
@@ -40,7 +40,7 @@ struct IPSReader {
             }
         }
         reader.readResources()
-        reader.document.fingerprint = bundle.bytes
+        reader.document.fingerprint = bundle.sorted.bytes
         if reader.entries[0].ownReference != nil {
             reader.document.ownReferences = reader.entries.compactMap(\.ownReference)
         }
@@ -64,22 +64,22 @@ struct IPSReader {
 
     // MARK: What people read
 
-    private mutating func readComposition(identifier: FHIRValue?) {
+    private mutating func readComposition(identifier: JSONValue?) {
         let composition = entries[0].resource
         document.title = composition["title"]?.string ?? "International Patient Summary"
         document.date = composition["date"]?.string
         document.authors = composition["author"]?.items.compactMap { name($0, from: 0) } ?? []
         document.custodian = composition["custodian"].flatMap { name($0, from: 0) }
         document.confidentiality = composition["confidentiality"]?.string
-        document.header = FHIRValue([
-            "masterIdentifier": FHIRValue([
+        document.header = JSONValue.element([
+            "masterIdentifier": JSONValue.element([
                 "system": identifier?["system"], "value": identifier?["value"],
             ]), "type": composition["type"], "docStatus": composition["status"],
         ])
         readSections(in: composition, depth: 0)
     }
 
-    private mutating func readSections(in parent: FHIRValue, depth: Int) {
+    private mutating func readSections(in parent: JSONValue, depth: Int) {
         for section in parent["section"]?.items ?? [] {
             let listed = (section["entry"]?.items ?? []).compactMap { name($0, from: 0) }
                 .map { NarrativeNode.element(.item, [.text($0)]) }
@@ -94,7 +94,7 @@ struct IPSReader {
     }
 
     /// What the target of a reference is called.
-    private func name(_ reference: FHIRValue, from source: Int, hops: Int = 1) -> String? {
+    private func name(_ reference: JSONValue, from source: Int, hops: Int = 1) -> String? {
         if let display = reference["display"]?.string { return display }
         guard let url = reference["reference"]?.string,
             let found = index.resolve(url, from: entries[source])
@@ -109,7 +109,7 @@ struct IPSReader {
     // MARK: What is stored
 
     private mutating func readResources() {
-        var usable: [Int: FHIRValue] = [:]
+        var usable: [Int: JSONValue] = [:]
         let names = entries.map { "\($0.resource.type)/id" }
         for (place, entry) in entries.enumerated() {
             var resource = entry.content
@@ -147,7 +147,9 @@ struct IPSReader {
             if isCut { document.note("\(title(place)) refers to something outside the document.") }
         }
         // Whether it is merged or active here is not the sender's to say.
-        document.patient = rewritten(usable[patient] ?? FHIRValue([:]), from: patient) { _ in nil }
+        document.patient = rewritten(usable[patient] ?? JSONValue.element([:]), from: patient) {
+            _ in nil
+        }
         for name in ["link", "active"] { document.patient.set(name, nil) }
     }
 
@@ -176,14 +178,10 @@ struct IPSReader {
 
     /// Replaces references to entries. One without a target here keeps only a display, for its text
     /// could name an unrelated record of this server.
-    private func rewritten(_ value: FHIRValue, from source: Int, _ link: (Int) -> String?)
-        -> FHIRValue
+    private func rewritten(_ value: JSONValue, from source: Int, _ link: (Int) -> String?)
+        -> JSONValue
     {
-        if case .array(let items) = value {
-            return .array(items.map { rewritten($0, from: source, link) })
-        }
-        guard case .object(let members) = value else { return value }
-        var result = FHIRValue.object(members.mapValues { rewritten($0, from: source, link) })
+        var result = value.mapValues { rewritten($0, from: source, link) }
         let entry = entries[source]
         if let url = value["reference"]?.string, entry.references.contains(url), !url.hasPrefix("#")
         {

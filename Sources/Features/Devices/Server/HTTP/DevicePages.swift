@@ -26,7 +26,7 @@ extension DevicesFeature: PageContributor {
             guard let caller = call.caller, caller.member == handlers.node.identity.member,
                 caller.roles.contains(where: Permissions.readers.contains)
             else { return nil }
-            let items = try await handlers.deviceAlerts(call).map {
+            let items = try await DeviceHandler(RouteContext(handlers, call)).deviceAlerts().map {
                 WorkItem(
                     $0.words, path: "/devices/\(DeviceAlert.device(of: $0.row.fhirID))",
                     detail: FHIRTime.minute($0.atMs), badge: "Alert", isUrgent: true)
@@ -52,18 +52,23 @@ extension DevicesFeature: PageContributor {
     }
 }
 
-extension Handlers {
-    func devicePage(_ call: Call) async throws -> Response {
-        let (service, reader) = (node.devices, try reader(call))
+extension DeviceHandler {
+    func devicePage() async throws -> Response {
+        let (service, reader) = (node.devices, try reader)
         let device = try await service.read(call.argument(0), as: reader)
         let alerts = try await reader.opening(
             try service.openAlerts(of: device.id, as: reader), DeviceAlert.init)
-        let treats = try call.requireCaller().roles.contains(where: Permissions.treating.contains)
+        let treats = try caller.roles.contains(where: Permissions.treating.contains)
         let author = try service.author(for: device, via: "", evidence: .zero)?.request.caller
         let isOrphaned = treats && device.isActive && author?.person != device.clinician
-        let patient = try? await reader.read(type: "Patient", id: device.patientID).served()
-        let name = try patient.flatMap { try JSONDocument(parsing: $0).root["name"]?.humanName }
-        return await page(call, title: device.name) { html in
+        var name: String?
+        do {
+            let patient = try await reader.read(type: "Patient", id: device.patientID)
+            name = try patient.parsed()["name"]?.humanName
+        } catch let error as NodeError where [.notFound, .gone, .forbidden].contains(error.code) {
+            // The caller may read the device, but not its Patient.
+        }
+        return await page(title: device.name) { html in
             html.styleSheet("devices.css")
             html.element("p", [("class", "lead")]) { html in
                 html.element("a", [("href", "/patients/\(device.patientID)")], name ?? "Patient")
@@ -80,7 +85,7 @@ extension Handlers {
             let ids = alerts.map(\.row.fhirID).joined(separator: " ")
             html.element(
                 "div", [("id", "device-chart"), ("data-device", device.id), ("data-alerts", ids)]
-            ) { $0.element("p", [("class", "quiet")], "Numbers appear here as they arrive.") }
+            ) { $0.paragraph("Numbers appear here as they arrive.", style: "quiet") }
             html.element(
                 "p", [("id", "device-status"), ("class", "quiet"), ("role", "status")], "")
             html.section("What is kept", id: "policy") { $0.devicePolicy(device.policy) }
@@ -89,29 +94,27 @@ extension Handlers {
         }
     }
 
-    func acknowledgeDeviceAlertSubmit(_ call: Call) async throws -> Response {
+    func acknowledgeDeviceAlertSubmit() async throws -> Response {
         let form = Form("Acknowledge the alert", action: call.path, fields: [])
-        return try await answer(call, form: form) { _ in
-            let alert = try await node.devices.acknowledge(
-                call.argument(0), by: try await author(call), as: try reader(call))
+        return try await answer(form: form) { _ in
+            let alert = try await acknowledge()
             return .saved(next: "/devices/\(DeviceAlert.device(of: alert.row.fhirID))")
         }
     }
 
-    func revokeDevicePage(_ call: Call) async throws -> Response {
-        let reader = try reader(call)
+    func revokeDevicePage() async throws -> Response {
+        let reader = try reader
         let device = try await node.devices.read(call.argument(0), as: reader)
         let path = "/devices/\(device.id)"
         let form = Form(
             "Revoke \(device.name)", action: path + "/revoke", fields: [], button: "Revoke",
             cancel: path
         ) {
-            $0.element(
-                "p", [("class", "lead")],
+            $0.paragraph(
                 "Its readings and alarms are refused from now on. This cannot be undone. Stored "
-                    + "readings stay in the record.")
+                    + "readings stay in the record.", style: "lead")
         }
-        return try await answer(call, form: form) { _ in
+        return try await answer(form: form) { _ in
             _ = try await node.devices.change(device.id, policy: nil, as: reader)
             return .saved(next: path)
         }

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import FoundationEssentials
 import NIOCore
 import NIOSSL

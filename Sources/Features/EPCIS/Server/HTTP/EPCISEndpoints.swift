@@ -7,81 +7,98 @@ extension EPCISFeature: EndpointProvider {
         EPCISProblem.response($0, $1, isCapture: $2 == .post)
     }
 
-    package static let endpoints: [Endpoint] =
-        [
-            endpoint(
-                .post, "capture", "captureEvents",
-                .epcis(
-                    "Captures an EPCIS document, and returns its job.", status: 202, hasBody: true)
-            ) { try await $0.capture() },
-            endpoint(
-                .get, "capture", "captureJobs",
-                .epcis("Capture jobs, newest first.", APISchema.list(APISchema.any), query: paging)
-            ) { try await $0.jobs() },
-            endpoint(.get, "capture/{captureID}", "captureJob", .epcis("One capture job.")) {
-                try await $0.job()
-            },
-            endpoint(
-                .post, "events", "captureEvent",
-                .epcis("Captures one EPCIS event, and returns it.", status: 201, hasBody: true)
-            ) { try await $0.captureEvent() },
-            endpoint(
-                .get, "events", "epcisEvents",
-                .epcis(
-                    "Events that match a SimpleEventQuery (docs/guides/epcis.md).", query: paging)
-            ) { try await $0.events() },
-            endpoint(.get, "events/{eventID}", "epcisEvent", .epcis("The events with one ID.")) {
-                try await $0.events(by: EventField.named["EQ_eventID"], isRequired: true)
-            },
-            events(of: "epc", .anyObject),
-            events(of: "eventType", EventField.named["eventType"]),
-        ]
-        + ["bizStep", "disposition", "readPoint", "bizLocation"].map {
-            events(of: $0, EventField.named["EQ_" + $0])
-        } + [
-            discovery("capture", "epcisCaptureOptions"), discovery("events", "epcisEventsOptions"),
-        ]
+    package static let endpoints = capturing + querying + byField + discovery
+
+    private static let staff = Permissions.Rule.roles(roles)
+
+    private static let capturing: [Endpoint] = [
+        Endpoint(
+            .post, "/epcis/capture", name: "captureEvents", permission: staff, traits: .onRecords,
+            documentation: epcis(
+                "Captures an EPCIS document, and returns its job.", job, status: 202, hasBody: true)
+        ) { try await EPCISExchange($0).capture() },
+        Endpoint(
+            .get, "/epcis/capture", name: "captureJobs", permission: staff, traits: .onRecords,
+            documentation: epcis("Capture jobs, newest first.", APISchema.list(job), query: paging)
+        ) { try await EPCISExchange($0).jobs() },
+        Endpoint(
+            .get, "/epcis/capture/{captureID}", name: "captureJob", permission: staff,
+            traits: .onRecords,
+            documentation: epcis("One capture job.", job)
+        ) { try await EPCISExchange($0).job() },
+        Endpoint(
+            .post, "/epcis/events", name: "captureEvent", permission: staff, traits: .onRecords,
+            documentation: epcis(
+                "Captures one EPCIS event, and returns it.", status: 201, hasBody: true)
+        ) { try await EPCISExchange($0).captureEvent() },
+    ]
+
+    private static let querying: [Endpoint] = [
+        Endpoint(
+            .get, "/epcis/events", name: "epcisEvents", permission: staff, traits: .onRecords,
+            documentation: epcis(
+                "Events that match a SimpleEventQuery (docs/guides/epcis.md).", query: paging)
+        ) { try await EPCISExchange($0).events() },
+        Endpoint(
+            .get, "/epcis/events/{eventID}", name: "epcisEvent", permission: staff,
+            traits: .onRecords,
+            documentation: epcis("The events with one ID.")
+        ) {
+            try await EPCISExchange($0).events(by: EventField.named["EQ_eventID"], isRequired: true)
+        },
+    ]
+
+    private static let byField = [
+        "epc", "eventType", "bizStep", "disposition", "readPoint", "bizLocation",
+    ].map { name in
+        let field =
+            name == "epc"
+            ? EventField.anyObject : EventField.named[name == "eventType" ? name : "EQ_" + name]
+        return Endpoint(
+            .get, "/epcis/\(name)s/{\(name)}/events", name: "\(name)Events", permission: staff,
+            traits: .onRecords,
+            documentation: epcis(
+                "Events with one \(name); takes the same query as /epcis/events.", query: paging)
+        ) { try await EPCISExchange($0).events(by: field) }
+    }
+
+    private static let discovery = [
+        ("capture", "epcisCaptureOptions"), ("events", "epcisEventsOptions"),
+    ].map { path, name in
+        Endpoint(
+            .options, "/epcis/" + path, name: name, permission: staff, traits: .onRecords,
+            documentation: epcis("Versions and limits, as GS1 headers.", status: 204)
+        ) { try EPCISExchange($0).discovery(allowing: "GET, HEAD, OPTIONS, POST") }
+    }
 
     private static let paging: [APIOperation.Parameter] = [
         .init(name: "perPage", summary: "The most results on a page.", schema: APISchema.count),
         .init(name: "nextPageToken", summary: "From the Link header.", schema: APISchema.string),
     ]
 
-    private static func events(of name: String, _ field: EventField?) -> Endpoint {
-        endpoint(
-            .get, "\(name)s/{\(name)}/events", "\(name)Events",
-            .epcis("Events with one \(name); takes the same query as /epcis/events.", query: paging)
-        ) { try await $0.events(by: field) }
-    }
+    private static let document = APISchema.standard(
+        "EPCIS 2.0", "https://ref.gs1.org/standards/epcis/")
+    private static let problem = APISchema.standard(
+        "Problem details", "https://www.rfc-editor.org/rfc/rfc9457")
 
-    private static func discovery(_ path: String, _ name: String) -> Endpoint {
-        endpoint(.options, path, name, .epcis("Versions and limits, as GS1 headers.", status: 204))
-        {
-            $0.discovery(allowing: "GET, HEAD, OPTIONS, POST")
-        }
-    }
+    private static let job = APISchema.object([
+        ("captureID", APISchema.id), ("createdAt", APISchema.string),
+        ("finishedAt", APISchema.string),
+        ("running", APISchema.flag), ("success", APISchema.flag),
+        ("captureErrorBehaviour", APISchema.words(["rollback", "proceed"])),
+        ("storedEvents", APISchema.count), ("duplicateEvents", APISchema.count),
+        ("refusedEvents", APISchema.count), ("errors", APISchema.list(problem)),
+    ])
 
-    private static func endpoint(
-        _ method: HTTPRequest.Method, _ path: String, _ name: String, _ documentation: APIOperation,
-        _ answer: @escaping @Sendable (EPCISExchange) async throws -> Response
-    ) -> Endpoint {
-        Endpoint(
-            method, "/epcis/" + path, name: name, permission: .roles(roles), traits: [.onRecords],
-            documentation: documentation
-        ) { try await answer(try EPCISExchange($0, $1)) }
-    }
-}
-
-extension APIOperation {
-    fileprivate static func epcis(
-        _ summary: String, _ schema: JSONTree = APISchema.any, status: Int = 200,
-        query: [Parameter] = [], hasBody: Bool = false
+    private static func epcis(
+        _ summary: String, _ schema: JSONSchema = document, status: Int = 200,
+        query: [APIOperation.Parameter] = [], hasBody: Bool = false
     ) -> APIOperation {
-        let types = [json, "application/ld+json"]
+        let types = [APIOperation.json, "application/ld+json"]
         let problems = [400, 401, 403, 404, 406, 413, 429, 503, 507] + (hasBody ? [409, 415] : [])
         return APIOperation(
-            summary: summary, query: query, body: hasBody ? types.map { ($0, APISchema.any) } : [],
+            summary: summary, query: query, body: hasBody ? types.map { ($0, document) } : [],
             answers: [(status, status == 204 ? [] : types.map { ($0, schema) })]
-                + problems.map { ($0, [("application/problem+json", APISchema.any)]) })
+                + problems.map { ($0, [("application/problem+json", problem)]) })
     }
 }

@@ -6,21 +6,20 @@ import Hummingbird
 import NodeSupport
 
 /// One request to the REST binding of EPCIS 2.0. The gateway writes errors as problem details.
-struct EPCISExchange {
+struct EPCISExchange: RouteHandler {
     private static let version = "2.0.0"
     private static let behaviourField = HTTPField.Name.own("GS1-Capture-Error-Behaviour")
     private static let linkedData = "application/ld+json"
 
-    private let call: Call
-    private let repository: EventRepository
-    private let nowMs: Int64
+    let context: RouteContext
     private let mediaType: String
 
+    private var repository: EventRepository { services[EventRepository.self] }
+
     /// - Throws: `notAcceptable` where the client wants XML or another version.
-    init(_ handlers: Handlers, _ call: Call) throws {
-        self.call = call
-        repository = handlers.node.services[EventRepository.self]
-        nowMs = Int64(clamping: handlers.clock())
+    init(context: RouteContext) throws {
+        self.context = context
+        let call = context.call
         let accepted = MediaRange.list(call.header(.accept) ?? "").map(\.type)
         guard
             accepted.isEmpty
@@ -51,7 +50,7 @@ struct EPCISExchange {
             throw NodeError.invalid("GS1-Capture-Error-Behaviour must be rollback or proceed")
         }
         let job = try await withBody {
-            try await repository.capture($0, by: try call.requireCaller(), behaviour: behaviour)
+            try await repository.capture($0, by: try caller, behaviour: behaviour)
         }
         return response(
             job.json, status: .accepted,
@@ -62,7 +61,7 @@ struct EPCISExchange {
     func captureEvent() async throws -> Response {
         let match = try await withBody { body in
             let event = try Self.identified(try CaptureDocument.parse(body))
-            let job = try await repository.capture(event, by: try call.requireCaller())
+            let job = try await repository.capture(event, by: try caller)
             if let refusal = job.errors.first {
                 throw NodeError(.badRequest, refusal.reason, hint: "the event was not stored")
             }
@@ -141,11 +140,8 @@ struct EPCISExchange {
             }
         }
         let page = try await repository.jobs(limit: limit, after: cursor)
-        var writer = JSONWriter()
-        writer.beginArray()
-        for job in page.jobs { writer.raw(job) }
-        writer.endArray()
-        return response(writer.bytes, try link(to: page.next))
+        let jobs = JSONValue.array(page.jobs.map { .raw($0[...]) })
+        return response(jobs.bytes, try link(to: page.next))
     }
 
     /// OPTIONS, by which clients discover versions and limits.
@@ -181,7 +177,8 @@ struct EPCISExchange {
                 hint: "percent-encode the whole eventID")
         }
         return response(
-            try QueryDocument.json(page.matches, nowMs: nowMs), try link(to: page.next?.description)
+            try QueryDocument.json(page.matches, nowMs: Int64(clamping: clock())),
+            try link(to: page.next?.description)
         )
     }
 

@@ -20,24 +20,16 @@ enum EPCISProblem {
             default: "Implementation"
             }
         let detail = error?.message ?? status.reasonPhrase.lowercased()
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("type", "epcisException:\(exception)Exception")
-        writer.member("title", status.reasonPhrase)
-        writer.key("status")
-        writer.integer(status.code)
-        writer.member("detail", detail)
-        // An extension member, which Cairn's own clients read.
-        writer.key("error")
-        writer.beginObject()
-        writer.member("code", error?.code.rawValue ?? "http-\(status.code)")
-        writer.member("message", detail)
-        if let hint = error?.hint { writer.member("hint", hint) }
-        writer.endObject()
-        writer.endObject()
+        let code = error?.code.rawValue ?? "http-\(status.code)"
+        let problem = JSONObject([
+            "type": "epcisException:\(exception)Exception", "title": status.reasonPhrase,
+            "status": status.code, "detail": detail,
+            // An extension member, which Cairn's own clients read.
+            "error": JSONObject(["code": code, "message": detail, "hint": error?.hint]),
+        ])
         var headers = plain.headers
         headers[.contentLength] = nil
         return .bytes(
-            writer.bytes, mediaType: "application/problem+json", status: status, headers: headers)
+            problem.bytes, mediaType: "application/problem+json", status: status, headers: headers)
     }
 }

@@ -1,7 +1,7 @@
 package import FHIR
 
-/// A JSON value of a resource that is being composed.
-package enum FHIRValue: Sendable, Equatable {
+/// A value of a `Draft`: JSON with placeholders, which are resolved when the message is stored.
+package enum FHIRValue: JSONWritable, Equatable {
     case string(String)
     /// A number or a boolean, as JSON has it.
     case literal(String)

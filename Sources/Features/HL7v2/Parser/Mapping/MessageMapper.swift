@@ -1,3 +1,4 @@
+import CivilTime
 import FHIR
 
 /// Decides which resources the segments of a message become. The tables say what is in them.
@@ -97,7 +98,8 @@ struct MessageMapper {
             let startMs = draft.elements["start"]?.text.flatMap(Instant.parse)
         {
             if let minutes = draft.elements["minutesDuration"]?.text.flatMap({ Int64($0) }) {
-                draft.elements["end"] = .string(Instant.format(startMs + minutes * 60_000))
+                draft.elements["end"] = .string(
+                    Instant.format(startMs + Duration.minutes(minutes).signedMs))
             } else if message.event == "S13" {
                 // The stored end belongs to the former start.
                 draft.elements["end"] = .null

@@ -11,11 +11,12 @@ extension HL7v2Feature: EndpointProvider {
             documentation: .one(
                 "A DiagnosticReport with its results as an HL7 v2.5.1 ORU^R01 message.",
                 HL7Importer.mediaType, APISchema.string, problems: [404, 410, 422])
-        ) { handlers, call in
-            try handlers.requireNoQuery(call)
-            let reader = try handlers.reader(call)
-            let report = try await reader.read(type: "DiagnosticReport", id: call.argument(0))
-            let tables = handlers.node.hl7Importer.tables
+        ) { context in
+            try context.requireNoQuery()
+            let reader = try context.reader
+            let report = try await reader.read(
+                type: "DiagnosticReport", id: context.call.argument(0))
+            let tables = context.node.hl7Importer.tables
             return Response.bytes(
                 try await reader.resultMessage(report, tables: tables),
                 mediaType: HL7Importer.mediaType)

@@ -110,9 +110,11 @@ package struct ResultSender: Service {
 
     /// - Returns: `false` for a report that came as a message, and is passed over.
     private func send(_ row: VersionRow) async throws -> Bool {
-        let stored = try? await node.records.open(row)
-        if try stored.map(FHIRValue.init)?.at("meta.source")?.text == Self.importedSource {
-            return false
+        do {
+            let source = try FHIRValue(try await node.records.open(row)).at("meta.source")
+            if source?.text == Self.importedSource { return false }
+        } catch let error as NodeError where [.notFound, .gone].contains(error.code) {
+            // It was erased since, which is logged below.
         }
         let reader = try user.reader(at: node)
         // Connected first, so that attempts during an outage leave no audit events.

@@ -1,7 +1,6 @@
 import AccessAudit
 import AccessPolicy
 import FHIR
-import FHIRAPI
 import HTTPKit
 import HTTPTypes
 import Hummingbird

@@ -15,7 +15,6 @@ extension DICOMwebExchange {
 
     func store() async throws -> Response {
         let responseType = try jsonType()
-        let services = handlers.node.services
         let store = InstanceStore(
             importer: services[DICOMImporter.self], intake: services[IntakeService.self],
             reader: reader)

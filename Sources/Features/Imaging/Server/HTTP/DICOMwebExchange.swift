@@ -7,21 +7,21 @@ import NodeSupport
 import RecordStore
 
 /// One DICOMweb request (PS3.18). Its path arguments are study, series and instance, in this order.
-struct DICOMwebExchange: Sendable {
-    let handlers: Handlers
-    let call: Call
+struct DICOMwebExchange: RouteHandler {
+    let context: RouteContext
     let reader: RecordReader
     private let root: String
 
     static let json = "application/dicom+json"
 
-    init(_ handlers: Handlers, _ call: Call) throws {
-        (self.handlers, self.call, reader) = (handlers, call, try handlers.reader(call))
+    init(context: RouteContext) throws {
+        let call = context.call
+        (self.context, reader) = (context, try context.reader)
         root =
             call.address.said
             ?? ServiceRoot.url(
                 origin: call.origin, fields: call.head.headerFields,
-                port: handlers.configuration.port)
+                port: context.handlers.configuration.port)
         guard call.arguments.prefix(3).allSatisfy({ DICOMFile.isUID($0.utf8) }) else {
             throw NodeError(
                 .badRequest, "the path contains an invalid UID",

@@ -69,19 +69,21 @@ extension Study {
     fileprivate func viewerPath(patient: String) -> String { "/patients/\(patient)/imaging/\(uid)" }
 }
 
-extension Handlers {
+struct ViewerPage: RouteHandler {
+    let context: RouteContext
+
     /// A patient's newest reports, among which those of a study are looked for.
     private static let reportsMax = 1_000
 
-    func viewerPage(_ call: Call) async throws -> Response {
-        let reader = try reader(call)
+    func response() async throws -> Response {
+        let reader = try reader
         let patient = try await reader.read(type: "Patient", id: call.argument(0))
         let study = try await reader.study(uid: call.argument(1))
         _ = try reader.row(ofPatient: patient.row.record, type: Study.type, id: study.row.fhirID)
-        let person = try JSONDocument(parsing: try patient.served()).root
+        let person = try patient.parsed()
         let reports = try await reports(of: study, reader)
         let patientPath = "/patients/\(patient.row.fhirID)"
-        return await page(call, title: study.title, kind: "viewer") { html in
+        return await page(title: study.title, kind: "viewer") { html in
             html.styleSheet("imaging.css")
             html.element("p", [("class", "quiet")]) { html in
                 html.element("a", [("href", patientPath)], person["name"]?.humanName ?? "No name")
@@ -95,7 +97,7 @@ extension Handlers {
                         html.report(report, path: "\(patientPath)#\(row.reference)")
                     }
                     guard reports.isEmpty else { return }
-                    html.element("p", [("class", "quiet")], "This study has no report yet.")
+                    html.paragraph("This study has no report yet.", style: "quiet")
                 }
             }
             html.script("imaging.js")
@@ -111,14 +113,14 @@ extension Handlers {
             return []
         }
         func references(_ resource: JSONView, _ name: String) -> Set<String> {
-            Set(resource.items(name).compactMap { $0["reference"]?.string })
+            Set(resource.references(name).compactMap(\.literal))
         }
         let query = IndexQuery(
             type: "DiagnosticReport", clauses: [.subject(anyOf: [subject])],
             sort: .lastUpdatedDescending, limit: Self.reportsMax)
         var reports: [(VersionRow, JSONView)] = []
         for found in try records.index.rows(query, in: reader.scope) {
-            let report = try JSONDocument(parsing: try await reader.opened(found.row).served()).root
+            let report = try await reader.opened(found.row).parsed()
             guard report["status"]?.string != "entered-in-error",
                 references(report, "imagingStudy").contains(study.row.reference)
                     || !references(report, "basedOn").isDisjoint(

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import ImagingParser
 
 /// Top-level attributes in DICOM JSON.
@@ -66,7 +65,7 @@ struct Attributes: JSONWritable, Sendable {
 
     mutating func set(_ tag: DICOMTag, _ type: ValueRepresentation, _ values: [some JSONWritable]) {
         let attribute = JSONObject(["vr": type.code, "Value": values])
-        byTag[tag] = try? JSONDocument(parsing: attribute.bytes).root
+        byTag[tag] = try? attribute.parsed()
     }
 
     /// With the other's attributes, which win.
@@ -82,13 +81,7 @@ struct Attributes: JSONWritable, Sendable {
         return kept
     }
 
-    var bytes: [UInt8] {
-        var writer = JSONWriter()
-        write(to: &writer)
-        return writer.bytes
-    }
-
-    var isEmptyJSON: Bool { false }
+    var bytes: [UInt8] { jsonValue.bytes }
 
     func write(to writer: inout JSONWriter) {
         writer.beginObject()
@@ -98,12 +91,4 @@ struct Attributes: JSONWritable, Sendable {
         }
         writer.endObject()
     }
-}
-
-extension JSONView {
-    func extensions(_ url: String) -> [JSONView] {
-        items("extension").filter { $0["url"]?.string == url }
-    }
-
-    var integer: Int? { numberText.flatMap { Int($0) } }
 }

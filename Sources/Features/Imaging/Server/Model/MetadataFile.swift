@@ -1,6 +1,5 @@
 import AccessPolicy
 import FHIR
-import FHIRAPI
 import FoundationEssentials
 import ImagingParser
 import NodeSupport
@@ -20,21 +19,17 @@ struct MetadataFile: Sendable {
 
     /// The transaction entry that stores one.
     static func entry(_ instances: [IncomingInstance], fullURL: String) -> JSONObject {
-        var writer = JSONWriter(capacityBytes: instances.reduce(0) { $0 + $1.metadata.bytes.count })
-        writer.beginObject()
+        var file = JSONObject()
         for instance in instances {
-            writer.key(instance.digest)
-            writer.beginObject()
-            writer.key("links")
-            instance.metadata.links.write(to: &writer)
-            writer.key("frames")
-            instance.frames.map { $0.flatMap { [$0.lowerBound, $0.upperBound] } }.write(to: &writer)
-            writer.key("attributes")
-            writer.raw(instance.metadata.bytes)
-            writer.endObject()
+            let frames = instance.frames.map { $0.flatMap { [$0.lowerBound, $0.upperBound] } }
+            let described = JSONObject([
+                "links": JSONValue.keeping(instance.metadata.links),
+                "frames": JSONValue.keeping(frames),
+                "attributes": JSONValue.raw(instance.metadata.bytes[...]),
+            ])
+            file.add(instance.digest, described)
         }
-        writer.endObject()
-        let data = Data(writer.bytes).base64EncodedString()
+        let data = Data(file.bytes).base64EncodedString()
         return .creating(
             "Binary", JSONObject(["contentType": "application/json", "data": data]),
             fullURL: fullURL)

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import ImagingParser
 import NodeSupport
 import RecordStore
@@ -39,7 +38,7 @@ struct Study: Sendable {
                 .compactMap { one in one.json["uid"]?.string.map { ($0, one.json) } }
         }
         row = stored.row
-        json = try JSONDocument(parsing: try stored.served()).root
+        json = try stored.parsed()
         attributes = Attributes(keptIn: json)
         series = ordered(json.items("series")).compactMap { series in
             let instances = ordered(series.json.items("instance")).compactMap { uid, json in
@@ -57,7 +56,7 @@ struct Study: Sendable {
     var uid: String { attributes[.study].flatMap { DICOMFile.isUID($0.utf8) ? $0 : nil } ?? "" }
     var instances: [Instance] { series.flatMap(\.instances) }
     var digests: Set<String> { Set(instances.flatMap(\.files).map(\.digest)) }
-    var patient: String? { json["subject"]?["reference"]?.string }
+    var patient: String? { json.reference("subject")?.literal }
     var isWithdrawn: Bool { json["status"]?.string == "entered-in-error" }
     /// Whether DICOMweb has anything of it.
     var isServed: Bool { !isWithdrawn && !series.isEmpty && !uid.isEmpty }

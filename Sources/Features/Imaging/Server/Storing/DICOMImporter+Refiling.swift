@@ -69,11 +69,11 @@ extension DICOMImporter: Refiler {
             parts += series.extensions(Attributes.url).map { ($0, attributes.asExtension) }
         }
         let replaced = try study.json.replacing(parts)
-        var next = replaced.dropping("identifier", "note", "text")
+        var next = JSONObject(copying: replaced, without: ["identifier", "note", "text"])
         let accession = study.attributes.line(.accessionNumber)
         next.add(
             "identifier", replaced.items("identifier").filter { $0["value"]?.string != accession })
-        var notes = replaced.items("note").map { $0.dropping() }
+        var notes = replaced.items("note").map { JSONObject(copying: $0) }
         if !isWhole,
             !replaced.items("note").contains(where: { $0["text"]?.string == Self.withheldNote })
         {
@@ -110,9 +110,8 @@ extension DICOMImporter: Refiler {
 
     /// A FHIR Patient in DICOM's terms.
     private static func attributes(of patient: JSONView) -> [DICOMTag: String] {
-        let name = patient.items("name").first
-        let given = name?.items("given").compactMap(\.string) ?? []
-        let parts = [(name?["family"] ?? name?["text"])?.string ?? ""] + given.prefix(2)
+        let name = patient.names.first
+        let parts = [name?.family ?? name?.text ?? ""] + (name?.given.prefix(2) ?? [])
         let number = patient.items("identifier").first {
             $0["value"] != nil && $0["system"]?.string != Records.personSystem
         }

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import ImagingParser
 import Intake
 import NodeSupport

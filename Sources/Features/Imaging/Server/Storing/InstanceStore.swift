@@ -32,10 +32,6 @@ struct InstanceStore: Sendable {
     /// How often a batch is planned anew after another write changed the study.
     private static let attemptsMax = 8
 
-    private var request: WriteRequest {
-        WriteRequest(caller: reader.request.caller, reader: reader)
-    }
-
     /// The outcomes, in order.
     func store(_ instances: [IncomingInstance]) async throws -> [Outcome] {
         var outcomes = [Outcome](repeating: .stored, count: instances.count)
@@ -108,28 +104,15 @@ struct InstanceStore: Sendable {
             try update.contents.map { JSONObject.creating("Binary", binary, fullURL: $0) }
             + update.entries(patient: study.patient ?? "")
             + [provenance(of: study, update.contents)]
-        let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries])
         let contents = Dictionary(uniqueKeysWithValues: files.map { ($1, $0.bytes) })
-        _ = try await reader.records.transaction(bundle.bytes, files: contents, request)
+        _ = try await reader.commit(entries, files: contents)
     }
 
     private func provenance(of study: Study, _ files: [String]) -> JSONObject {
-        func entity(_ file: String) -> JSONObject {
-            JSONObject(["role": "source", "what": JSONObject.reference(file, display: Self.source)])
-        }
-        let person = JSONObject([
-            "system": Records.personSystem, "value": "\(request.caller.person)",
-        ])
-        let format = importer.format
-        return .creating(
-            "Provenance",
-            JSONObject([
-                "target": [study.patient, study.row.reference].compactMap { $0 }
-                    .map { JSONObject.reference($0) },
-                "recorded": Instant.format(Int64(clamping: reader.records.clock())),
-                "activity": JSONObject.concept("urn:cairn:import", format.name, format.title),
-                "agent": [JSONObject(["who": JSONObject(["identifier": person])])],
-                "entity": files.map(entity),
-            ]))
+        let members = reader.records.provenance(
+            of: [study.patient, study.row.reference].compactMap { $0 }, importer.format.activity,
+            by: reader.request.caller.person,
+            entities: files.map { .source($0, display: Self.source) })
+        return .creating("Provenance", members)
     }
 }

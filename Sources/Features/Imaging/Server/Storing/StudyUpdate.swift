@@ -39,8 +39,7 @@ struct StudyUpdate {
             return [.updating(row.reference, with: members, etag: row.etag), metadata]
         }
         let condition = "identifier=\(Study.uidSystem)|urn:oid:\(first.study)"
-        let request = JSONObject(["method": "POST", "url": Study.type, "ifNoneExist": condition])
-        return [JSONObject(["resource": members, "request": request]), metadata]
+        return [.entry("POST", Study.type, resource: members, ifNoneExist: condition), metadata]
     }
 
     private func members(patient: String) throws -> JSONObject {
@@ -48,16 +47,16 @@ struct StudyUpdate {
         let series = try Self.merge(old?.items("series") ?? [], added, by: \.instance.series) {
             try self.series($0, $1)
         }
-        var modalities: [any JSONWritable] = old?.items("modality") ?? []
+        var modalities = old?.items("modality").map(\.jsonValue) ?? []
         var codes = Set(old?.items("modality").compactMap { $0["code"]?.string } ?? [])
         for code in added.map({ Self.modality($0.instance) }) where codes.insert(code).inserted {
-            modalities.append(JSONObject.coding(Self.modalities, code))
+            modalities.append(JSONObject.coding(Self.modalities, code).jsonValue)
         }
         let accession = attributes.line(.accessionNumber).map { number in
             let type = JSONObject.concept("http://terminology.hl7.org/CodeSystem/v2-0203", "ACSN")
             return JSONObject(["type": type, "value": number])
         }
-        let uid = JSONObject(["system": Study.uidSystem, "value": "urn:oid:\(first.study)"])
+        let uid = JSONObject.identifier(Study.uidSystem, "urn:oid:\(first.study)")
         let count = series.reduce(0) { $0 + ($1["numberOfInstances"]?.integer ?? 0) }
         return Self.element(
             old,
@@ -68,7 +67,7 @@ struct StudyUpdate {
             ],
             setting: [
                 "extension": Self.extensions(old, attributes.keeping(Attributes.ofStudy)),
-                "status": "available", "modality": JSONList(modalities),
+                "status": "available", "modality": modalities,
                 "numberOfSeries": series.count, "numberOfInstances": count, "series": series,
             ])
     }
@@ -80,14 +79,14 @@ struct StudyUpdate {
         let instances = try Self.merge(old?.items("instance") ?? [], new, by: \.instance.uid) {
             old, new in
             let instance = new[0].instance
-            let files: [any JSONWritable] = new.map(\.file.asExtension)
+            let kept = old?.items("extension").map(\.jsonValue) ?? []
             return Self.element(
                 old,
                 defaults: [
                     "uid": instance.uid, "number": instance.number.flatMap { $0 < 0 ? nil : $0 },
                     "sopClass": JSONObject.coding(
                         "urn:ietf:rfc:3986", "urn:oid:\(instance.sopClass)"),
-                ], setting: ["extension": JSONList((old?.items("extension") ?? []) + files)])
+                ], setting: ["extension": kept + new.map(\.file.asExtension.jsonValue)])
         }
         let number = first.attributes[.seriesNumber].flatMap { Int32($0) }.map(Int.init)
         return Self.element(
@@ -116,7 +115,7 @@ struct StudyUpdate {
         var groups = Dictionary(grouping: new, by: uid)
         func made(_ old: JSONView?, _ uid: String?) throws -> JSONView? {
             try groups.removeValue(forKey: uid ?? "").map {
-                try JSONDocument(parsing: make(old, $0).bytes).root
+                try make(old, $0).parsed()
             }
         }
         return try old.map { try made($0, $0["uid"]?.string) ?? $0 }
@@ -124,10 +123,10 @@ struct StudyUpdate {
     }
 
     /// The first instance's attributes stand for all.
-    private static func extensions(_ old: JSONView?, _ attributes: Attributes) -> JSONList {
-        let kept: [any JSONWritable] = old?.items("extension") ?? []
+    private static func extensions(_ old: JSONView?, _ attributes: Attributes) -> [JSONValue] {
+        let kept = old?.items("extension").map(\.jsonValue) ?? []
         let hasAttributes = old?.extensions(Attributes.url).isEmpty == false
-        return JSONList(hasAttributes ? kept : kept + [attributes.asExtension])
+        return hasAttributes ? kept : kept + [attributes.asExtension.jsonValue]
     }
 
     private static func element(
@@ -136,28 +135,7 @@ struct StudyUpdate {
     ) -> JSONObject {
         var element = JSONObject([:])
         for (name, value) in defaults where old?[name] == nil { element.add(name, value) }
-        for (key, value) in old?.members.map({ $0 }) ?? [] {
-            guard let name = key.string, !setting.contains(where: { $0.key == name }) else {
-                continue
-            }
-            element.add(name, value)
-        }
-        element.add(contentsOf: JSONObject(setting))
+        element.add(contentsOf: old?.setting(setting) ?? JSONObject(setting))
         return element
-    }
-}
-
-/// An array of kept and new elements.
-private struct JSONList: JSONWritable {
-    let elements: [any JSONWritable]
-
-    init(_ elements: [any JSONWritable]) { self.elements = elements }
-
-    var isEmptyJSON: Bool { elements.isEmpty }
-
-    func write(to writer: inout JSONWriter) {
-        writer.beginArray()
-        for element in elements { element.write(to: &writer) }
-        writer.endArray()
     }
 }

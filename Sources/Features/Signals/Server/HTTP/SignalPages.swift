@@ -82,20 +82,20 @@ extension RecordingDocument {
     }
 }
 
-extension Handlers {
-    func signalViewer(_ call: Call) async throws -> Response {
-        let reader = try reader(call)
+extension SignalHandler {
+    func signalViewer() async throws -> Response {
+        let reader = try reader
         let patient = try await reader.read(type: "Patient", id: call.argument(0))
         let row = try reader.row(
             ofPatient: patient.row.record, type: RecordingDocument.type, id: call.argument(1))
         guard let document = try RecordingDocument(try await reader.opened(row)) else {
             throw NodeError(.notFound, "this document names no file of this node")
         }
-        let person = try JSONDocument(parsing: try patient.served()).root
+        let person = try patient.parsed()
         let maySave =
-            try call.requireCaller().roles.contains(where: Permissions.treating.contains)
+            try caller.roles.contains(where: Permissions.treating.contains)
             && document.stored.sidecar.origin == nil
-        return await page(call, title: document.title, kind: "signal") { html in
+        return await page(title: document.title, kind: "signal") { html in
             html.styleSheet("signals.css")
             html.element("p", [("class", "quiet")]) { html in
                 let path = "/patients/\(patient.row.fhirID)"

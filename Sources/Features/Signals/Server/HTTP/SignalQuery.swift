@@ -17,16 +17,14 @@ struct SignalQuery {
     /// A page of EEG, or a strip of ECG.
     static let windowSeconds = 10.0
 
-    init(_ call: Call, allowing allowed: Set<String>) throws {
-        let parameters = FHIRParameters(try call.parameters())
-        try parameters.requireOnly(allowed)
+    init(_ parameters: FHIRParameters) throws {
         func seconds(_ name: String, from least: Double) throws -> Double? {
             guard let text = parameters.value(name) else { return nil }
             guard let value = Double(text), (least...EDFLimits.secondsMax).contains(value) else {
                 throw NodeError(
                     .badRequest,
-                    "\(name) must be a number of seconds from \(Number(least).text) to "
-                        + Number(EDFLimits.secondsMax).text)
+                    "\(name) must be a number of seconds from \(least.text) to "
+                        + EDFLimits.secondsMax.text)
             }
             return value
         }
@@ -50,8 +48,8 @@ struct SignalQuery {
         guard start < end else {
             throw NodeError(
                 .unprocessable,
-                "start is \(Number(start).text), but the recording ends at second "
-                    + Number(seconds: end).text)
+                "start is \(start.text), but the recording ends at second "
+                    + end.toMicrosecond.text)
         }
         return start..<min(start + (duration ?? usual), end)
     }

@@ -89,10 +89,10 @@ extension PackRequest {
     }
 }
 
-extension Handlers {
+extension PackPages {
     /// GET and POST /packs/{action}
-    func packForm(_ call: Call) async throws -> Response {
-        let (service, caller) = (node.supplyChain, try call.requireCaller())
+    func packForm() async throws -> Response {
+        let (service, caller) = (node.supplyChain, try caller)
         guard let action = PackAction(rawValue: call.argument(0)) else {
             throw NodeError(.notFound, "there is no such page")
         }
@@ -110,7 +110,7 @@ extension Handlers {
         let form = Form(
             action.title, action: action.path, fields: fields, button: action.title,
             cancel: "/packs/stock")
-        return try await answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             let outcome: PackOutcome
             do {
                 outcome = try await service.perform(
@@ -120,7 +120,7 @@ extension Handlers {
             {
                 throw FormError(nil, ConsolePage.sentence(error.message))
             }
-            return await page(call, title: action.title) { $0.outcome(outcome, of: action) }
+            return await page(title: action.title) { $0.outcome(outcome, of: action) }
         }
     }
 }

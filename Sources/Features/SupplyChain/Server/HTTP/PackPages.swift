@@ -10,10 +10,12 @@ import LedgerCore
 import NodeSupport
 import SupplyChainContract
 
-extension Handlers {
+struct PackPages: RouteHandler {
+    let context: RouteContext
+
     /// GET /packs
-    func verifyPackPage(_ call: Call) async throws -> Response {
-        let caller = try call.requireCaller()
+    func verifyPackPage() async throws -> Response {
+        let caller = try caller
         var (answer, problem) = (Verification?.none, String?.none)
         if let code = try call.packCode() {
             do { answer = try await node.supplyChain.verify(code) } catch let error as NodeError
@@ -22,7 +24,7 @@ extension Handlers {
                 problem = error.message
             }
         }
-        return await page(call, title: "Verify a pack") { html in
+        return await page(title: "Verify a pack") { html in
             html.styleSheet("packs.css")
             html.element("form", [("class", "scan"), ("method", "get"), ("action", "/packs")]) {
                 html in
@@ -47,16 +49,15 @@ extension Handlers {
     }
 
     /// GET /packs/journey
-    func packJourneyPage(_ call: Call) async throws -> Response {
-        guard let code = try call.packCode() else { return try await verifyPackPage(call) }
+    func packJourneyPage() async throws -> Response {
+        guard let code = try call.packCode() else { return try await verifyPackPage() }
         let journey = try await node.supplyChain.journey(code)
-        return await page(call, title: journey.product?.name ?? "Pack journey") { html in
+        return await page(title: journey.product?.name ?? "Pack journey") { html in
             html.styleSheet("packs.css")
             html.verification(journey.pack)
             for name in journey.unreachable {
-                html.element(
-                    "p", [("class", "alert")],
-                    "\(name) cannot be reached, so its events are missing.")
+                html.paragraph(
+                    "\(name) cannot be reached, so its events are missing.", style: "alert")
             }
             html.section("Temperature", id: "temperature") { html in
                 html.temperaturePlot(journey.temperatures, of: journey.product)
@@ -82,16 +83,11 @@ extension HTML {
             html.element("p", ConsolePage.sentence(advice))
         }
         let holder = pack.holder.map { $0 + (pack.shippedTo.map { ", in transit to \($0)" } ?? "") }
-        let facts = [
-            ("Product", pack.product), ("GTIN", pack.gtin), ("Serial number", pack.serial),
-            ("Lot", pack.lot), ("Expiry", pack.expiry.map(FHIRTime.words)), ("Holder", holder),
-        ]
-        element("dl", [("class", "facts pack-facts")]) { html in
-            for case (let name, let value?) in facts {
-                html.element("dt", name)
-                html.element("dd", value)
-            }
-        }
+        facts(
+            [
+                ("Product", pack.product), ("GTIN", pack.gtin), ("Serial number", pack.serial),
+                ("Lot", pack.lot), ("Expiry", pack.expiry.map(FHIRTime.words)), ("Holder", holder),
+            ], style: "facts pack-facts")
     }
 
     fileprivate mutating func actions(on pack: Verification, for caller: Caller) {

@@ -1,3 +1,4 @@
+import CivilTime
 package import ConsoleAssets
 package import ConsoleKit
 import FHIR
@@ -48,16 +49,16 @@ extension SupplyChainFeature: PageContributor {
     }
 
     /// How long a recall stays on the home page of a member that has none of its packs left.
-    private static let recallShownMs = 30 * ExpiryDate.dayMs
+    private static let recallShownMs = Duration.days(30).ms
 }
 
-extension Handlers {
+extension PackPages {
     /// GET /packs/stock
-    func packStockPage(_ call: Call) async throws -> Response {
-        let caller = try call.requireCaller()
+    func packStockPage() async throws -> Response {
+        let caller = try caller
         let lots = try await node.supplyChain.stock()
         let shipments = try node.supplyChain.shipments()
-        return await page(call, title: "Stock") { html in
+        return await page(title: "Stock") { html in
             html.styleSheet("packs.css")
             html.packActions(for: caller)
             let recalled = lots.filter { $0.status == .recalled }
@@ -116,8 +117,7 @@ extension HTML {
     fileprivate mutating func shipments(_ shipments: [ShipmentLine]) {
         section("Shipments", id: "shipments") { html in
             guard !shipments.isEmpty else {
-                return html.element(
-                    "p", [("class", "quiet")], "Nothing is on its way to or from you.")
+                return html.paragraph("Nothing is on its way to or from you.", style: "quiet")
             }
             html.element("ul", [("class", "shipments")]) { html in
                 for shipment in shipments { html.element("li") { $0.shipment(shipment) } }

@@ -12,82 +12,75 @@ extension SupplyChainFeature: EndpointProvider {
 
     package static let endpoints: [Endpoint] = actions + reads + pages
 
+    /// `PackRequest.packsMax` Digital Links.
+    private static let bodyBytesMax = 4 << 20
+
     private static let actions = PackAction.allCases.map { action in
         Endpoint(
-            .post, "/api/v1/packs/\(action.rawValue)",
+            PackRoutes.perform(action),
             name: "packs" + action.rawValue.prefix(1).uppercased() + action.rawValue.dropFirst(),
-            permission: .roles(action.roles), documentation: .packAction(action)
-        ) { handlers, call in
-            try .packs(
-                await handlers.node.supplyChain.perform(
-                    action, try await call.packRequest(), by: call.requireCaller(),
-                    key: call.header(.idempotencyKey)))
+            permission: .roles(action.roles), documentation: action.documentation
+        ) { context in
+            let request = try await context.call.json(
+                PackRequest.self, limitBytes: bodyBytesMax, ignoring: .unknownFields
+            ) { $0 }
+            return try .json(
+                encoding: try await context.node.supplyChain.perform(
+                    action, request, by: context.caller, key: context.call.header(.idempotencyKey)))
         }
     }
 
     private static let reads: [Endpoint] = [
-        Endpoint(
-            .post, "/api/v1/packs/verify", name: "verifyPack", permission: .roles(verifiers),
-            documentation: .verifyPack
-        ) { handlers, call in
-            guard let code = try await call.packRequest().code else {
-                throw NodeError(.badRequest, "code is required")
-            }
-            return try .packs(await handlers.node.supplyChain.verify(code))
-        },
-        Endpoint(
-            .get, "/api/v1/packs/journey", name: "packJourney", permission: .roles(staff),
-            documentation: .packJourney
-        ) { try .packs(await $0.node.supplyChain.journey($1.packCode() ?? "")) },
-        Endpoint(
-            .get, "/api/v1/packs/stock", name: "packStock", permission: .roles(staff),
-            documentation: .packStock
-        ) { handlers, _ in try .packs(["lots": await handlers.node.supplyChain.stock()]) },
-        Endpoint(
-            .get, "/api/v1/packs/shipments", name: "packShipments", permission: .roles(staff),
-            documentation: .packShipments
-        ) { handlers, _ in try .packs(["shipments": handlers.node.supplyChain.shipments()]) },
+        .json(
+            PackRoutes.verify, name: "verifyPack", permission: .roles(verifiers),
+            summary: "Verify a pack by its GS1 DataMatrix string or Digital Link.",
+            bodyBytesMax: bodyBytesMax, ignoring: [.unknownParameters, .unknownFields]
+        ) { try await $0.node.supplyChain.verify($1.code) },
+        .json(
+            PackRoutes.journey, name: "packJourney", permission: .roles(staff),
+            summary: "A pack's events and temperatures at all its holders.",
+            query: [
+                .init(
+                    name: "code", summary: "The pack's code.", schema: APISchema.string,
+                    isRequired: true)
+            ],
+            problems: [404, 503], ignoring: .unknownParameters
+        ) { try await $0.node.supplyChain.journey($0.call.packCode() ?? "") },
+        .json(
+            PackRoutes.stock, name: "packStock", permission: .roles(staff),
+            summary: "This member's packs by lot.", problems: [503], ignoring: .unknownParameters
+        ) { PackRoutes.Stock(lots: try await $0.node.supplyChain.stock()) },
+        .json(
+            PackRoutes.shipments, name: "packShipments", permission: .roles(staff),
+            summary: "Shipments in transit from and to this member.", ignoring: .unknownParameters
+        ) { PackRoutes.Shipments(shipments: try $0.node.supplyChain.shipments()) },
     ]
 
     private static let pages: [Endpoint] =
         [
-            Endpoint(
-                .get, "/packs", name: "verifyPackPage", permission: .roles(verifiers),
-                traits: .page,
-                documentation: .page("Verify a pack by its code.")
-            ) { try await $0.verifyPackPage($1) },
-            Endpoint(
-                .get, "/packs/journey", name: "packJourneyPage", permission: .roles(staff),
-                traits: .page, documentation: .page("A pack's journey and its temperatures.")
-            ) { try await $0.packJourneyPage($1) },
-            Endpoint(
-                .get, "/packs/stock", name: "packStockPage", permission: .roles(staff),
-                traits: .page,
-                documentation: .page("Stock by lot, with what expires soon and what was wasted.")
-            ) { try await $0.packStockPage($1) },
+            .page(
+                "/packs", name: "verifyPackPage", permission: .roles(verifiers), traits: [],
+                summary: "Verify a pack by its code.", problems: [404]
+            ) { try await PackPages($0).verifyPackPage() },
+            .page(
+                "/packs/journey", name: "packJourneyPage", permission: .roles(staff), traits: [],
+                summary: "A pack's journey and its temperatures.", problems: [404]
+            ) { try await PackPages($0).packJourneyPage() },
+            .page(
+                "/packs/stock", name: "packStockPage", permission: .roles(staff), traits: [],
+                summary: "Stock by lot, with what expires soon and what was wasted.",
+                problems: [404]
+            ) { try await PackPages($0).packStockPage() },
         ]
         + Endpoint.form(
             "/packs/{action}", name: "packForm", permission: .roles(staff), traits: [],
             summary: "Register, commission, pack, ship, receive, dispense, destroy or recall."
-        ) { try await $0.packForm($1) }
+        ) { try await PackPages($0).packForm() }
 }
 
 extension Call {
-    /// `PackRequest.packsMax` Digital Links.
-    private static let packBodyBytesMax = 4 << 20
-
-    fileprivate func packRequest() async throws -> PackRequest {
-        try await body.collect(limitBytes: Call.packBodyBytesMax) { try PackJSON.decode($0) }
-    }
-
     /// The query parameter `code`.
     func packCode() throws -> String? {
         try parameters().first { $0.name == "code" && !$0.value.isEmpty }?.value
-    }
-}
-
-extension Response {
-    fileprivate static func packs(_ value: some Encodable) throws -> Response {
-        .json(try PackJSON.encode(value), isFHIR: false)
     }
 }

@@ -1,0 +1,45 @@
+import AccessPolicy
+import Contracts
+import FHIR
+package import FeatureKit
+import HTTPKit
+import Intake
+import NodeSupport
+import PatientIdentity
+import RecordStore
+
+/// Opens the intake service, and gives it the routes, pages and commands for imports and their
+/// queue.
+package enum IntakeQueueFeature: NodeFeature, StoreOwner {
+    package static let stores = [QueueRemainders.declaration]
+
+    package static func open(_ context: NodeContext) throws {
+        let intake = IntakeService(
+            context.access, authors: Permissions.authors, purpose: PurposeOfUse.usual,
+            matcher: IdentityMatcher())
+        context.services.add(intake)
+        let worker = ImportWorker(intake, context)
+        context.services.add(worker)
+        context.services.add(try QueueRemainders(worker, context))
+    }
+}
+
+extension CairnNode {
+    var intake: IntakeService { services[IntakeService.self] }
+}
+
+private struct IdentityMatcher: PatientMatcher {
+    func patient(describedBy described: JSONView, mayCorrect: Bool, as reader: RecordReader) throws
+        -> FoundRecord?
+    {
+        switch try reader.identify(described, mayCorrect: mayCorrect) {
+        case .known(let found): found
+        case .unknown: nil
+        case .unclear(let reason): throw Unmappable(reason)
+        }
+    }
+
+    func mayDescribe(_ described: JSONView, _ patient: JSONView) -> Bool {
+        described.mayDescribe(patient)
+    }
+}

@@ -1,0 +1,84 @@
+import AccessPolicy
+package import ConsoleKit
+import FHIR
+import FeatureKit
+package import HTTPKit
+import Hummingbird
+package import Identity
+import Intake
+import LedgerCore
+import NodeSupport
+
+extension IntakeQueueFeature: PageContributor {
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        caller.holds(.registrationClerk) ? [PageLink("Intake", "/intake")] : []
+    }
+
+    /// Staff are told on their home page while anything waits.
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    {
+        guard case .home = slot, let caller = call.caller,
+            caller.member == handlers.node.identity.member,
+            caller.roles.contains(where: Permissions.authors.contains)
+        else { return nil }
+        let limit = IntakeHandler.itemsUsual
+        let count = try handlers.node.intake.waiting(
+            for: handlers.reader(call).forQueue, atMost: limit
+        )
+        .count
+        guard count > 0 else { return nil }
+        let title =
+            count == 1
+            ? "1 import needs review"
+            : "\(count)\(count == limit ? " or more" : "") imports need review"
+        let item = WorkItem(title, path: "/intake", detail: "Not yet in a patient's record")
+        return { $0.section("Intake queue", id: "intake") { $0.worklist([item], empty: "") } }
+    }
+}
+
+extension IntakeHandler {
+    func queuePage() async throws -> Response {
+        let (waiting, more) = try await waiting(atMost: Self.itemsUsual)
+        let items = waiting.map {
+            WorkItem(
+                "\($0.title), \($0.origin)", path: "/intake/\($0.id)", detail: $0.reason,
+                badge: FHIRTime.day($0.receivedMs))
+        }
+        return await page(title: "Intake queue") { html in
+            html.paragraph(
+                "Messages, images and rows that are not yet in a patient's record, oldest first.",
+                style: "lead")
+            html.worklist(
+                items,
+                empty: "Nothing waits. An import that cannot be matched or mapped appears here.")
+            if more {
+                html.paragraph("More appear once these are resolved.", style: "quiet")
+            }
+        }
+    }
+
+    func discardPage() async throws -> Response {
+        let reader = try reader.forQueue
+        let item = try await QueueItem.read(call.argument(0), reader)
+        let form = Form(
+            "Discard this import", action: "/intake/\(item.id)/discard",
+            fields: [Field("reason", "Reason", isRequired: true)], button: "Discard",
+            cancel: "/intake/\(item.id)"
+        ) {
+            $0.paragraph(
+                "\(item.title), \(item.origin). It leaves the queue, and stays on record with "
+                    + "your reason.", style: "lead")
+            let erasure =
+                item.patient == nil
+                ? "Unless it matches a patient, it stays until a privacy officer erases "
+                    + "\(item.reference)."
+                : "It is erased with its patient's records."
+            $0.element("p", erasure)
+        }
+        return try await answer(form: form) { values in
+            _ = try await node.intake.discard(item.id, because: values["reason"] ?? "", as: reader)
+            return .saved(next: "/intake")
+        }
+    }
+}

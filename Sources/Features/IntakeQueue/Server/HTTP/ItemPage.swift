@@ -1,0 +1,130 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import HTTPKit
+import Hummingbird
+import Intake
+import NodeSupport
+import PatientIdentity
+import RecordStore
+
+/// `/intake/{id}`: why an import waits, and the form to correct and replay it.
+extension IntakeHandler {
+    /// Values of the choice of patient. No FHIR id has an asterisk.
+    private static let (matchAgain, registerNew) = ("*match", "*new")
+
+    func itemPage() async throws -> Response {
+        let reader = try reader.forQueue
+        let item = try await QueueItem.read(call.argument(0), reader)
+        if let patient = item.patient, item.state == .stored {
+            return await page(title: item.title) { html in
+                html.paragraph("\(item.origin) is stored.", style: "lead")
+                html.element("p") { html in
+                    html.linkButton("Next import", "/intake", isPrimary: true)
+                    html.text(" ")
+                    html.linkButton("Open the patient", "/patients/\(patient)")
+                }
+            }
+        }
+        let input = try await node.intake.input(of: item, reader)
+        let importer = node.intake.importer(named: item.format)
+        let text = importer?.format.isText == true ? EditableText(input.bytes) : nil
+        let described = try await importer?.readable(input).map {
+            try JSONDocument(parsing: $0.patient).root
+        }
+        let form = Form(
+            item.title, action: "/intake/\(item.id)",
+            fields: try await replayFields(described, text, reader), button: "Replay",
+            cancel: "/intake", introduction: introduction(item, described))
+        return try await answer(form: form) { values in
+            var correction = try await correction(values, reader)
+            if let text, let typed = values["text"], !text.equals(typed) {
+                correction.content = text.bytes(of: typed)
+                guard correction.content != nil else {
+                    throw FormError("text", "Use only characters of Latin-1, as the original does.")
+                }
+            }
+            let outcome: ImportOutcome
+            do {
+                outcome = try await node.intake.replay(item.id, correction, as: reader)
+            } catch let error as NodeError where error.isAboutContent {
+                throw FormError(nil, error.sentence)
+            }
+            if let queued = outcome.queued { throw FormError(nil, queued.reason) }
+            return .saved(next: "/intake/\(item.id)")
+        }
+    }
+
+    private func introduction(_ item: QueueItem, _ described: JSONView?) -> PageSection {
+        let patient = described.map(words(about:))
+        return { html in
+            let state = item.state == .discarded ? "Discarded: " : ""
+            html.element("p", [("class", "lead")], state + item.reason)
+            if let patient { html.element("p", "Sent for: \(patient)") }
+            html.element("p", [("class", "quiet")]) { html in
+                html.text("\(item.origin), received ")
+                html.time(ms: item.receivedMs)
+                html.text(" · ")
+                html.element("a", [("href", "/api/v1/intake/\(item.id)/content")], "Download")
+                guard item.state == .waiting else { return }
+                html.text(" · ")
+                html.element("a", [("href", "/intake/\(item.id)/discard")], "Discard")
+            }
+        }
+    }
+
+    /// Name, birth date and identifiers in one line.
+    private func words(about patient: JSONView) -> String {
+        let born = patient["birthDate"]?.string.map { "born \(FHIRTime.words($0))" }
+        let numbers = FindPage.shownIdentifiers(patient).prefix(2).map { $0["value"]?.string }
+        return ([patient["name"]?.humanName ?? "No name", born] + numbers).compactMap { $0 }
+            .joined(separator: ", ")
+    }
+
+    private func replayFields(_ described: JSONView?, _ text: EditableText?, _ reader: RecordReader)
+        async throws -> [Field]
+    {
+        var options: [Field.Option] = [(Self.matchAgain, "Match again")]
+        if let described {
+            for match in try await reader.likelyDuplicates(of: described) where !match.isCopy {
+                let patient = try match.stored.parsed()
+                options.append((match.row.fhirID, words(about: patient)))
+            }
+        }
+        options.append((Self.registerNew, "Register as a new patient"))
+        var fields = [
+            Field("patient", "Patient", .radio(options), initial: Self.matchAgain),
+            Field("other", "Patient number", hint: "For a patient who is not listed above."),
+        ]
+        guard let text else { return fields }
+        fields.append(
+            Field(
+                "text", "Content", .lines, hint: "The original is kept beside your correction.",
+                initial: text.text))
+        return fields
+    }
+
+    private func correction(_ values: FormValues, _ reader: RecordReader) async throws -> Correction
+    {
+        let choice = values["patient"] ?? Self.matchAgain
+        guard let words = values["other"] else {
+            return Correction(
+                patient: choice.hasPrefix("*") ? nil : choice,
+                createsPatient: choice == Self.registerNew)
+        }
+        guard choice == Self.matchAgain else {
+            throw FormError("other", "Choose a patient above or enter one here, not both.")
+        }
+        // Only a whole number counts: a part of a name may find somebody whom nobody meant.
+        let found = try await handlers.found(words, reader).versions.filter { stored in
+            try stored.parsed().identifiers
+                .contains { $0.value?.lowercased() == words.lowercased() }
+        }
+        guard found.count == 1 else {
+            throw FormError(
+                "other", "\(found.isEmpty ? "No" : "More than one") patient has this number.")
+        }
+        return Correction(patient: found[0].row.fhirID)
+    }
+}

@@ -1,0 +1,79 @@
+import AccessPolicy
+import FHIR
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import Intake
+import LedgerCore
+import NIOCore
+import NodeSupport
+import RecordStore
+import Vault
+
+/// `/api/v1/intake`.
+struct IntakeHandler: RouteHandler {
+    let context: RouteContext
+
+    static let itemsUsual = 100
+    /// Each is a record to open.
+    static let itemsMax = 1_000
+
+    func queue() async throws -> QueueList {
+        guard let count = Int(try parameters.value("count") ?? "\(Self.itemsUsual)"),
+            (1...Self.itemsMax).contains(count)
+        else { throw NodeError(.badRequest, "count must be from 1 to \(Self.itemsMax)") }
+        let (items, more) = try await waiting(atMost: count)
+        return QueueList(items: items.map(QueueEntry.init), more: more)
+    }
+
+    func waiting(atMost count: Int) async throws -> (items: [QueueItem], more: Bool) {
+        let reader = try reader.forQueue
+        let found = try node.intake.waiting(for: reader, atMost: count + 1)
+        return (try await node.intake.open(found.prefix(count), reader), found.count > count)
+    }
+
+    /// The one that the path names.
+    func item() async throws -> QueueItem {
+        try await QueueItem.read(call.argument(0), try reader.forQueue)
+    }
+
+    func content() async throws -> Response {
+        try requireNoQuery()
+        let reader = try reader.forQueue
+        let content = try await QueueItem.read(call.argument(0), reader).content
+        let body: ResponseBody
+        if content.sizeBytes > IntakeService.fileBytesMax {
+            let file = try await reader.file(id: content.id)
+            body = Response.stream(
+                try reader.stream(file, range: 0..<file.sizeBytes), lengthBytes: file.sizeBytes)
+        } else {
+            body = ResponseBody(byteBuffer: ByteBuffer(bytes: try await content.read(reader)))
+        }
+        return Response.file(mediaType: Response.octets, status: .ok, headers: [:], body: body)
+    }
+
+    func replay(_ request: ReplayRequest) async throws -> ImportResult {
+        try ContentNegotiation.requireJSONBody(call)
+        let content = request.content.flatMap(Base64.decode)
+        guard request.content == nil || content?.isEmpty == false else {
+            throw NodeError(.unprocessable, "content must be base64, and not empty")
+        }
+        let correction = Correction(
+            patient: request.patient, createsPatient: request.newPatient == true, content: content)
+        return ImportResult(
+            .success(
+                try await node.intake.replay(call.argument(0), correction, as: try reader.forQueue))
+        )
+    }
+
+    func discard(_ request: DiscardRequest) async throws -> QueueEntry {
+        try ContentNegotiation.requireJSONBody(call)
+        guard let reason = request.reason.flatMap(Self.plain) else {
+            throw NodeError(.unprocessable, "give a reason of one line, up to 500 bytes")
+        }
+        return QueueEntry(
+            try await node.intake.discard(
+                call.argument(0), because: reason, patient: request.patient, as: try reader.forQueue
+            ))
+    }
+}

@@ -1,0 +1,258 @@
+import AccessAudit
+import AccessPolicy
+import FHIR
+import Identity
+import LedgerCore
+package import NodeSupport
+import RecordStore
+
+/// One input on its way into the records, or into the queue.
+struct Filing {
+    let input: ImportInput
+    let importer: any Importer
+    let reader: RecordReader
+    let intake: IntakeService
+    var item: ImportItem?
+    /// The queue item that is replayed, or that the same input left earlier.
+    var waiting: QueueItem?
+    /// Whether staff decided that the patient is new.
+    var createsPatient = false
+    /// Whether nothing is written.
+    var isDryRun = false
+    /// The input as a stored file, once it is one.
+    var file: Original?
+    /// The FHIR id of the registered patient whom the input is about, once that is certain.
+    private var owner: String?
+
+    /// How often entries are made anew after another write came first.
+    private static let attemptsMax = 8
+
+    var records: Records { reader.records }
+    var author: Identifier { reader.request.caller.person }
+
+    init(
+        _ input: ImportInput, _ importer: any Importer, _ reader: RecordReader,
+        _ intake: IntakeService
+    ) {
+        (self.input, self.importer, self.reader, self.intake) = (
+            input, importer, reader.forQueue, intake
+        )
+    }
+
+    mutating func run() async throws -> ImportOutcome {
+        let chosen = try input.patient.map(reader.chosenPatient)
+        var problem = ""
+        do {
+            if item == nil { item = try await importer.read(input) }
+        } catch let error as Unmappable { problem = error.reason }
+        let key =
+            input.large?.key
+            ?? Self.key(of: item?.key.map { Array($0.utf8) } ?? input.bytes, importer.format)
+        let turn = await intake.turns.take(["input \(key)"] + (item?.locks ?? []))
+        defer { turn.end() }
+        let isReplay = waiting != nil
+        if !isReplay {
+            waiting = try await QueueItem.find(key, reader)
+            if waiting?.state == .stored, let earlier = try waiting?.provenance.flatMap(stored) {
+                return try duplicate(of: earlier, chosen)
+            }
+            // A resend must not undo what staff have corrected, nor change an item that is hidden.
+            if let waiting, waiting.state == .waiting,
+                try waiting.corrected != nil || waiting.isHidden(from: reader)
+            {
+                return ImportOutcome(status: .queued, queued: (waiting.id, waiting.reason))
+            }
+            file = waiting?.original
+        }
+        guard let item else {
+            // It may hold data of others, which the chosen patient must not read or erase.
+            if importer.format.hasOnePatient { owner = chosen?.row.fhirID }
+            return try await queue(key, because: problem)
+        }
+        do {
+            var outcome = try await store(item, key, chosen, isConfirmed: isReplay)
+            outcome.warnings = item.warnings
+            return outcome
+        } catch let error as Unmappable {
+            return try await queue(key, because: error.reason)
+        } catch let error as NodeError where error.isAboutContent {
+            return try await queue(key, because: error.sentence)
+        } catch let error as Misfiled { throw error.refusal }
+    }
+
+    /// What names an input's Provenance and its queue item.
+    static func key(of content: [UInt8], _ format: ImportFormat) -> String {
+        name(Array("\(format.name) ".utf8) + content)
+    }
+
+    /// 128 bits of a hash, as a part of a FHIR id.
+    static func name(_ bytes: [UInt8]) -> String { String("\(Digest.sha256(bytes))".prefix(32)) }
+
+    private mutating func store(
+        _ item: ImportItem, _ key: String, _ chosen: FoundRecord?, isConfirmed: Bool
+    ) async throws -> ImportOutcome {
+        let provenance = "import-\(key)"
+        if let earlier = try stored(provenance) {
+            let outcome: ImportOutcome
+            do { outcome = try duplicate(of: earlier, chosen) } catch let error as NodeError {
+                throw Misfiled(refusal: error)
+            }
+            guard !isDryRun, let patient = try patient(of: earlier) else { return outcome }
+            owner = patient.row.fhirID
+            try await item.finish?(patient.row.fhirID, reader)
+            if var waiting, waiting.state != .stored {
+                waiting.complete(patient: patient.row.fhirID, provenance: provenance)
+                _ = try await reader.commit([waiting.entry])
+            }
+            return outcome
+        }
+        let described = try JSONDocument(parsing: item.patient).root
+        var known = try find(described, item, chosen, isConfirmed: isConfirmed)
+        var creation: KeyedMutex.Turn?
+        defer { creation?.end() }
+        if known == nil {
+            creation = await intake.turns.take(Self.locks(of: described))
+            known = try find(described, item, chosen, isConfirmed: isConfirmed)
+        }
+        if let known, !isConfirmed || chosen == nil {
+            try await requireFit(described, item, known, isChosen: chosen != nil)
+        }
+        owner = known?.row.fhirID
+        var random = SystemRandomNumberGenerator()
+        let id = known?.row.fhirID ?? "\(Identifier(using: &random))"
+        var outcome = try await write(item, described, as: id, provenance: provenance)
+        if try known.map(reader.knows) ?? !isDryRun { outcome.patient = id }
+        owner = id
+        if !isDryRun { try await item.finish?(id, reader) }
+        return outcome
+    }
+
+    private mutating func write(
+        _ item: ImportItem, _ described: JSONView, as id: String, provenance: String
+    ) async throws -> ImportOutcome {
+        let original = file ?? Original(input, importer.format, by: author)
+        var attempt = 1
+        while true {
+            let context = ImportContext(
+                patient: "Patient/\(id)",
+                existing: try records.index.current(type: "Patient", fhirID: id),
+                original: original.reference, reader: reader)
+            do {
+                var transaction = try ImportTransaction(try await item.entries(context))
+                if context.existing == nil { transaction.create(described, id: id) }
+                if !original.isSeparate { transaction.add(original.entry) }
+                try transaction.addProvenance(provenance, of: self, original, context)
+                if var waiting {
+                    waiting.complete(patient: id, provenance: provenance)
+                    waiting.corrected = original == waiting.original ? nil : original
+                    transaction.add(waiting.entry)
+                }
+                var outcome = ImportOutcome(status: .stored)
+                outcome.createdPatient = context.existing == nil
+                if isDryRun { try transaction.validate() }
+                guard !isDryRun else { return outcome }
+                let files = original.isSeparate && file == nil ? 1 : 0
+                if original.isSeparate { try await keep(original) }
+                let written = try await reader.commit(
+                    transaction.entries, files: [original.reference: input.bytes])
+                outcome.provenance = "Provenance/\(provenance)"
+                outcome.entries = Array(written.prefix(transaction.importedCount))
+                outcome.created = written.count { $0.effect == .created } + files
+                outcome.updated = written.count { [.updated, .deleted].contains($0.effect) }
+                return outcome
+            } catch let error as NodeError
+                where [.conflict, .preconditionFailed].contains(error.code)
+                && attempt < Self.attemptsMax
+            {
+                attempt += 1
+            }
+        }
+    }
+
+    /// Stores the input as a file, unless an earlier attempt did.
+    private mutating func keep(_ original: Original) async throws {
+        guard file == nil else { return }
+        try await original.upload(input, records, reader.writeRequest)
+        file = original
+    }
+
+    private mutating func queue(_ key: String, because reason: String) async throws -> ImportOutcome
+    {
+        guard importer.format.mayWait else { throw NodeError(.unprocessable, reason) }
+        var outcome = ImportOutcome(status: .queued)
+        outcome.queued = (waiting?.id ?? key, reason)
+        guard !isDryRun else { return outcome }
+        let original =
+            file ?? Original(input, importer.format, by: author, waits: true)
+        if input.large != nil { try await keep(original) }
+        var next =
+            waiting
+            ?? QueueItem(
+                id: key, input, format: importer.format.name, original: original,
+                receivedMs: Int64(clamping: records.clock()))
+        next.title = [importer.format.title, item?.title].compactMap { $0 }.joined(separator: ": ")
+        next.corrected = original == next.original ? nil : original
+        next.wait(because: reason, patient: owner)
+        next.options = input.options
+        // A step after the commit may have failed, and that commit completed the item.
+        next.version = try QueueItem.version(of: next.id, records)
+        // Together, so that an interruption leaves no file that is nobody's.
+        let entries =
+            try (original.isStored(in: records) ? [] : [original.entry])
+            + (next == waiting ? [] : [next.entry])
+        if !entries.isEmpty {
+            _ = try await reader.commit(entries, files: [original.fullURL: input.bytes])
+        }
+        return outcome
+    }
+
+    private func stored(_ provenance: String) throws -> FoundRecord? {
+        try records.index.found(type: "Provenance", fhirID: provenance).flatMap {
+            $0.row.deleted ? nil : $0
+        }
+    }
+
+    private func patient(of provenance: FoundRecord) throws -> FoundRecord? {
+        try provenance.data.subject.flatMap {
+            try records.index.records(ofSubject: $0, type: "Patient").first { !$0.deleted }
+        }.flatMap { try records.index.found(record: $0.record) }
+    }
+
+    private func duplicate(of earlier: FoundRecord, _ chosen: FoundRecord?) throws -> ImportOutcome
+    {
+        if let chosen, chosen.data.subject != earlier.data.subject {
+            throw NodeError(
+                .conflict, "this was already imported for another patient",
+                hint: "correct those records, or merge the two patients")
+        }
+        var outcome = ImportOutcome(status: .duplicate)
+        guard try reader.knows(earlier) else { return outcome }
+        outcome.patient = try patient(of: earlier)?.row.fhirID
+        outcome.provenance = earlier.row.reference
+        return outcome
+    }
+}
+
+/// A refusal that must reach the caller, and not put the input into the queue.
+private struct Misfiled: Error {
+    let refusal: NodeError
+}
+
+extension NodeError {
+    /// More than staff correct in one go.
+    private static let issuesShownMax = 3
+
+    /// Whether an input's content causes this refusal. The others are the sender's to retry.
+    package var isAboutContent: Bool {
+        [.badRequest, .unprocessable, .tooLarge, .notFound, .gone, .conflict, .preconditionFailed]
+            .contains(code)
+    }
+
+    /// The message with what validation found.
+    package var sentence: String {
+        let found = issues.filter(\.isError).prefix(Self.issuesShownMax).map(\.diagnostics)
+            .filter { $0 != message }
+        let text = found.isEmpty ? message : "\(message): \(found.joined(separator: "; "))"
+        return text.prefix(1).uppercased() + text.dropFirst() + (text.hasSuffix(".") ? "" : ".")
+    }
+}

@@ -1,0 +1,57 @@
+package import AccessPolicy
+package import NodeSupport
+
+/// What became of one part of a file.
+package typealias ImportedPart = (place: String?, result: Result<ImportOutcome, NodeError>)
+
+extension IntakeService {
+    /// Parts of an unordered file that are under way at once, so that they share blocks.
+    private static let partsAtOnce = 32
+
+    /// Imports every part of a file. A malformed part fails alone.
+    ///
+    /// - Throws: `NodeError` if the file as a whole is malformed, or the node cannot write now.
+    package func take(
+        file: ImportInput, _ importer: any Importer, as reader: RecordReader, isDryRun: Bool
+    )
+        async throws -> [ImportedPart]
+    {
+        let parts = try parts(of: file, importer)
+        var results = [Result<ImportOutcome, NodeError>?](repeating: nil, count: parts.count)
+        let width = importer.format.isOrdered ? 1 : Self.partsAtOnce
+        try await withThrowingTaskGroup(of: (Int, Result<ImportOutcome, NodeError>).self) { group in
+            for (index, part) in parts.enumerated() {
+                if index >= width, let (done, result) = try await group.next() {
+                    results[done] = result
+                }
+                group.addTask {
+                    var filing = Filing(part, importer, reader, self)
+                    filing.isDryRun = isDryRun
+                    do {
+                        return (index, .success(try await filing.run()))
+                    } catch let error as NodeError
+                        where parts.count > 1 && error.isAboutContent
+                    {
+                        return (index, .failure(error))
+                    }
+                }
+            }
+            for try await (done, result) in group { results[done] = result }
+        }
+        return zip(parts, results).compactMap { part, result in result.map { (part.place, $0) } }
+    }
+
+    private func parts(of file: ImportInput, _ importer: any Importer) throws -> [ImportInput] {
+        let parts: [ImportInput]
+        do { parts = try importer.parts(of: file) } catch let error as Unmappable {
+            throw NodeError(.unprocessable, error.reason)
+        }
+        guard !parts.isEmpty else { throw NodeError(.unprocessable, "the file has no records") }
+        guard parts.count <= Self.partsMax else {
+            throw NodeError(
+                .tooLarge, "the file has \(parts.count) records; the limit is \(Self.partsMax)",
+                hint: "split the file")
+        }
+        return parts
+    }
+}

@@ -1,0 +1,153 @@
+import AccessAudit
+package import AccessPolicy
+package import FHIR
+import NodeSupport
+package import RecordStore
+import SearchIndex
+
+/// What staff change before an input is read again.
+package struct Correction: Sendable {
+    /// The FHIR id of the patient.
+    var patient: String?
+    var createsPatient: Bool
+    package var content: [UInt8]?
+
+    package init(patient: String? = nil, createsPatient: Bool = false, content: [UInt8]? = nil) {
+        (self.patient, self.createsPatient, self.content) = (patient, createsPatient, content)
+    }
+}
+
+/// The queue.
+extension IntakeService {
+    /// Those of the waiting items that the caller may see, the oldest first. Not audited.
+    package func waiting(for reader: RecordReader, atMost limit: Int) throws -> [FoundRecord] {
+        let status = TokenMatch.anySystem(code: QueueItem.State.waiting.rawValue)
+        let clauses: [IndexClause] = [
+            QueueItem.isItem, .token(parameter: "status", anyOf: [status]), CopyMark.absent,
+        ]
+        return try reader.records.index.rows(
+            IndexQuery(type: "Task", clauses: clauses, limit: limit), in: reader.scope)
+    }
+
+    /// Audits and opens items.
+    package func open(_ found: some Sequence<FoundRecord>, _ reader: RecordReader) async throws
+        -> [QueueItem]
+    {
+        var items: [QueueItem] = []
+        try await reader.scan(Array(found)) { stored in
+            if let item = try QueueItem(stored) { items.append(item) }
+            return true
+        }
+        return items
+    }
+
+    /// What a replay reads, audited.
+    package func input(of item: QueueItem, _ reader: RecordReader) async throws -> ImportInput {
+        var input = ImportInput([], source: item.source, place: item.place, options: item.options)
+        guard item.content.sizeBytes > Self.fileBytesMax,
+            importer(named: item.format)?.format.readsRanges == true
+        else {
+            input.bytes = try await item.content.read(reader)
+            return input
+        }
+        let file = try await reader.file(id: item.content.id)
+        // No correction is this large, so it is the input whose key became the item's id.
+        input.large = LargeFile(sizeBytes: file.sizeBytes, key: item.id) {
+            try await reader.bytes(of: file, in: $0)
+        }
+        return input
+    }
+
+    /// Imports an item again. If it still cannot be stored, it keeps the corrected content.
+    package func replay(_ id: String, _ correction: Correction, as reader: RecordReader)
+        async throws
+        -> ImportOutcome
+    {
+        guard correction.patient == nil || !correction.createsPatient else {
+            throw NodeError(.unprocessable, "choose a patient or register a new one, not both")
+        }
+        let turn = await turns.take(["item \(id)"])
+        defer { turn.end() }
+        let item = try await QueueItem.read(id, reader)
+        guard item.state != .stored else { throw Self.isStored }
+        guard let importer = importer(named: item.format) else {
+            throw NodeError(.unprocessable, "this node has no importer for the item's format")
+        }
+        var input = try await input(of: item, reader)
+        let changed = correction.content.flatMap { $0 == input.bytes ? nil : $0 }
+        if let changed { (input.bytes, input.large) = (changed, nil) }
+        input.patient = correction.patient
+        var filing = Filing(input, importer, reader, self)
+        (filing.waiting, filing.createsPatient) = (item, correction.createsPatient)
+        if changed == nil { filing.file = item.content }
+        return try await filing.run()
+    }
+
+    /// Takes an item out of the queue. It stays on record with the reason, and can be replayed.
+    ///
+    /// - Parameter patient: with whom it is to be erased, in place of matching.
+    package func discard(
+        _ id: String, because reason: String, patient: String? = nil, as reader: RecordReader
+    ) async throws -> QueueItem {
+        let turn = await turns.take(["item \(id)"])
+        defer { turn.end() }
+        var item = try await QueueItem.read(id, reader)
+        guard item.state != .stored else { throw Self.isStored }
+        guard item.state == .waiting || patient != nil else { return item }
+        var owner = try patient.map(reader.chosenPatient)
+        if owner == nil, item.patient == nil { owner = try await match(item, reader) }
+        item.discard(because: reason, patient: owner?.row.fhirID ?? item.patient)
+        _ = try await reader.commit([item.entry])
+        // The answer names no Patient who is hidden from the caller.
+        if let owner, try !reader.knows(owner) { item.discard(because: reason, patient: nil) }
+        return item
+    }
+
+    /// The Patient whom an item is plainly about.
+    private func match(_ item: QueueItem, _ reader: RecordReader) async throws -> FoundRecord? {
+        guard !item.isContested, let importer = importer(named: item.format),
+            let read = try await importer.readable(try await input(of: item, reader))
+        else { return nil }
+        return try await patient(in: read, importer, reader)
+    }
+
+    /// The same of what an importer has read.
+    func patient(in read: ImportItem, _ importer: any Importer, _ reader: RecordReader)
+        async throws -> FoundRecord?
+    {
+        let described = try JSONDocument(parsing: read.patient).root
+        do {
+            guard
+                let found = try matcher.patient(
+                    describedBy: described, mayCorrect: false, as: reader)
+            else { return nil }
+            try await Filing(ImportInput([], source: ""), importer, reader, self)
+                .requireFit(described, read, found, isChosen: false)
+            return found
+        } catch is Unmappable { return nil }
+    }
+
+    private static let isStored = NodeError(.conflict, "this item was already stored")
+}
+
+extension RecordReader {
+    /// The same reader, for the items of the queue.
+    package var forQueue: RecordReader {
+        var reader = self
+        reader.isForQueue = true
+        return reader
+    }
+
+    var writeRequest: WriteRequest { WriteRequest(caller: request.caller, reader: self) }
+
+    /// Writes the entries of a transaction as the caller.
+    package func commit(_ entries: [JSONObject], files: [String: [UInt8]] = [:]) async throws
+        -> [WriteOutcome]
+    {
+        let bundle = JSONObject.transaction(entries)
+        let outcome = try await records.transaction(bundle.bytes, files: files, writeRequest)
+        return outcome.entries.compactMap {
+            if case .written(let outcome) = $0 { outcome } else { nil }
+        }
+    }
+}
