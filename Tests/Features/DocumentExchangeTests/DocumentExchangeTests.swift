@@ -47,6 +47,23 @@ import Threads
         }
     }
 
+    @Test func aMalformedPatientQueryMatchesNobody() async throws {
+        try await TestNetwork.with(["Hospital"]) { network in
+            let doctor = try await network[0].enrol(.practitioner)
+            _ = try await network[0].put("Patient", "ada")
+            let bundle = """
+                {"resourceType":"Bundle","type":"transaction","entry":[{"resource":{
+                "resourceType":"List","status":"current","mode":"working",
+                "identifier":[{"use":"usual","value":"urn:oid:2.999.3.1"}],
+                "code":{"coding":[{"code":"submissionset"}]},
+                "subject":{"reference":"Patient?identifier=%zz"}},
+                "request":{"method":"POST","url":"List"}}]}
+                """
+            let reply = try await doctor.post("/fhir/mhd", json: bundle)
+            #expect(reply.status == 422 && reply.shows("XDSUnknownPatientId"), "\(reply.text)")
+        }
+    }
+
     /// The token of a backend service whose scopes cover documents and nothing else.
     private static func application(of person: TestPerson) async throws -> String {
         let (member, key) = (person.member, P384.Signing.PrivateKey())
