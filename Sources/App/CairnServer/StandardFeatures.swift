@@ -21,7 +21,7 @@ import HL7v2
 import Imaging
 import Inbox
 import Insurance
-import Intake
+import IntakeQueue
 import KeyEscrow
 package import LedgerRuntime
 import MemberCalls
@@ -84,7 +84,7 @@ package enum StandardFeatures {
         PeerSupportFeature.self,
         GenomesFeature.self,
         PublicHealthFeature.self,
-        IntakeFeature.self,
+        IntakeQueueFeature.self,
         SpreadsheetsFeature.self,
         HL7v2Feature.self,
         ImagingFeature.self,
