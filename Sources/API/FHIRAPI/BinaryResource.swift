@@ -1,5 +1,4 @@
 import FHIR
-import FoundationEssentials
 import HTTPKit
 import Hummingbird
 import LedgerCore
@@ -57,17 +56,8 @@ package enum BinaryResource {
 
     /// The data and media type of a Binary that was sent as JSON.
     package static func content(_ json: [UInt8]) throws -> (bytes: [UInt8], mediaType: String) {
-        guard let root = try? JSONDocument(parsing: json).root else {
-            throw NodeError(.damaged, "the stored Binary is not valid JSON")
-        }
-        let type = root["contentType"]?.string ?? ""
-        let text = root["data"].map { Data($0.utf8) } ?? Data()
-        guard let data = Data(base64Encoded: text, options: .ignoreUnknownCharacters) else {
-            throw NodeError(
-                .notAcceptable, "the Binary's data is not valid base64",
-                hint: "send Accept: application/fhir+json")
-        }
-        return ([UInt8](data), isPlain(type) ? type : Response.octets)
+        let (bytes, type) = try BinaryJSON.content(json)
+        return (bytes, isPlain(type) ? type : Response.octets)
     }
 
     /// Whether a stored media type can stand in a header.
