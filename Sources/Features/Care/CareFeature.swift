@@ -13,11 +13,11 @@ package enum CareFeature: EndpointProvider {
         Endpoint.form(
             "/care/register", name: "registerPatient", permission: .roles(CareRoles.reception),
             summary: "Registers a patient."
-        ) { try await CareContext($0, $1).register() },
+        ) { try await CareHandler($0).register() },
         Endpoint.form(
             "/care/requests/{id}", name: "careRequest", permission: .roles(CareRoles.doctors),
             summary: "A referral or request for an opinion, with its answers."
-        ) { try await CareContext($0, $1).requestPage() }, others,
+        ) { try await CareHandler($0).requestPage() }, others,
     ].flatMap { $0 }
 
     private static let others = [
@@ -25,17 +25,15 @@ package enum CareFeature: EndpointProvider {
             "/care/requests/{id}/close", name: "closeCareRequest",
             permission: .roles(CareRoles.doctors),
             summary: "Closes a referral or request for an opinion."
-        ) { try await CareContext($0, $1).closeRequest() },
-        Endpoint(
-            .get, "/care/requests", name: "careRequests", permission: .roles(CareRoles.doctors),
-            traits: [.page, .onRecords],
-            documentation: .page("The caller's referrals and requests for an opinion.")
-        ) { try await CareContext($0, $1).requestsPage() },
-        Endpoint(
-            .get, "/care/schedule", name: "careSchedule",
-            permission: .roles(CareRoles.reception), traits: [.page, .onRecords],
-            documentation: .page("A day's appointments, and the open visits.")
-        ) { try await CareContext($0, $1).schedulePage() },
+        ) { try await CareHandler($0).closeRequest() },
+        Endpoint.page(
+            "/care/requests", name: "careRequests", permission: .roles(CareRoles.doctors),
+            summary: "The caller's referrals and requests for an opinion.", problems: [404]
+        ) { try await CareHandler($0).requestsPage() },
+        Endpoint.page(
+            "/care/schedule", name: "careSchedule", permission: .roles(CareRoles.reception),
+            summary: "A day's appointments, and the open visits.", problems: [404]
+        ) { try await CareHandler($0).schedulePage() },
     ]
 }
 
@@ -70,15 +68,16 @@ extension CareFeature: PageContributor {
     ) async throws -> PageSection? {
         guard let caller = call.caller else { return nil }
         let isStaff = !CareRoles.reception.isDisjoint(with: caller.roles)
+        func handler() throws -> CareHandler { try CareHandler(RouteContext(handlers, call)) }
         switch slot {
         case .home:
-            return isStaff ? try await CareContext(handlers, call).home() : nil
+            return isStaff ? try await handler().home() : nil
         case .patientActions(let patient):
-            return isStaff ? try await CareContext(handlers, call).actions(.init(patient)) : nil
+            return isStaff ? try await handler().actions(.init(patient)) : nil
         case .patient(let patient):
-            return try await CareContext(handlers, call).plannedCare(.init(patient))
+            return try await handler().plannedCare(.init(patient))
         case .record(let stored, _):
-            return try CareContext(handlers, call).panel(.init(stored))
+            return try handler().panel(.init(stored))
         }
     }
 }

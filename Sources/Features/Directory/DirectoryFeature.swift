@@ -10,7 +10,7 @@ package enum DirectoryFeature: NodeFeature {
         let identity = context.identity
         let times = EntryTimes(
             context.configuration.directory.entryTimes, AccessSeal(identity), clock: context.clock)
-        context.services.add(Listings(context.records, identity, times))
+        context.services.add(try Listings(context.records, identity, times))
     }
 }
 

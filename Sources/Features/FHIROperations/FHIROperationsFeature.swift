@@ -12,23 +12,24 @@ package enum FHIROperationsFeature: EndpointProvider {
         Endpoint.fhirOperation(
             "/fhir/Patient/{id}/$summary", name: "patientSummary",
             summary: "An International Patient Summary."
-        ) { try await $0.patientSummary($1, $2) },
+        ) { try await OperationHandler(RouteContext($0, $1)).patientSummary($2) },
         Endpoint.fhirOperation(
             "/fhir/Observation/$lastn", name: "lastObservations",
             summary: "A subject's most recent observations of each code."
-        ) { try await $0.lastObservations($1, $2) },
+        ) { try await OperationHandler(RouteContext($0, $1)).lastObservations($2) },
         [
-            validation(.post, "/fhir/{type}/$validate", name: "validate"),
-            validation(.get, "/fhir/{type}/{id}/$validate", name: "validateInstance"),
-            validation(.post, "/fhir/{type}/{id}/$validate", name: "validateInstanceByPost"),
-        ],
+            (HTTPRequest.Method.post, "/fhir/{type}/$validate", "validate"),
+            (.get, "/fhir/{type}/{id}/$validate", "validateInstance"),
+            (.post, "/fhir/{type}/{id}/$validate", "validateInstanceByPost"),
+        ].map { method, pattern, name in
+            Endpoint.fhirOperation(
+                method, pattern, name: name, summary: "Validates a resource against base R4."
+            ) { try await OperationHandler(RouteContext($0, $1)).validate(body: $2) }
+        },
     ].flatMap { $0 }
+}
 
-    private static func validation(
-        _ method: HTTPRequest.Method, _ pattern: String, name: String
-    ) -> Endpoint {
-        Endpoint.fhirOperation(
-            method, pattern, name: name, summary: "Validates a resource against base R4."
-        ) { try await $0.validate($1, body: $2) }
-    }
+/// Answers one call of an operation.
+struct OperationHandler: RouteHandler {
+    let context: RouteContext
 }

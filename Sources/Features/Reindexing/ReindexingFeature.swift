@@ -21,12 +21,10 @@ extension ReindexingFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = [
         Endpoint(
             .get, "/fhir/$reindex", name: "reindexStatus", permission: Permissions.operations,
-            documentation: APIOperation(
-                summary: "The progress of reindexing, and the state of custom search parameters.",
-                answers: [(200, [("application/fhir+json", APISchema.named("Resource"))])],
-                problems: [406], form: .outcome)
-        ) { handlers, _ in
-            Response.json(try handlers.node.reindexStatus.parameters.bytes, isFHIR: true)
-        }
+            documentation: .one(
+                "The progress of reindexing, and the state of custom search parameters.",
+                "application/fhir+json", APISchema.named("Resource"), problems: [406],
+                form: .outcome)
+        ) { Response.json(try $0.node.reindexStatus.parameters.bytes, isFHIR: true) }
     ]
 }

@@ -2,6 +2,7 @@ package import AccessPolicy
 import ChainStore
 import Contracts
 package import FeatureKit
+import KeyValue
 package import LedgerCore
 package import LedgerRuntime
 package import NodeSupport
@@ -69,9 +70,12 @@ package final class LedgerEventCache: Sendable {
                 // What did not decode was left out when the block was made, and is left out here.
                 guard let submission = try? Submission(bytes: bytes) else { continue }
                 for transaction in submission.transactions {
-                    // A command that does not decode was refused.
-                    for what in (try? read(transaction, at: height)) ?? [] {
-                        found.append(One(what: what, transaction: transaction.id, atMs: atMs))
+                    do {
+                        found += try read(transaction, at: height).map {
+                            One(what: $0, transaction: transaction.id, atMs: atMs)
+                        }
+                    } catch let error where !(error is KeyValueError || error is LedgerStoreError) {
+                        // A command that does not decode was refused, or only proposed.
                     }
                 }
             }

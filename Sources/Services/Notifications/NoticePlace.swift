@@ -1,5 +1,6 @@
 import AccessAudit
 package import AccessPolicy
+import CivilTime
 package import FeatureKit
 package import LedgerCore
 import RecordStore
@@ -34,8 +35,8 @@ package struct NoticePlace: Hashable, Sendable, CustomStringConvertible {
     /// The same up to the last full hour: what patients see later is looked for among many
     /// receipts.
     package var byHour: NoticePlace {
-        let hourMs: UInt64 = 3_600_000
-        return NoticePlace(height: height, receipts: receipts, seenMs: seenMs - seenMs % hourMs)
+        NoticePlace(
+            height: height, receipts: receipts, seenMs: seenMs - seenMs % Duration.hours(1).ms)
     }
 }
 
@@ -51,13 +52,13 @@ package struct PatientNotification: Sendable {
 
 extension AccessControl {
     /// Between two looks at what time alone brings.
-    package static let minuteMs: UInt64 = 60_000
+    private static let lookMs = Duration.minutes(1).ms
 
     /// Up to where everything can be told at this moment.
     package func newestPlace() throws -> NoticePlace {
         let now = clock()
         return NoticePlace(
             height: try records.index.appliedHeight ?? 0, receipts: log.count,
-            seenMs: now - now % AccessControl.minuteMs)
+            seenMs: now - now % AccessControl.lookMs)
     }
 }

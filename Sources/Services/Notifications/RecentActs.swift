@@ -1,4 +1,5 @@
 package import AccessPolicy
+import CivilTime
 package import Contracts
 package import FeatureKit
 package import LedgerCore
@@ -20,11 +21,10 @@ package final class RecentActs: BlockObserver {
     private unowned let services: FeatureServices
     private let sources = Mutex<[any NoticeSource]>([])
     /// By days since 1970. One may be there twice.
-    private let days = Mutex<[UInt64: Set<Act>]>([:])
+    private let days = Mutex<[Int: Set<Act>]>([:])
 
-    private static let dayMs: UInt64 = 86_400_000
     /// Of what is open: an inbox has it however old it is.
-    private static let openDay = UInt64.max / dayMs
+    private static let openDay = CivilDate.dayNumber(ms: UInt64.max)
 
     package init(_ ledger: LedgerState, _ services: FeatureServices) {
         self.ledger = ledger
@@ -61,7 +61,7 @@ package final class RecentActs: BlockObserver {
         let act = Act(source: position, id: id)
         days.withLock { days in
             days[RecentActs.openDay]?.remove(act)
-            days[lastMs / RecentActs.dayMs, default: []].insert(act)
+            days[CivilDate.dayNumber(ms: lastMs), default: []].insert(act)
         }
     }
 
@@ -69,7 +69,7 @@ package final class RecentActs: BlockObserver {
     package func all(sinceMs: UInt64) -> [(source: any NoticeSource, id: Digest)] {
         let sources = sources.withLock { $0 }
         return days.withLock { days in
-            days.filter { $0.key >= sinceMs / RecentActs.dayMs }.values
+            days.filter { $0.key >= CivilDate.dayNumber(ms: sinceMs) }.values
                 .reduce(into: Set<Act>()) { $0.formUnion($1) }
         }.map { (sources[$0.source], $0.id) }
     }

@@ -4,6 +4,7 @@ import FHIR
 import FeatureKit
 import Identity
 import LedgerCore
+import NodeSupport
 package import RecordStore
 import Vault
 
@@ -35,19 +36,20 @@ extension AccessControl {
         let person = request.caller.person
         guard before.type == "Patient", request.caller.holds(.patient),
             try records.patients(ofPerson: person).isEmpty,
-            await wasOwn(before, of: person)
+            try await wasOwn(before, of: person)
         else { return nil }
         // They are no patient here by now, and hear of it all the same.
         return PatientNotification(notice: notice, subject: nil)
     }
 
     /// Whether a version of a Patient names a person; one that does not open holds up nobody.
-    private func wasOwn(_ version: VersionRow, of person: Identifier) async -> Bool {
-        guard let stored = try? await records.open(version), let bytes = try? stored.served(),
-            let patient = try? JSONDocument(parsing: bytes).root
-        else { return false }
-        return patient["identifier"]?.elements.contains {
-            $0["system"]?.string == Records.personSystem && $0["value"]?.string == "\(person)"
-        } ?? false
+    private func wasOwn(_ version: VersionRow, of person: Identifier) async throws -> Bool {
+        do {
+            return try await records.open(version).parsed().identifiers.contains {
+                $0.person == person
+            }
+        } catch is NodeError {
+            return false
+        }
     }
 }

@@ -22,7 +22,7 @@ struct PrescriptionContentTests {
         var disclosure = OrderDisclosure.make(content, secret: secret)
         #expect(!String(decoding: Wire.encode(disclosure), as: UTF8.self).contains("Otitis"))
         #expect(
-            try OrderDisclosure.open(disclosure, signed: signed).quantity?["value"]?.numberText
+            try OrderDisclosure.open(disclosure, signed: signed).quantity?.digits
                 == "30")
         let place = try #require(disclosure.pieces.firstIndex { $0.element.contains("30") })
         disclosure.pieces[place].element.replace("30", with: "90")

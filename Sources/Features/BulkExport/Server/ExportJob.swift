@@ -137,7 +137,7 @@ final class ExportJob: Sendable {
         FileSystem.removeTree(folder)
     }
 
-    /// Whether any of these records may be in its files.
+    /// Whether any of these records may be in its files; true if a file's list is unreadable.
     func mayHold(_ records: Set<Identifier>) -> Bool {
         let (files, isPending) = state.withLock {
             ($0.files, !$0.pending.isDisjoint(with: records))
@@ -168,7 +168,7 @@ final class ExportJob: Sendable {
     /// - Returns: the chunk's number.
     func store(_ bytes: [UInt8]) throws -> Int {
         // An export must not take the space that writes of records need.
-        guard (try? access.records.committer.space.checkForOthers()) != nil else {
+        do { try access.records.committer.space.checkForOthers() } catch {
             throw NodeError(.storageFull, "the node's disk has too little free space")
         }
         let number = state.withLock { state in
@@ -184,15 +184,14 @@ final class ExportJob: Sendable {
     /// Reads and decrypts a chunk. Blocking.
     func chunk(_ number: Int) throws -> [UInt8] {
         let cipher = try cipher()
-        guard
-            let encrypted = try? FileSystem.read(
-                "\(folder)/\(number)", limitBytes: 2 * ExportLimits.chunkBytes),
-            let bytes = try? cipher.open(encrypted, number: UInt64(number))
-        else {
+        do {
+            let path = "\(folder)/\(number)"
+            let encrypted = try FileSystem.read(path, limitBytes: 2 * ExportLimits.chunkBytes)
+            return try cipher.open(encrypted, number: UInt64(number))
+        } catch {
             throw NodeError(
                 .damaged, "a file of this export is missing or damaged", hint: "start a new export")
         }
-        return bytes
     }
 
     private func cipher() throws -> AccessSeal {

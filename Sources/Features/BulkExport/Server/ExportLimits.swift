@@ -1,3 +1,5 @@
+import CivilTime
+
 /// The bounds of bulk exports.
 enum ExportLimits {
     /// Jobs that run at once. Each takes a thread and one of the index's five readers.
@@ -9,7 +11,7 @@ enum ExportLimits {
     /// Jobs kept for one person, which bounds their disk space. The oldest finished one gives way.
     static let keptPerPersonMax = 16
     /// How long a finished job is kept: a nightly export can be fetched the next day.
-    static let lifetimeMs: UInt64 = 24 * 3_600_000
+    static let lifetimeMs = Duration.days(1).ms
     /// How often expired jobs are removed.
     static let sweepInterval = Duration.seconds(1)
     /// The wait before a job reads. A write gets its `lastUpdated` before it is indexed, and those

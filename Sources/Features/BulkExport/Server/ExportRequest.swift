@@ -105,13 +105,10 @@ struct ExportRequest: Sendable {
         }
         var members = Set<String>()
         var skipped = 0
-        for member in group["member"].map({ Array($0.elements) }) ?? [] {
-            let start = member["period"]?["start"]?.string.flatMap(FHIRTime.range)?.lowMs
-            let end = member["period"]?["end"]?.string.flatMap(FHIRTime.range)?.highMs
-            guard member["inactive"]?.bool != true, start ?? .min <= nowMs, nowMs <= end ?? .max
+        for member in group.items("member") {
+            guard member["inactive"]?.bool != true, member.period("period")?.contains(nowMs) ?? true
             else { continue }
-            let reference = member["entity"]?["reference"]?.string ?? ""
-            if case .relative("Patient", let id, _) = ReferenceTarget(reference) {
+            if let id = member.reference("entity")?.id(ofType: "Patient") {
                 members.insert(id)
             } else {
                 skipped += 1

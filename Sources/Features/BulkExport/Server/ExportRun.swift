@@ -127,8 +127,7 @@ struct ExportRun {
     }
 
     private static func deletion(of row: VersionRow) -> [UInt8] {
-        let entry = #"{"request":{"method":"DELETE","url":"\#(row.reference)"}}"#
-        return Array(#"{"resourceType":"Bundle","type":"transaction","entry":[\#(entry)]}"#.utf8)
+        JSONObject.transaction([.entry("DELETE", row.reference)]).bytes
     }
 
     /// Decides on a page with the requester's current rights. It is audited as a listing, because

@@ -1,6 +1,6 @@
+import CivilTime
 import ConsoleKit
 import FHIR
-import FHIRAPI
 
 /// Code and identifier systems.
 enum Systems {
@@ -30,20 +30,10 @@ extension JSONObject {
         concept(Systems.hl7(system), code)
     }
 
-    static func identifier(_ system: String, _ value: String) -> JSONObject {
-        JSONObject(["system": system, "value": value])
-    }
-
     /// The `fullUrl` by which entries of one transaction refer to each other. It is not random, so
     /// that a repeated submission is the same request.
     static func entryURL(_ number: Int) -> String {
         "urn:uuid:00000000-0000-4000-8000-\(100_000_000_000 + number)"
-    }
-
-    func adding(_ members: KeyValuePairs<String, (any JSONWritable)?>) -> JSONObject {
-        var object = self
-        object.add(contentsOf: JSONObject(members))
-        return object
     }
 }
 
@@ -56,10 +46,8 @@ struct LocalTime {
     let ms: Int64
     private let offsetMinutes: Int
 
-    static let minuteMs: Int64 = 60_000
-    static let dayMs: Int64 = 86_400_000
     /// How far a workstation's clock may be from the node's.
-    static let toleranceMs = 15 * minuteMs
+    static let toleranceMs = Duration.minutes(15).signedMs
 
     init(ms: Int64, offsetMinutes: Int = 0) { (self.ms, self.offsetMinutes) = (ms, offsetMinutes) }
 
@@ -68,14 +56,16 @@ struct LocalTime {
         self.init(ms: span.lowMs, offsetMinutes: Int(span.offsetMinutes))
     }
 
+    /// A time before or after this one, in the same zone.
+    func adding(_ duration: Duration) -> LocalTime { at(ms + duration.signedMs) }
+
     /// Another moment in the same zone.
     func at(_ ms: Int64) -> LocalTime { LocalTime(ms: ms, offsetMinutes: offsetMinutes) }
 
     var day: String { String(text.prefix("2000-01-01".count)) }
 
     var text: String {
-        let clock = Instant.format(ms + Int64(offsetMinutes) * Self.minuteMs).dropLast(
-            ".000Z".count)
+        let clock = Instant.format(adding(.minutes(offsetMinutes)).ms).dropLast(".000Z".count)
         let parts = [abs(offsetMinutes) / 60, abs(offsetMinutes) % 60]
         return clock + (offsetMinutes < 0 ? "-" : "+")
             + parts.map { $0 < 10 ? "0\($0)" : "\($0)" }.joined(separator: ":")
@@ -91,14 +81,14 @@ struct LocalTime {
     }
 }
 
-extension CareContext {
+extension CareHandler {
     var now: String { LocalTime(ms: nowMs).text }
 
     /// The value of a date or dateTime field that must not lie in the future.
     func past(_ name: String, _ values: FormValues) throws -> String? {
         guard let text = values[name], let time = LocalTime(text) else { return nil }
         // A day begins up to 14 hours before it does in UTC.
-        let slackMs = text.contains("T") ? LocalTime.toleranceMs : 14 * 60 * LocalTime.minuteMs
+        let slackMs = text.contains("T") ? LocalTime.toleranceMs : Duration.hours(14).signedMs
         guard time.ms <= nowMs + slackMs else {
             throw FormError(name, "This must not be in the future.")
         }

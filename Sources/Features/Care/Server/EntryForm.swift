@@ -33,27 +33,26 @@ struct EntryForm: Sendable {
     var endpoints: [Endpoint] {
         Endpoint.form(
             path("{id}"), name: "\(name)Form", permission: .roles(roles), summary: "\(title)."
-        ) { try await answer(CareContext($0, $1)) }
+        ) { try await answer(CareHandler($0)) }
     }
 
-    private func answer(_ context: CareContext) async throws -> Response {
-        let (handlers, call) = (context.handlers, context.call)
-        try FHIRParameters(try call.parameters()).requireOnly(
-            name == "visit" ? ["appointment"] : [])
-        let chart = try await Chart(context, patient: try call.resourceID(0))
+    private func answer(_ handler: CareHandler) async throws -> Response {
+        let call = handler.call
+        try handler.parameters.requireOnly(name == "visit" ? ["appointment"] : [])
+        let chart = try await Chart(handler, patient: try call.resourceID(0))
         let back = "/patients/\(chart.patient.id)"
         let visit = name == "appointment" ? nil : chart.visit
         let form = Form(
             title, action: path(chart.patient.id) + (call.query.map { "?\($0)" } ?? ""),
             fields: try await fields(chart), button: button, cancel: back
         ) { html in
-            html.patient(chart.patient, nowMs: context.nowMs)
-            if let visit { html.element("p", [("class", "quiet")], "Open visit: \(visit.summary)") }
-            if let hint { html.element("p", [("class", "quiet")], hint) }
+            html.patient(chart.patient, nowMs: handler.nowMs)
+            if let visit { html.paragraph("Open visit: \(visit.summary)", style: "quiet") }
+            if let hint { html.paragraph(hint, style: "quiet") }
         }
-        return try await handlers.answer(call, form: form) { values in
-            let saved = try await handlers.save(
-                try await entries(chart, values), call, values, as: context.reader)
+        return try await handler.answer(form: form) { values in
+            let saved = try await handler.save(
+                try await entries(chart, values), values, as: handler.reader)
             let request = saved.compactMap(\.row).first { $0.type == "ServiceRequest" }
             return .saved(next: request.map { "/care/requests/\($0.fhirID)" } ?? back)
         }
@@ -62,14 +61,14 @@ struct EntryForm: Sendable {
 
 /// What every entry for one of this member's patients refers to.
 struct Chart {
-    let context: CareContext
+    let handler: CareHandler
     let patient: CareRecord
     let visit: CareRecord?
     let author: JSONObject
 
-    init(_ context: CareContext, patient id: String) async throws {
-        self.context = context
-        patient = try await context.read("Patient", id)
+    init(_ handler: CareHandler, patient id: String) async throws {
+        self.handler = handler
+        patient = try await handler.read("Patient", id)
         // A copy is destroyed when its share ends, and would leave the entries without a patient.
         guard !patient.isCopy else {
             throw NodeError(
@@ -81,8 +80,8 @@ struct Chart {
                 .conflict, "this patient record was replaced by another",
                 hint: "open the patient's page and follow the link to the current record")
         }
-        visit = try await context.openVisit(of: patient)
-        author = try await context.handlers.author(context.call)
+        visit = try await handler.openVisit(of: patient)
+        author = try await handler.author()
     }
 
     var subject: JSONObject { .reference(patient.reference, display: patient.name) }
@@ -105,7 +104,7 @@ extension CareRecord {
     var summary: String { line(reading.title, LocalTime.words(reading.time.start)) }
 }
 
-extension CareContext {
+extension CareHandler {
     /// The newest, if other systems have left several open.
     func openVisit(of patient: CareRecord) async throws -> CareRecord? {
         try await ownRecords(

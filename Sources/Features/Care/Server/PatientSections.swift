@@ -1,10 +1,10 @@
+import CivilTime
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import LedgerCore
 
 /// What this feature adds to a patient's page.
-extension CareContext {
+extension CareHandler {
     /// Appointments, and requests, that the page lists.
     private static let plannedMax = 12
     /// What fits one row on a phone.
@@ -46,7 +46,7 @@ extension CareContext {
 
     /// Coming appointments, and for doctors the open requests.
     func plannedCare(_ patient: CareRecord) async throws -> PageSection? {
-        let since = Instant.format(nowMs - LocalTime.dayMs / 2)
+        let since = Instant.format(nowMs - Duration.hours(12).signedMs)
         var items = try await search(
             "Appointment",
             [
@@ -94,7 +94,7 @@ extension CareContext {
         guard hasButtons || !notes.isEmpty else { return nil }
         return { html in
             if !notes.isEmpty { html.styleSheet("care.css") }
-            for note in notes { html.element("p", [("class", "typed note")], note) }
+            for note in notes { html.paragraph(note, style: "typed note") }
             guard hasButtons else { return }
             html.element("p", [("class", "buttons")]) { html in
                 keep(record, &html)

@@ -1,6 +1,5 @@
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import HTTPKit
 import Hummingbird
 import Identity
@@ -16,12 +15,12 @@ struct Consultation {
     var isOpen: Bool { request.reading.state == "active" }
 
     var recipient: String {
-        request.json.items("performer").compactMap { $0["display"]?.filled }.joined(separator: ", ")
+        request.json.references("performer").compactMap(\.display).joined(separator: ", ")
     }
 }
 
 /// /care/requests/{id}
-extension CareContext {
+extension CareHandler {
     private static let outcomes: [Field.Option] = [
         ("accepted", "Accepted"), ("declined", "Declined"), ("report", "Final report"),
     ]
@@ -42,8 +41,8 @@ extension CareContext {
         let patient = try await patient(of: request)
         let all = try await consultations(try await group(of: request))
         var attachments: [WorkItem] = []
-        for link in request.json.items("supportingInfo") + request.json.items("reasonReference") {
-            guard let record = try await resolve(link["reference"]?.string), let patient else {
+        for link in ["supportingInfo", "reasonReference"].flatMap(request.json.references) {
+            guard let record = try await resolve(link.literal), let patient else {
                 attachments.append(
                     WorkItem("Attachment", path: nil, detail: "Not available to you"))
                 continue
@@ -55,7 +54,7 @@ extension CareContext {
                 ))
         }
         let sender = line(
-            request.json["requester"]?["display"]?.filled,
+            request.json.reference("requester")?.display,
             try memberName(request.stored.sidecar.origin?.custodian))
         let isOwn = try isRequester(request)
         let hasAnswers = all.contains { !$0.answers.isEmpty }
@@ -82,7 +81,7 @@ extension CareContext {
         guard call.head.method != .post else {
             throw NodeError(.conflict, "this request is closed, or is not addressed to you")
         }
-        return await handlers.page(call, title: title, content)
+        return await page(title: title, content)
     }
 
     /// Completes what was answered and revokes the rest, which ends those recipients' access.
@@ -96,12 +95,12 @@ extension CareContext {
             try $0.request.changing(
                 JSONObject(["status": $0.answers.isEmpty ? "revoked" : "completed"]))
         }
-        if !entries.isEmpty { try await handlers.save(entries, call, values) }
+        if !entries.isEmpty { try await save(entries, values) }
         return .saved(next: "/care/requests")
     }
 
     private func namedRequest() async throws -> (CareRecord, RequestKind) {
-        try handlers.requireNoQuery(call)
+        try requireNoQuery()
         let request = try await read("ServiceRequest", try call.resourceID(0))
         guard let kind = RequestKind(request) else {
             throw NodeError(.notFound, "this order is neither a referral nor an opinion request")
@@ -121,17 +120,18 @@ extension CareContext {
     }
 
     private func isRequester(_ request: CareRecord) throws -> Bool {
-        guard !request.isCopy, let requester = request.json["requester"] else { return false }
-        return try requester["identifier"]?["value"]?.string == "\(caller.person)"
-            || handlers.records.index.people(behind: requester["reference"]?.string ?? "")
+        guard !request.isCopy, let requester = request.json.reference("requester") else {
+            return false
+        }
+        return try requester.identifier?.value == "\(caller.person)"
+            || records.index.people(behind: requester.literal ?? "")
                 .contains(caller.person)
     }
 
     /// Whether an open request names the caller, or their member and no person.
     func isRecipient(_ request: CareRecord) -> Bool {
         func named(_ system: String) -> [String] {
-            request.json.items("performer").compactMap { $0["identifier"] }
-                .filter { $0["system"]?.string == system }.compactMap { $0["value"]?.string }
+            request.json.references("performer").compactMap { $0.identifier?.value(in: system) }
         }
         let people = named(Records.personSystem)
         return request.isCopy && request.reading.state == "active"
@@ -149,7 +149,7 @@ extension CareContext {
             fields: (kind == .referral ? [outcome] : [])
                 + [Field("answer", "Your answer", .lines, isRequired: true)],
             button: "Send answer", introduction: introduction)
-        return try await handlers.answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             let report = JSONObject([
                 "basedOn": [JSONObject.reference(request.reference)], "status": "final",
                 "code": JSONObject.coded(
@@ -157,10 +157,10 @@ extension CareContext {
                     text: kind == .referral ? "Answer to a referral" : "Specialist's opinion"),
                 "subject": JSONObject.reference(patient.reference, display: patient.name),
                 "effectiveDateTime": now, "issued": now,
-                "performer": [try await handlers.author(call)], "conclusion": values["answer"],
+                "performer": [try await author()], "conclusion": values["answer"],
                 "conclusionCode": JSONObject.texts(Self.outcomes.label(of: values["outcome"])),
             ])
-            try await handlers.save([.creating("DiagnosticReport", report)], call, values)
+            try await save([.creating("DiagnosticReport", report)], values)
             return .saved(next: form.action)
         }
     }
@@ -174,7 +174,7 @@ extension CareContext {
                 html.text(" ")
                 html.element("span", [("class", "badge urgent")], "Urgent")
             }
-            html.element("p", [("class", "typed")], request.json["reasonCode"]?.concept ?? "")
+            html.paragraph(request.json["reasonCode"]?.concept ?? "", style: "typed")
         }
     }
 
@@ -187,9 +187,9 @@ extension CareContext {
                         for answer in one.answers { Self.answer(answer, &html) }
                         guard one.answers.isEmpty else { return }
                         let state = one.isOpen ? "No answer yet." : "Closed without an answer."
-                        html.element(
-                            "p", [("class", "quiet")],
-                            isVisible ? state : "Answers go only to the doctor who asked.")
+                        html.paragraph(
+                            isVisible ? state : "Answers go only to the doctor who asked.",
+                            style: "quiet")
                     }
                 }
             }
@@ -199,12 +199,11 @@ extension CareContext {
     private static func answer(_ answer: CareRecord, _ html: inout HTML) {
         html.element("p", [("class", "quiet")]) { html in
             let who = line(
-                answer.json["conclusionCode"]?.concept,
-                answer.json["performer"]?.first?["display"]?.filled)
+                answer.json["conclusionCode"]?.concept, answer.json.reference("performer")?.display)
             if !who.isEmpty { html.text(who + " · ") }
             html.time(of: answer)
         }
-        html.element("p", [("class", "typed")], answer.json["conclusion"]?.filled ?? "")
+        html.paragraph(answer.json["conclusion"]?.filled ?? "", style: "typed")
     }
 }
 

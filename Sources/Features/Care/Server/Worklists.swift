@@ -1,4 +1,5 @@
 import AccessPolicy
+import CivilTime
 import ConsoleKit
 import FHIR
 import HTTPKit
@@ -9,7 +10,7 @@ import NodeSupport
 import RecordStore
 
 /// The lists of the home page, the schedule and the page of requests.
-extension CareContext {
+extension CareHandler {
     private typealias Criteria = [(name: String, value: String)]
 
     /// Each line is an audited read of a patient's record, so the home page shows few.
@@ -42,16 +43,15 @@ extension CareContext {
 
     /// GET /care/schedule
     func schedulePage() async throws -> Response {
-        let parameters = FHIRParameters(try call.parameters())
         try parameters.requireOnly(["day"])
-        var day = parameters.value("day") ?? ""
+        var day = try parameters.value("day") ?? ""
         if day.isEmpty { day = try await today() }
         guard let start = LocalTime(day), start.day == day else {
             throw NodeError(.badRequest, "day is not a date", hint: "use a date such as 2027-03-01")
         }
         let booked = try await appointments(on: day, [], atMost: Self.listMax)
         let visits = try await visits([], atMost: Self.listMax)
-        return await handlers.page(call, title: "Schedule") { html in
+        return await page(title: "Schedule") { html in
             html.element("form", [("class", "buttons"), ("action", "/care/schedule")]) { html in
                 html.element("span") {
                     $0.void(
@@ -59,10 +59,8 @@ extension CareContext {
                         [("type", "date"), ("name", "day"), ("value", day), ("aria-label", "Day")])
                 }
                 html.element("button", [("class", "plain")], "Show")
-                for (label, stepMs) in [
-                    ("Previous day", -LocalTime.dayMs), ("Next day", LocalTime.dayMs),
-                ] {
-                    html.element("a", [("href", "?day=\(start.at(start.ms + stepMs).day)")], label)
+                for (label, days) in [("Previous day", -1), ("Next day", 1)] {
+                    html.element("a", [("href", "?day=\(start.adding(.days(days)).day)")], label)
                 }
             }
             html.section("Appointments on \(FHIRTime.words(day))", id: "appointments") {
@@ -74,9 +72,9 @@ extension CareContext {
 
     /// GET /care/requests
     func requestsPage() async throws -> Response {
-        try handlers.requireNoQuery(call)
+        try requireNoQuery()
         let (received, sent) = (try await received().map(\.item), try await sent())
-        return await handlers.page(call, title: "Referrals and opinions") { html in
+        return await page(title: "Referrals and opinions") { html in
             html.section("Received", id: "received") {
                 $0.worklist(received, empty: "No open request from another member.")
             }
@@ -88,7 +86,7 @@ extension CareContext {
 
     /// The date in the time zone in which the nearest appointment was booked.
     private func today() async throws -> String {
-        let since = Instant.format(nowMs - LocalTime.dayMs)
+        let since = Instant.format(nowMs - Duration.days(1).signedMs)
         let nearest = try await search(
             "Appointment", [("date", "ge\(since)"), ("status", "booked"), ("_sort", "date")],
             atMost: 1)
@@ -112,7 +110,7 @@ extension CareContext {
             WorkItem(
                 name, path: visit.patientID.map { "/patients/\($0)" },
                 detail: line(
-                    visit.summary, visit.reading.finding, visit.clinician?["display"]?.filled))
+                    visit.summary, visit.reading.finding, visit.clinician?.display))
         }
     }
 
@@ -145,7 +143,7 @@ extension CareContext {
             (RequestKind.opinion, "\(Records.personSystem)|\(caller.person)"),
             (.referral, "\(Systems.member)|\(caller.member)"),
         ] {
-            let page = try await page(
+            let page = try await searchPage(
                 "ServiceRequest", RequestKind.open([kind]) + [("performer:identifier", performer)])
             requests += try page.versions.map(CareRecord.init)
             gap = gap ?? page.withheld?.message
@@ -211,6 +209,6 @@ extension CareRecord {
     var appointmentLine: String {
         line(
             LocalTime.words(json["start"]?.string), json["description"]?.filled ?? reading.title,
-            clinician?["display"]?.filled)
+            clinician?.display)
     }
 }

@@ -1,6 +1,5 @@
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import Orders
 
 /// The form fields for a record's main values, and the JSON Patch that their answers make.
@@ -74,9 +73,7 @@ struct Amendment {
                 resource["note"] == nil ? .set("/note", [note]) : .add("/note/-", note), at: 0)
         }
         guard !operations.isEmpty else { throw FormError(nil, "Change at least one value.") }
-        var writer = JSONWriter()
-        operations.write(to: &writer)
-        let patch = try JSONPatch(try JSONDocument(parsing: writer.bytes).root)
+        let patch = try JSONPatch(try JSONDocument(parsing: operations.jsonValue.bytes).root)
         let next = try JSONDocument(parsing: try patch.apply(to: resource, dropsEmptied: true)).root
         guard Amendment.isSum(next) || !Amendment.isSum(resource) else {
             throw FormError("valueInteger", "The total must be the sum of its parts.")
@@ -86,11 +83,8 @@ struct Amendment {
 
     /// Whether a score is the sum of its components.
     private static func isSum(_ score: JSONView) -> Bool {
-        func points(_ view: JSONView) -> Int? {
-            view["valueInteger"]?.numberText.flatMap { Int($0) }
-        }
-        let parts = score.items("component").compactMap(points)
-        return parts.count > 1 && parts.reduce(0, &+) == points(score)
+        let parts = score.items("component").compactMap { $0["valueInteger"]?.integer }
+        return parts.count > 1 && parts.reduce(0, &+) == score["valueInteger"]?.integer
     }
 
     /// What repeats or judges a value, and is wrong once that changes.
@@ -105,12 +99,10 @@ struct Amendment {
     /// Refuses a flag that the new value has made wrong: alerts go by the flag.
     private func requireFitting(_ code: String, _ number: DecimalText?) throws {
         let ranges = resource.items("referenceRange")
-        guard let number, number.text != resource["valueQuantity"]?["value"]?.numberText,
+        guard let number, number.text != resource.quantity("valueQuantity")?.digits,
             ranges.count == 1
         else { return }
-        let bounds = ["low", "high"].map {
-            ranges[0][$0]?["value"]?.numberText.flatMap(Double.init)
-        }
+        let bounds = ["low", "high"].map { ranges[0].quantity($0)?.value }
         guard bounds.contains(where: { $0 != nil }) else { return }
         let (place, fitting): (String, Set<String>) =
             number.value < bounds[0] ?? -.infinity

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import Identity
 import LedgerCore
 import NodeSupport
@@ -67,17 +66,14 @@ enum Correction: String, CaseIterable, Codable, Sendable {
         let code = "entered-in-error"
         guard let system = verified[type] else {
             let name = type == "Goal" ? "lifecycleStatus" : "status"
-            var result = resource.copy { $0 == name || $0 == "docStatus" }
-            result.add(name, code)
-            return result
+            return resource.revised(without: [name, "docStatus"]).adding([name: code])
         }
-        var result = resource.copy {
-            ["clinicalStatus", "verificationStatus"].contains($0) || $0.hasPrefix("abatement")
+        let abatement = resource.members.compactMap(\.key.string).filter {
+            $0.hasPrefix("abatement")
         }
-        result.add(
-            "verificationStatus",
-            JSONObject.concept("http://terminology.hl7.org/CodeSystem/\(system)", code))
-        return result
+        let status = JSONObject.concept("http://terminology.hl7.org/CodeSystem/\(system)", code)
+        return resource.revised(without: ["clinicalStatus", "verificationStatus"] + abatement)
+            .adding(["verificationStatus": status])
     }
 
     /// The resource with the status of an amendment, where its type has one and it was final.
@@ -96,30 +92,17 @@ enum Correction: String, CaseIterable, Codable, Sendable {
             if ["final", "completed", ""].contains(status) { next = "amended" }
         default: break
         }
-        var result = resource.copy { $0 == name && next != nil }
-        result.add(name, next)
-        return result
+        return resource.revised(without: next == nil ? [] : [name]).adding([name: next])
     }
 }
 
 extension JSONView {
     /// A resource without some members, and without a generated narrative, which would go on
     /// saying what was corrected.
-    func copy(without isDropped: (String) -> Bool) -> JSONObject {
-        var result = JSONObject([:])
-        for (key, value) in members {
-            guard let name = key.string, !isDropped(name),
-                name != "text" || value["status"]?.string == "additional"
-            else { continue }
-            result.add(name, value)
-        }
-        return result
+    func revised(without names: [String] = []) -> JSONObject {
+        let isGenerated = self["text"]?["status"]?.string != "additional"
+        return JSONObject(copying: self, without: Set(names + (isGenerated ? ["text"] : [])))
     }
-}
-
-extension StoredVersion {
-    /// The resource as it is served.
-    func parsed() throws -> JSONView { try JSONDocument(parsing: try served()).root }
 }
 
 extension RecordIndex {

@@ -1,8 +1,8 @@
 import AccessAudit
 import AccessPolicy
+import CivilTime
 import Contracts
 import FHIR
-import FHIRAPI
 import FeatureKit
 import Identity
 import LedgerCore
@@ -79,12 +79,14 @@ final class CorrectionLog: Sendable {
     private let writers = Watched<Set<Identifier>>([])
     /// The members that are due to be asked.
     private let questions: RetryQueue<Identifier>
+    /// Reports what fails in the search for corrections and their readers.
+    private let failures: RetryQueue<String>
     private let thread = SerialThread("cairn.correct")
 
     /// As far back as an inbox goes.
-    static let keptMs: UInt64 = 30 * 86_400_000
+    static let keptMs = Duration.days(30).ms
     /// By default a node that hears nothing stops serving its copies after this long.
-    private static let staleMs: UInt64 = 3_600_000
+    private static let staleMs = Duration.hours(1).ms
     /// Of one search or answer; a call carries 4 MiB.
     private static let entriesMax = 20_000
     /// Audit logs that one request waits for. The worker reads the others.
@@ -102,6 +104,7 @@ final class CorrectionLog: Sendable {
         access = context.access
         questions = RetryQueue(
             "corrections", context.services, pauses: .seconds(2) ... .seconds(15))
+        failures = RetryQueue("correction-log", context.services)
     }
 
     private var index: RecordIndex { access.records.index }
@@ -144,8 +147,9 @@ final class CorrectionLog: Sendable {
         }
         var rows: [VersionRow] = []
         // What cannot be opened keeps no other correction from its readers.
+        var unread: (any Error)?
         for row in try changed("Provenance", .isCorrection) {
-            rows += (try? await targets(of: row)) ?? []
+            do { rows += try await targets(of: row) } catch { unread = error }
         }
         let codes = ["amended", "corrected", "entered-in-error"].map(TokenMatch.anySystem)
         for (type, parameter) in CorrectionLog.statuses {
@@ -153,19 +157,23 @@ final class CorrectionLog: Sendable {
         }
         for row in rows where row.version > 1 && row.lastUpdatedMs >= oldest {
             let key = Key(record: row.record, version: row.version)
-            guard state.withLock({ $0.events[key] == nil }),
-                let event = try? await event(row, nowMs: now)
-            else { continue }
-            state.withLock { if $0.events[key] == nil { $0.events[key] = event } }
+            guard state.withLock({ $0.events[key] == nil }) else { continue }
+            do {
+                let event = try await event(row, nowMs: now)
+                state.withLock { if $0.events[key] == nil { $0.events[key] = event } }
+            } catch { unread = error }
         }
         state.withLock { $0.searched = (height, now) }
+        await failures.attempt("open") { if let unread { throw unread } }
     }
+
+    /// The same for callers that go on after a failure, which is reported.
+    func refresh() async { await failures.attempt("search", discover) }
 
     /// The versions that a Provenance is about.
     private func targets(of provenance: VersionRow) async throws -> [VersionRow] {
-        try await access.records.open(provenance).parsed().items("target").compactMap { target in
-            guard let text = target["reference"]?.string,
-                case .relative(let type, let id, let version?) = ReferenceTarget(text),
+        try await access.records.open(provenance).parsed().references("target").compactMap {
+            guard case .relative(let type, let id, let version?)? = $0.target,
                 let number = UInt32(version), let found = try index.found(type: type, fhirID: id),
                 found.data.share == nil
             else { return nil }
@@ -201,7 +209,9 @@ final class CorrectionLog: Sendable {
         for key in due where !Task.isCancelled {
             // On one thread, so that no two scans overwrite each other. A log that is being rebuilt
             // is tried again.
-            try? await withTaskExecutorPreference(thread) { try await self.scan(key) }
+            await failures.attempt("readers") {
+                try await withTaskExecutorPreference(thread) { try await self.scan(key) }
+            }
         }
     }
 
@@ -313,14 +323,12 @@ extension CorrectionLog: BackgroundWorker {
         while (try? await Task.sleep(for: .milliseconds(QuestionSchedule.pauseMs))) != nil {
             guard environment.servesRecords() else { continue }
             let nodes = writers.withLock { exchange(&$0, with: []) }
-            for node in nodes.compactMap({ try? PeerDirectory(state: access.state).node($0) }) {
-                state.withLock { $0.schedules[node.member]?.noteWrite() }
-            }
             let now = access.clock()
             let oldest = now - min(now, CorrectionLog.keptMs)
             state.withLock { $0.events = $0.events.filter { $0.value.entry.atMs >= oldest } }
-            try? await discover()
-            let dueMs = queuePartners(at: now)
+            await refresh()
+            var dueMs = now
+            await failures.attempt("partners") { dueMs = try queuePartners(at: now, after: nodes) }
             let isOpen = { (event: Event) in event.scanned == nil || event.isStale }
             await scan(where: isOpen)
             // A copy is replaced without a block.
@@ -335,8 +343,11 @@ extension CorrectionLog: BackgroundWorker {
     }
 
     /// Has the members asked that are due, and returns when the first one is.
-    private func queuePartners(at nowMs: UInt64) -> UInt64 {
-        let partners = ((try? access.state.members()) ?? []).filter {
+    private func queuePartners(at nowMs: UInt64, after writers: Set<Identifier>) throws -> UInt64 {
+        for node in try writers.compactMap(PeerDirectory(state: access.state).node) {
+            state.withLock { $0.schedules[node.member]?.noteWrite() }
+        }
+        let partners = try access.state.members().filter {
             $0 != access.member && access.shares.isPartner($0)
         }
         let schedules = state.withLock { state in
@@ -368,13 +379,5 @@ extension CorrectionLog: RecordNoticeSource {
 
     func address(of notice: Notice) -> String? {
         notice.kind == .corrected ? "/corrections#corrected" : nil
-    }
-}
-
-extension RecordReader {
-    /// A record by its ledger id; `nil` alike where it is unknown, deleted or hidden.
-    func readable(_ record: Identifier?) throws -> FoundRecord? {
-        try record.flatMap { try records.index.current(record: $0) }
-            .flatMap { try referenced(type: $0.type, id: $0.fhirID) }
     }
 }

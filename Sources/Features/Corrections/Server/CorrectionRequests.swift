@@ -2,7 +2,6 @@ import AccessAudit
 import AccessPolicy
 import Contracts
 import FHIR
-import FHIRAPI
 import FeatureKit
 import Identity
 import LedgerCore
@@ -218,10 +217,9 @@ final class CorrectionRequests: Sendable {
                 .map { JSONObject.reference($0.reference) }
         }
         let task = JSONObject([
-            "resourceType": "Task",
             "meta": JSONObject(["tag": [JSONObject.coding(Self.personSystem, "\(request.person)")]]
             ),
-            "identifier": [JSONObject(["system": Self.idSystem, "value": "\(request.id)"])],
+            "identifier": [JSONObject.identifier(Self.idSystem, "\(request.id)")],
             "status": outcome == nil ? "rejected" : "completed",
             "statusReason": JSONObject(["text": reason]),
             "businessStatus": JSONObject(["text": outcome ?? "Declined"]), "intent": "order",
@@ -229,13 +227,7 @@ final class CorrectionRequests: Sendable {
             "description": request.content.text, "focus": rows[0], "for": rows[1],
             "authoredOn": Instant.format(Int64(clamping: request.content.atMs)), "owner": author,
         ])
-        return JSONObject([
-            "resource": task,
-            "request": JSONObject([
-                "method": "POST", "url": "Task",
-                "ifNoneExist": "identifier=\(Self.idSystem)|\(request.id)",
-            ]),
-        ])
+        return .creating("Task", task, ifNoneExist: "identifier=\(Self.idSystem)|\(request.id)")
     }
 }
 

@@ -1,11 +1,8 @@
 import AccessAudit
 import AccessPolicy
-import ConsoleKit
 import Contracts
 import FHIR
-import FHIRAPI
 import FeatureKit
-import FoundationEssentials
 import Identity
 import LedgerCore
 import LedgerRuntime
@@ -135,7 +132,7 @@ struct Corrector {
         let written = try await reader.write(entries)
         await requests.close(settled)
         // Fixes the moment after which a read is one of the new version.
-        try? await node.access.corrections.discover()
+        await node.access.corrections.refresh()
         if correction == .move {
             try await moves.endResultShares(of: records)
             for follower in node.services.all((any ImportFollower).self) {
@@ -203,14 +200,14 @@ struct Corrector {
                 .unprocessable, "an amendment cannot change the patient or retract the record",
                 hint: "use the action move or error")
         }
-        let numbers = [resource, next].map { $0["valueQuantity"]?["value"]?.numberText }
+        let numbers = [resource, next].map { $0.quantity("valueQuantity")?.digits }
         if numbers[0] != numbers[1], let flag = CriticalLimits(next)?.missingFlag {
             throw NodeError(
                 .unprocessable, "the new value is beyond a critical limit",
                 hint:
                     "set the interpretation to \(flag.lowercased()), so that the doctor is alerted")
         }
-        let sides = [resource, next].map { $0.copy { $0 == "note" }.bytes }
+        let sides = [resource, next].map { $0.revised(without: ["note"]).bytes }
         return Correction.amended(next, type: stored.row.type, isAddition: sides[0] == sides[1])
     }
 
@@ -221,9 +218,8 @@ struct Corrector {
         while next < all.count {
             let whole = try all[next].parsed()
             next += 1
-            for part in whole.items("result") + whole.items("hasMember") {
-                guard let text = part["reference"]?.string,
-                    case .relative("Observation", let id, _) = ReferenceTarget(text),
+            for part in whole.references("result") + whole.references("hasMember") {
+                guard let id = part.id(ofType: "Observation"),
                     let found = try reader.referenced(type: "Observation", id: id),
                     found.data.subject == stored.sidecar.patient, found.data.share == nil,
                     !all.contains(where: { $0.row.record == found.row.record })
@@ -260,14 +256,14 @@ struct Corrector {
 
     /// A patch rather than a PUT: that leaves alone the references which were resolved before.
     static func entry(_ row: VersionRow, _ resource: JSONObject) -> JSONObject {
-        let patch = Array(#"[{"op":"replace","path":"","value":"#.utf8) + resource.bytes + "}]".utf8
-        return JSONObject([
-            "resource": JSONObject([
-                "resourceType": "Binary", "contentType": JSONPatch.mediaType,
-                "data": Data(patch).base64EncodedString(),
-            ]),
-            "request": JSONObject(["method": "PATCH", "url": row.reference, "ifMatch": row.etag]),
+        let operation = JSONObject([
+            "op": "replace", "path": JSONValue.keeping(""), "value": resource,
         ])
+        let patch = JSONObject([
+            "resourceType": "Binary", "contentType": JSONPatch.mediaType,
+            "data": Base64.encode([operation].jsonValue.bytes),
+        ])
+        return .entry("PATCH", row.reference, resource: patch, ifMatch: row.etag)
     }
 }
 
@@ -299,8 +295,8 @@ extension RecordReader {
         try await scan(try records.index.rows(query, in: scope)) { stored in
             // Every Provenance names its Patient, without a version.
             let prefixes = rows.map { "\($0.reference)/_history/" }
-            let isMeant = try stored.parsed().items("target").contains { target in
-                prefixes.contains { target["reference"]?.string?.hasPrefix($0) ?? false }
+            let isMeant = try stored.parsed().references("target").contains { target in
+                prefixes.contains { target.literal?.hasPrefix($0) ?? false }
             }
             if isMeant { all.append(stored) }
             return true
@@ -311,7 +307,7 @@ extension RecordReader {
     /// Writes the entries of a transaction as the caller.
     @discardableResult
     func write(_ entries: [JSONObject]) async throws -> [VersionRow] {
-        let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries])
+        let bundle = JSONObject.transaction(entries)
         let request = WriteRequest(caller: request.caller, reader: self)
         return try await records.bundle(bundle.bytes, request).entries.compactMap {
             if case .written(let outcome) = $0 { outcome.row } else { nil }

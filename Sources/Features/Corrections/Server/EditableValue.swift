@@ -1,7 +1,8 @@
+import CivilTime
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import FoundationEssentials
+import LedgerCore
 
 /// One value of a record that the form of an amendment offers.
 struct EditableValue {
@@ -99,7 +100,7 @@ struct EditableValue {
         var (control, hint): (Field.Kind, String) = (isLong ? .lines : .text, "")
         switch kind {
         case .decimal where DecimalText(typed: String(text)).map { abs($0.value) <= 1e9 } ?? false:
-            control = .number(-1e9...1e9, unit: parent.unit ?? "")
+            control = .number(-1e9...1e9, unit: QuantityView(parent)?.unitText ?? "")
         case .integer: control = .integer(Int(Int32.min)...Int(Int32.max))
         case .time where text.contains("T"): control = .dateTime
         case .time where text.count == "2000-01-01".count: control = .date
@@ -157,12 +158,13 @@ struct EditableValue {
             }
             // A browser's field drops the seconds and changes the time zone.
             let lostMs = FHIRTime.range(field.initial).map { $0.lowMs - new.lowMs } ?? -1
-            let isSame = typed.contains("T") && (0..<60_000).contains(lostMs)
+            let isSame = typed.contains("T") && (0..<Duration.minutes(1).signedMs).contains(lostMs)
             return isSame ? [] : [.replace(pointer, typed)]
         case .attachment:
-            var attachment = value.copy { ["data", "size", "hash", "url"].contains($0) }
-            attachment.add("data", Data(typed.utf8).base64EncodedString())
-            attachment.add("size", typed.utf8.count)
+            let attachment = value.setting([
+                "data": Base64.encode(Array(typed.utf8)), "size": typed.utf8.count, "hash": nil,
+                "url": nil,
+            ])
             return [.replace(pointer, attachment)]
         }
     }

@@ -3,7 +3,6 @@ import ChainStore
 import Contracts
 import Erasure
 import FHIR
-import FHIRAPI
 import Identity
 import LedgerCore
 import LedgerRuntime
@@ -52,9 +51,7 @@ struct MovedRecords: MoveRule {
                 entries.append(removal(of: [before], from: patient, by: Self.agent(try caller())))
             }
             guard !entries.isEmpty else { continue }
-            let bundle = JSONObject([
-                "resourceType": "Bundle", "type": "transaction", "entry": entries,
-            ])
+            let bundle = JSONObject.transaction(entries)
             _ = try await records.bundle(bundle.bytes, WriteRequest(caller: try caller()))
         }
     }
@@ -165,8 +162,6 @@ struct MovedRecords: MoveRule {
     }
 
     private static func agent(_ caller: Caller) -> JSONObject {
-        JSONObject([
-            "identifier": JSONObject(["system": Records.personSystem, "value": "\(caller.person)"])
-        ])
+        JSONObject(["identifier": JSONObject.identifier(Records.personSystem, "\(caller.person)")])
     }
 }

@@ -1,3 +1,5 @@
+import CivilTime
+
 /// When another member is asked for its corrections. Times are milliseconds since 1970.
 ///
 /// A correction is a write on the ledger, but its member tells of it only once our reads have been
@@ -7,9 +9,9 @@ struct QuestionSchedule {
     /// The shortest time between two questions.
     static let pauseMs: UInt64 = 2_000
     /// Versions become visible, and reads are reported, this much later than their time says.
-    static let overlapMs: UInt64 = 60_000
+    static let overlapMs = Duration.minutes(1).ms
     /// A member is asked for everything this often, in case reads were reported later than that.
-    static let fullQuestionMs: UInt64 = 10 * 60_000
+    static let fullQuestionMs = Duration.minutes(10).ms
 
     private(set) var dueMs: UInt64 = 0
     private var intervalMs = pauseMs

@@ -2,7 +2,6 @@ import AccessPolicy
 import ConsoleKit
 import Contracts
 import FHIR
-import FHIRAPI
 import LedgerCore
 import NodeSupport
 import RecordStore
@@ -52,13 +51,12 @@ struct Reassignment {
 
     /// How a text may name a Patient: by the full name, the family name or a number.
     private static func words(of patient: JSONView) -> Set<String> {
-        let names = patient.items("name").flatMap { name -> [String] in
-            guard let family = name["family"]?.string, let given = name.items("given").first?.string
-            else { return [] }
+        let names = patient.names.flatMap { name -> [String] in
+            guard let family = name.family, let given = name.given.first else { return [] }
             return ["\(given) \(family)"] + [" ", ", ", "^"].map { family + $0 + given }
                 + (family.count >= familyLengthMin ? [family] : [])
         }
-        let numbers = patient.items("identifier").compactMap { $0["value"]?.string }
+        let numbers = patient.identifiers.compactMap(\.value)
         return Set(
             names + names.map { $0.uppercased() } + numbers.filter { $0.count >= numberLengthMin })
     }
@@ -88,13 +86,13 @@ struct Reassignment {
     func cleaned(_ resource: JSONView) throws -> JSONObject {
         let narrative = resource["text"]
         let isAdded = narrative?["div"].map(isEarlier) == false
-        let plain = try JSONDocument(parsing: resource.copy { _ in false }.bytes).root
+        let plain = try resource.revised().parsed()
         return try members(of: isAdded ? resource : plain).object
     }
 
     /// The names of the elements that have something of the wrong patient.
     func remnants(in resource: JSONView) throws -> [String] {
-        let clean = try JSONDocument(parsing: try cleaned(resource).bytes).root
+        let clean = try cleaned(resource).parsed()
         return resource.members.compactMap { key, value in
             key.string.flatMap { value.strings == clean[$0]?.strings ?? [] ? nil : $0 }
         }
@@ -116,7 +114,7 @@ struct Reassignment {
 
     /// An Attachment with its content inline. Only plain text can be searched for the patient.
     private func attachment(_ view: JSONView, data: String) -> JSONObject {
-        var result = view.copy { ["data", "hash", "size", "title"].contains($0) }
+        var result = JSONObject(copying: view, without: ["data", "hash", "size", "title"])
         let title = view["title"]?.string
         if view["contentType"]?.string?.hasPrefix("text/plain") == true,
             let text = Base64.decode(data).flatMap({ String(validating: $0, as: UTF8.self) })
@@ -130,15 +128,8 @@ struct Reassignment {
             result.add("title", Self.withheld)
             return result
         }
-        result = JSONObject([:])
-        for (key, value) in view.members {
-            guard let name = key.string else { continue }
-            if name == "title" {
-                result.add(name, title.map(redacted))
-            } else {
-                result.add(name, value)
-            }
-        }
+        result = JSONObject(copying: view)
+        result["title"] = title.map { .string(redacted($0)) }
         return result
     }
 
@@ -149,7 +140,7 @@ struct Reassignment {
         if view["contentType"] != nil, let data = view["data"]?.string {
             return (attachment(view, data: data), false)
         }
-        var (result, hasLost) = (JSONObject([:]), false)
+        var (result, hasLost) = (JSONObject(), false)
         for (key, value) in view.members {
             guard let name = key.string, !Self.numbers.contains(name) || !isEarlier(value["value"])
             else { continue }

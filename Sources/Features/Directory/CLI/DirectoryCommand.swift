@@ -1,7 +1,13 @@
-import ArgumentParser
-import CLIKit
+package import ArgumentParser
+package import CLIKit
 import FHIR
 import RecordStore
+
+extension DirectoryFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .clinicians: [DirectoryCommand.self]
+    ]
+}
 
 /// `cairn directory`
 struct DirectoryCommand: AsyncParsableCommand {
@@ -36,24 +42,13 @@ struct DirectoryCommand: AsyncParsableCommand {
                 for grantee in found { Output.line(grantee.line) }
                 return
             }
-            var writer = JSONWriter(capacityBytes: 4_096)
-            writer.beginObject()
-            writer.key("grantees")
-            writer.beginArray()
-            for grantee in found {
-                writer.beginObject()
-                writer.member("for", grantee.text)
-                writer.member("id", "\(grantee.id)")
-                writer.member("name", grantee.name)
-                writer.key("words")
-                writer.beginArray()
-                for word in grantee.words { writer.string(word) }
-                writer.endArray()
-                writer.endObject()
+            let grantees = found.map {
+                JSONObject([
+                    "for": $0.text, "id": "\($0.id)", "name": JSONValue.keeping($0.name),
+                    "words": JSONValue.keeping($0.words),
+                ])
             }
-            writer.endArray()
-            writer.endObject()
-            Output.json(writer.bytes)
+            Output.json(JSONObject(["grantees": JSONValue.keeping(grantees)]).bytes)
         }
     }
 }

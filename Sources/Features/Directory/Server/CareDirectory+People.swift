@@ -145,41 +145,35 @@ extension CareDirectory {
                 .prefix(limit))
     }
 
-    func practitioner(_ known: Colleague) -> DirectoryWriter {
-        var entry = DirectoryWriter("Practitioner", known.person.id, Records.personSystem)
-        entry.flag("active", known.isActive)
-        entry.list("name", [known.name].compactMap { $0 }) { entry, name in
-            entry.object { entry in
-                entry.text("text", name.text)
-                if let family = name.family { entry.text("family", family) }
-                entry.list("given", name.given) { $0.string($1) }
-            }
+    func practitioner(_ known: Colleague) -> Draft {
+        let name = known.name.map {
+            [JSONObject(["text": $0.text, "family": $0.family, "given": $0.given])]
         }
-        return entry
+        return Draft(
+            "Practitioner", known.person.id, Records.personSystem,
+            ["active": known.isActive, "name": name])
     }
 
-    func roles() throws -> [DirectoryWriter] {
+    func roles() throws -> [Draft] {
         let names = try memberNames()
         return try colleagues(and: earlierColleagues()).map { known in
             let person = known.person
-            var entry = DirectoryWriter("PractitionerRole", person.id, Records.personSystem)
-            entry.flag("active", known.isActive)
-            entry.key("practitioner")
-            entry.reference("Practitioner", person.id, known.name?.text)
-            entry.key("organization")
-            entry.reference("Organization", person.member, names[person.member])
-            entry.concepts("code", "urn:cairn:role", known.roles)
             // Those of a patient are nobody's business.
-            let vouched = known.roles.isEmpty ? [] : person.vouched
-            entry.list("specialty", vouched) { entry, vouched in
-                entry.object { entry in
-                    entry.list("coding", [vouched.text]) { $0.coding("urn:cairn:attribute", $1) }
-                    // Whose word it is.
-                    let member = names[vouched.member] ?? "\(vouched.member)"
-                    entry.text("text", "\(vouched.text) (\(member))")
-                }
+            let specialties = (known.roles.isEmpty ? [] : person.vouched).map { vouched in
+                // Whose word it is.
+                let member = names[vouched.member] ?? "\(vouched.member)"
+                return JSONObject.concept("urn:cairn:attribute", vouched.text)
+                    .adding(["text": "\(vouched.text) (\(member))"])
             }
-            return entry
+            let own = JSONObject.reference("Practitioner/\(person.id)", display: known.name?.text)
+            return Draft(
+                "PractitionerRole", person.id, Records.personSystem,
+                [
+                    "active": known.isActive, "practitioner": own,
+                    "organization": organization(person.member, names),
+                    "code": known.roles.map { JSONObject.concept("urn:cairn:role", $0) },
+                    "specialty": specialties,
+                ])
         }
     }
 
@@ -197,26 +191,29 @@ extension CareDirectory {
         }
         let rows = try found.map { try records.index.found($0) }.filter { $0.data.share == nil }
             .map(\.row).filter { row in
-                let size = try? records.vault.contentSize(row.locator)
-                return size ?? 0 <= CareDirectory.teamBytesMax
+                do {
+                    return try records.vault.contentSize(row.locator) <= CareDirectory.teamBytesMax
+                } catch is VaultError {
+                    // Opening it below tells an erased team from a damaged one.
+                    return true
+                }
             }
         let some = Array(rows.prefix(try await records.fitting(rows, nil)))
         let now = Int64(clamping: records.clock())
         return try await records.open(some, isDecided: true).compactMap { stored in
-            let team = try JSONDocument(parsing: try stored.served()).root
+            let team = try stored.parsed()
             // A visit has a patient.
             guard team["subject"] == nil, team["encounter"] == nil else { return nil }
             // Those who left go on standing in it.
-            let references = team["participant"]?.elements.compactMap { one -> String? in
-                let end = one["period"]?["end"]?.string.flatMap { FHIRTime.range($0)?.highMs }
-                return end ?? .max < now ? nil : one["member"]?["reference"]?.string
+            let references = team.items("participant").compactMap { one in
+                one.period("period")?.endMs ?? .max < now ? nil : one.reference("member")?.literal
             }
             return Team(
                 record: stored.row.record, member: records.committer.member,
                 name: team["name"]?.string,
                 // One that does not say is taken for it.
                 status: team["status"]?.string ?? "active",
-                people: try (references ?? []).flatMap {
+                people: try references.flatMap {
                     try records.index.people(behind: $0, atMs: now)
                 },
                 more: ["category", "period"].compactMap { name in
@@ -240,20 +237,13 @@ extension CareDirectory {
         return teams + ended
     }
 
-    func entry(_ team: Team, _ names: [Identifier: String]) -> DirectoryWriter {
-        var entry = DirectoryWriter("CareTeam", team.record, "urn:cairn:team")
-        entry.text("status", team.status)
-        if let name = team.name { entry.text("name", name) }
-        for (name, json) in team.more { entry.raw(name, json) }
-        entry.list("participant", team.people) { entry, person in
-            entry.object { entry in
-                entry.key("member")
-                entry.reference("Practitioner", person)
-            }
-        }
-        entry.list("managingOrganization", [team.member]) { entry, member in
-            entry.reference("Organization", member, names[member])
-        }
+    func entry(_ team: Team, _ names: [Identifier: String]) -> Draft {
+        var entry = Draft(
+            "CareTeam", team.record, "urn:cairn:team", ["status": team.status, "name": team.name])
+        for (name, json) in team.more { entry.json.add(name, JSONValue.raw(json)) }
+        let people = team.people.map { JSONObject.reference("Practitioner/\($0)") }
+        entry.json.add("participant", people.map { JSONObject(["member": $0]) })
+        entry.json.add("managingOrganization", [organization(team.member, names)])
         return entry
     }
 }

@@ -14,7 +14,7 @@ extension CareDirectory {
         let values: [SearchEntry]
 
         /// - Parameter changedMs: since when it says what it says.
-        init(_ entry: DirectoryWriter, changedMs: UInt64) throws {
+        init(_ entry: Draft, changedMs: UInt64) throws {
             let timeMs = Int64(clamping: changedMs)
             self.entry = entry.finish(changed: Instant.format(timeMs))
             values = SearchIndexer.entries(
@@ -69,7 +69,7 @@ extension CareDirectory {
         let made = try written.map { entry in
             var entry = entry
             // By which address this node is reached depends on who asks, and is no news.
-            if type == "Endpoint", entry.id == node { entry.text("address", address) }
+            if type == "Endpoint", entry.id == node { entry.json.add("address", address) }
             return try Indexed(entry, changedMs: times[entry.id] ?? 0)
         }
         listings.entries.withLock { known in

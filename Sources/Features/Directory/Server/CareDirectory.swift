@@ -1,4 +1,5 @@
 package import AccessPolicy
+import FHIR
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -24,6 +25,34 @@ package struct CareDirectory: Sendable {
         var reference: String { "\(type)/\(id)" }
     }
 
+    /// A resource that still lacks the time of its last change.
+    struct Draft {
+        let type: String
+        let id: Identifier
+        var json: JSONObject
+
+        /// - Parameter system: of the identifier by which a consent names it.
+        init(
+            _ type: String, _ id: Identifier, _ system: String,
+            _ members: KeyValuePairs<String, (any JSONWritable)?>
+        ) {
+            (self.type, self.id) = (type, id)
+            let identified = JSONObject(["identifier": [JSONObject.identifier(system, "\(id)")]])
+            json = .resource(type, id: "\(id)", identified.adding(members))
+        }
+
+        /// The hash that `EntryTimes` stores. It leaves out the closing brace, as stored ones do.
+        var content: Digest { Digest.sha256(Array(json.bytes.dropLast())) }
+
+        func finish(changed: String) -> Entry {
+            let whole = json.adding(["meta": JSONObject(["lastUpdated": changed])])
+            return Entry(type: type, id: "\(id)", json: whole.bytes)
+        }
+    }
+
+    /// Where HL7's code systems are.
+    private static let codes = "http://terminology.hl7.org/CodeSystem/"
+
     /// What a search found, in the order asked for.
     package struct Page: Sendable {
         package let entries: [Entry]
@@ -42,7 +71,7 @@ package struct CareDirectory: Sendable {
     let node: Identifier
 
     /// All entries of a type, with those who left since somebody asked.
-    func entries(_ type: String) async throws -> [DirectoryWriter] {
+    func entries(_ type: String) async throws -> [Draft] {
         switch type {
         case "CareTeam":
             try await teamsAndFormer().map { [names = try memberNames()] in entry($0, names) }
@@ -61,48 +90,51 @@ package struct CareDirectory: Sendable {
         Dictionary(try peers.members().map { ($0.id, $0.name) }) { first, _ in first }
     }
 
-    private func organizations() throws -> [DirectoryWriter] {
+    private func organizations() throws -> [Draft] {
         let nodes = try peers.nodes().filter { !$0.isRetired }
         return try peers.members().map { member in
-            var entry = DirectoryWriter("Organization", member.id, "urn:cairn:member")
-            entry.flag("active", member.until == nil)
-            entry.text("name", member.name)
-            // mCSD asks for one. The ledger does not know hospitals from laboratories.
-            entry.concepts("type", "urn:cairn:organization", ["member"])
-            if !member.jurisdiction.isEmpty {
-                entry.list("address", [member.jurisdiction]) { entry, country in
-                    entry.object { $0.text("country", country) }
-                }
-            }
-            entry.list("endpoint", nodes.filter { $0.member == member.id }) { entry, node in
-                entry.reference("Endpoint", node.id)
-            }
-            return entry
+            let endpoints = nodes.filter { $0.member == member.id }
+            let address = JSONObject(["country": member.jurisdiction])
+            return Draft(
+                "Organization", member.id, "urn:cairn:member",
+                [
+                    "active": member.until == nil, "name": member.name,
+                    // mCSD asks for one. The ledger does not know hospitals from laboratories.
+                    "type": [JSONObject.concept("urn:cairn:organization", "member")],
+                    "address": address.isEmptyJSON ? nil : [address],
+                    "endpoint": endpoints.map { JSONObject.reference("Endpoint/\($0.id)") },
+                ])
         }
     }
 
     /// The ledger has no addresses: another member's node says its own. One that does not is named,
     /// and reached by sharing with it. The one of this node is added for who asks.
-    private func endpoints() throws -> [DirectoryWriter] {
+    private func endpoints() throws -> [Draft] {
         let names = try memberNames()
         let listed = try listings.others()
         return try peers.nodes().map { found in
             let isOwn = found.id == node
             let said = listed[found.member].flatMap { $0.node == found.id ? $0.address : nil }
-            var entry = DirectoryWriter("Endpoint", found.id, "urn:cairn:node")
-            entry.text("status", found.isRetired ? "off" : "active")
-            entry.key("connectionType")
-            if isOwn || said != nil {
-                entry.coding(DirectoryWriter.codes + "endpoint-connection-type", "hl7-fhir-rest")
-            } else {
-                entry.coding("urn:cairn:connection", "share")
-            }
-            entry.key("managingOrganization")
-            entry.reference("Organization", found.member, names[found.member])
-            entry.concepts("payloadType", DirectoryWriter.codes + "endpoint-payload-type", ["any"])
-            if !isOwn { entry.text("address", said ?? "urn:cairn:node:\(found.id)") }
-            return entry
+            let connection: JSONObject =
+                isOwn || said != nil
+                ? .coding(Self.codes + "endpoint-connection-type", "hl7-fhir-rest")
+                : .coding("urn:cairn:connection", "share")
+            return Draft(
+                "Endpoint", found.id, "urn:cairn:node",
+                [
+                    "status": found.isRetired ? "off" : "active", "connectionType": connection,
+                    "managingOrganization": organization(found.member, names),
+                    "payloadType": [
+                        JSONObject.concept(Self.codes + "endpoint-payload-type", "any")
+                    ],
+                    "address": isOwn ? nil : said ?? "urn:cairn:node:\(found.id)",
+                ])
         }
+    }
+
+    /// A Reference to a member.
+    func organization(_ member: Identifier, _ names: [Identifier: String]) -> JSONObject {
+        .reference("Organization/\(member)", display: names[member])
     }
 }
 

@@ -68,11 +68,11 @@ package final class Listings: Sendable {
     /// Messages in a row: one for each member that the other did not know, and some more.
     private static let roundsMax = 8_192
 
-    init(_ records: Records, _ identity: NodeIdentity, _ times: EntryTimes) {
+    init(_ records: Records, _ identity: NodeIdentity, _ times: EntryTimes) throws {
         self.records = records
         self.identity = identity
         self.times = times
-        startHeight = (try? records.index.appliedHeight) ?? 0
+        startHeight = try records.index.appliedHeight ?? 0
     }
 
     /// Tells others from now on where this node's FHIR service is.

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import FHIRPath
 
 /// What `$validate` checks: the structure, as a write does, and rules that writes do not enforce.

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 
 /// Rules for Bundles that R4 states in prose and not as invariants.
 enum BundleRules {

@@ -106,8 +106,19 @@ struct Everything {
         types.contains(row.type) && row.lastUpdatedMs >= sinceMs && part.position(row) > cursor
     }
 
+    /// What has no date belongs to every period, and a condition or an allergy lasts until it has
+    /// abated.
     private func isInCarePeriod(_ record: Record) -> Bool {
-        CareDates.overlaps(record.resource, fromMs: careMs.from, toMs: careMs.to)
+        let resource = record.resource
+        guard let date = resource.clinicalDate else { return true }
+        var highMs = date.end.flatMap(FHIRTime.range)?.highMs ?? .max
+        if let abatement = resource["abatementDateTime"] ?? resource["abatementPeriod"]?["end"] {
+            highMs = abatement.string.flatMap(FHIRTime.range)?.highMs ?? highMs
+        } else if resource.has("clinicalStatus", in: ["active", "recurrence", "relapse"]) {
+            highMs = .max
+        }
+        return date.start.flatMap(FHIRTime.range)?.lowMs ?? .min <= careMs.to
+            && highMs >= careMs.from
     }
 
     private func add(_ record: Record, _ part: Part, to page: inout Page) throws {

@@ -6,10 +6,10 @@ import HTTPKit
 import NodeSupport
 import RecordStore
 
-extension Handlers {
+extension OperationHandler {
     /// `Observation/$lastn`. Every parameter but `max` is a search parameter of Observation.
-    func lastObservations(_ call: Call, _ input: OperationInput) async throws -> [UInt8] {
-        let reader = try reader(call)
+    func lastObservations(_ input: OperationInput) async throws -> [UInt8] {
+        let reader = try reader
         let search = try Self.search(input, base: call.serverBase, reader)
         let count = try input.integer("max", atLeast: 1) ?? 1
         let people = try reader.people(in: search)
@@ -23,7 +23,7 @@ extension Handlers {
         try await reader.scan(try await reader.list(matching: search)) { stored in
             let record = try Record(stored)
             if !hasStatus, record.resource["status"]?.string == "entered-in-error" { return true }
-            let subject = record.resource["subject"]?["reference"]?.string
+            let subject = record.resource.reference("subject")?.literal
             groups.add(record, subject: subject.map { personByID[$0] ?? $0 })
             return true
         }

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import RecordStore
 
 /// Picks the most recent records of each code. Records that share a coding, directly or through
@@ -18,14 +17,12 @@ struct LatestByCode {
     /// - Parameter subject: records are grouped only with those of the same one.
     mutating func add(_ record: Record, subject: String?) {
         let index = items.count
-        items.append(Item(row: record.row, timeMs: CareDates.timeMs(of: record.resource)))
+        items.append(Item(row: record.row, timeMs: record.resource.clinicalDate?.timeMs))
         parents.append(index)
-        let concept = record.resource["code"]
-        let codings = concept?.items("coding").filter { $0["code"] != nil } ?? []
+        let codings = record.resource.codings("code").filter { $0.code != nil }
         let codes: [[String?]] =
             codings.isEmpty
-            ? [[concept?["text"]?.string]]
-            : codings.map { [$0["system"]?.string, $0["code"]?.string] }
+            ? [[record.resource["code"]?["text"]?.string]] : codings.map { [$0.system, $0.code] }
         for code in codes {
             let key = [record.row.type, subject] + code
             let (first, own) = (root(firstByCode[key, default: index]), root(index))

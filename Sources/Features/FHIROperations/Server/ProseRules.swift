@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import FHIRPath
 
 /// Rules that R4 states in prose and not as invariants.

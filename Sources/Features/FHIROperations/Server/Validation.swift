@@ -4,10 +4,10 @@ import FHIRAPI
 import HTTPKit
 import NodeSupport
 
-extension Handlers {
+extension OperationHandler {
     /// `$validate`. The body is the resource, or Parameters around it. Findings are no failure of
     /// the operation: they come with status 200.
-    func validate(_ call: Call, body: [UInt8]) async throws -> [UInt8] {
+    func validate(body: [UInt8]) async throws -> [UInt8] {
         let type = try call.resourceType()
         let id = call.arguments.count > 1 ? try call.resourceID() : nil
         var root: JSONView?
@@ -21,7 +21,7 @@ extension Handlers {
         let mode = try Self.mode(input, type: type, id: id)
         var resource = isWrapped ? try input.structures("resource").first : root
         if let id, mode == "delete" || resource == nil && mode != "create" && mode != "update" {
-            resource = try Record(try await reader(call).read(type: type, id: id)).resource
+            resource = try Record(try await reader.read(type: type, id: id)).resource
         }
         guard let resource else {
             throw NodeError(

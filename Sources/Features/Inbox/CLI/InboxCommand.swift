@@ -1,6 +1,7 @@
 import ArgumentParser
 import CLIKit
 import CairnClient
+import CivilTime
 import FHIR
 import FeatureKit
 import NodeSupport
@@ -32,19 +33,17 @@ struct InboxCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let sinceMs = WallClock.nowMs() - days * 86_400_000
-        try await server.list(
-            "notices", at: "/api/v1/inbox?since=\(sinceMs)", output, nothing: "nothing",
-            InboxCommand.line)
+        let sinceMs = WallClock.nowMs() - Duration.days(days).ms
+        let call = try NoticeList.route.call(query: ["since": "\(sinceMs)"])
+        try await server.show(call, output, nothing: "nothing") { $0.notices.map(Self.line) }
     }
 
-    @Sendable private static func line(_ notice: JSONView) -> String {
-        let atMs = notice["atMs"]?.numberText.flatMap { Int64($0) } ?? 0
-        let (kind, about) = (notice["kind"]?.string ?? "", notice["about"]?.string ?? "")
+    private static func line(_ notice: NoticeList.Item) -> String {
+        let (kind, about) = (notice.kind, notice.about)
         let known = Installation.current.all((any NoticeKindProvider.Type).self).flatMap {
             $0.noticeKinds
         }
         let said = known.first { $0.rawValue == kind }?.line(about) ?? "\(kind) \(about)"
-        return "\(FHIRTime.minute(atMs))  \(said)"
+        return "\(FHIRTime.minute(Int64(clamping: notice.atMs)))  \(said)"
     }
 }

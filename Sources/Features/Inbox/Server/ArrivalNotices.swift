@@ -1,5 +1,6 @@
 package import AccessAudit
 package import AccessPolicy
+import CivilTime
 import Consent
 import Contracts
 package import FeatureKit
@@ -74,7 +75,7 @@ extension AccessControl {
         return Arrival(
             notice: Notice(kind: .arrived, atMs: atMs, about: found?.row.reference ?? "\(id)"),
             moment: Arrival.Moment(
-                subject: found?.data.subject, minute: atMs / AccessControl.minuteMs),
+                subject: found?.data.subject, minute: atMs / Duration.minutes(1).ms),
             isValue: found?.row.type == "Observation")
     }
 
@@ -94,7 +95,7 @@ extension AccessControl {
     ) throws -> [PatientNotification] {
         guard beforeMs < nowMs else { return [] }
         // Terms come before the records, which are here a minute later.
-        let waitMs = AccessControl.minuteMs
+        let waitMs = Duration.minutes(1).ms
         return try arrivals(
             for: listener, after: max(waitMs, beforeMs) - waitMs, upTo: max(waitMs, nowMs) - waitMs
         ).map { PatientNotification(notice: $0, subject: nil) }

@@ -1,6 +1,7 @@
 package import AccessAudit
 package import AccessPolicy
 import BreakGlass
+import CivilTime
 import Consent
 import Contracts
 package import FeatureKit
@@ -18,8 +19,8 @@ extension AccessControl {
     /// Receipts of a patient that are looked through for these: more than another member leaves
     /// in 30 days.
     private static let lookedMax = 12_000
-    /// How far they go back where nobody says it: 30 days.
-    private static let noticesMs: UInt64 = 30 * 86_400_000
+    /// How far they go back by default.
+    private static let noticesMs = Duration.days(30).ms
 
     /// What concerns who asks, the newest first.
     ///

@@ -1,3 +1,4 @@
+import CivilTime
 package import FHIR
 import LedgerCore
 package import NodeSupport
@@ -38,7 +39,7 @@ package enum SubscriptionDocument {
     static let mailScheme = "mailto:"
     static let noticeSystem = "urn:cairn:notice:"
     /// Seconds between heartbeats.
-    private static let heartbeats: ClosedRange<UInt32> = 10...86_400
+    private static let heartbeats: ClosedRange<UInt32> = 10...UInt32(Duration.days(1).wholeSeconds)
     /// Of an address, and of what is sent along as `Authorization`.
     private static let textBytesMax = 2_048
 
@@ -195,68 +196,27 @@ package enum SubscriptionDocument {
     /// The resource. What is sent along as `Authorization` is not shown again.
     package static func json(_ known: Subscriptions.Known) -> [UInt8] {
         let kept = known.kept
-        var writer = JSONWriter(capacityBytes: 1_024)
-        writer.beginObject()
-        writer.member("resourceType", "Subscription")
-        writer.member("id", Hex.encode(kept.id))
-        writer.member("status", status(known))
-        writer.member("reason", "Notices")
-        writer.member("criteria", topic(kept).rawValue)
-        if !kept.patient.isEmpty {
-            writer.key("_criteria")
-            writer.beginObject()
-            write(filter, "valueString", to: &writer) { $0.string(kept.filter.criteria) }
-            writer.endObject()
+        func extended(_ url: String, _ element: String, _ value: String) -> JSONObject {
+            JSONObject(["extension": [JSONObject(["url": url, element: value])]])
         }
-        if let problem = known.problem { writer.member("error", problem) }
-        writer.key("channel")
-        writer.beginObject()
-        write(numbersOf: kept, to: &writer)
-        writer.member("type", kept.channel)
-        writer.member("endpoint", kept.endpoint)
-        writer.member("payload", kept.channel == mail ? "text/plain" : NoticeCall.mediaType)
-        writer.key("_payload")
-        writer.beginObject()
-        write(content, "valueCode", to: &writer) { $0.string("empty") }
-        writer.endObject()
-        writer.endObject()
-        if kept.untilMs > 0 {
-            writer.member("end", Instant.format(Int64(clamping: kept.untilMs)))
-        }
-        writer.endObject()
-        return writer.bytes
-    }
-
-    private static func write(numbersOf kept: WireSubscription, to writer: inout JSONWriter) {
         let numbers = [
             (url: heartbeat, name: "valueUnsignedInt", value: kept.heartbeatSeconds),
             (url: timeout, name: "valueUnsignedInt", value: kept.timeoutSeconds),
             (url: maxCount, name: "valuePositiveInt", value: kept.maxCount),
         ].filter { $0.value > 0 }
-        guard !numbers.isEmpty else { return }
-        writer.key("extension")
-        writer.beginArray()
-        for number in numbers {
-            writer.beginObject()
-            writer.member("url", number.url)
-            writer.key(number.name)
-            writer.integer(Int(number.value))
-            writer.endObject()
-        }
-        writer.endArray()
-    }
-
-    private static func write(
-        _ url: String, _ name: String, to writer: inout JSONWriter,
-        _ value: (inout JSONWriter) -> Void
-    ) {
-        writer.key("extension")
-        writer.beginArray()
-        writer.beginObject()
-        writer.member("url", url)
-        writer.key(name)
-        value(&writer)
-        writer.endObject()
-        writer.endArray()
+        let channel = JSONObject([
+            "extension": numbers.map { JSONObject(["url": $0.url, $0.name: Int($0.value)]) },
+            "type": kept.channel, "endpoint": kept.endpoint,
+            "payload": kept.channel == mail ? "text/plain" : NoticeCall.mediaType,
+            "_payload": extended(content, "valueCode", "empty"),
+        ])
+        let criteria = extended(filter, "valueString", kept.filter.criteria)
+        return JSONObject([
+            "resourceType": "Subscription", "id": Hex.encode(kept.id), "status": status(known),
+            "reason": "Notices", "criteria": topic(kept).rawValue,
+            "_criteria": kept.patient.isEmpty ? nil : criteria, "error": known.problem,
+            "channel": channel,
+            "end": kept.untilMs > 0 ? Instant.format(Int64(clamping: kept.untilMs)) : nil,
+        ]).bytes
     }
 }

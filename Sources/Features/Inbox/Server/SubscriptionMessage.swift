@@ -34,71 +34,33 @@ extension SubscriptionDocument {
     private static func parameters(
         _ kind: Message, _ known: Subscriptions.Known, _ events: [Event], isEmpty: Bool
     ) -> [UInt8] {
-        var writer = JSONWriter(capacityBytes: 1_024 + events.count * 256)
-        writer.beginObject()
-        writer.member("resourceType", "Parameters")
-        writer.key("meta")
-        writer.beginObject()
-        writer.key("profile")
-        writer.beginArray()
-        writer.string(profile)
-        writer.endArray()
-        writer.endObject()
-        writer.key("parameter")
-        writer.beginArray()
-        write("subscription", to: &writer) {
-            $0.key("valueReference")
-            $0.beginObject()
-            $0.member("reference", "Subscription/\(Hex.encode(known.kept.id))")
-            $0.endObject()
+        let subscription = JSONObject.reference("Subscription/\(Hex.encode(known.kept.id))")
+        var all: [JSONObject?] = [
+            .parameter("subscription", "valueReference", subscription),
+            .parameter("topic", "valueCanonical", topic(known.kept).rawValue),
+            .parameter("status", "valueCode", status(known)),
+            .parameter("type", "valueCode", kind.rawValue),
+            .parameter("events-since-subscription-start", "valueString", "\(known.kept.newest)"),
+        ]
+        for one in events {
+            let time = Instant.format(Int64(clamping: one.event.atMs))
+            let parts: [JSONObject?] = [
+                .parameter("event-number", "valueString", "\(one.event.number)"),
+                .parameter("timestamp", "valueInstant", time),
+                .parameter("focus", "valueReference", isEmpty ? nil : focus(one)),
+            ]
+            all.append(.parameter("notification-event", parts: parts))
         }
-        write("topic", to: &writer) { $0.member("valueCanonical", topic(known.kept).rawValue) }
-        write("status", to: &writer) { $0.member("valueCode", status(known)) }
-        write("type", to: &writer) { $0.member("valueCode", kind.rawValue) }
-        write("events-since-subscription-start", to: &writer) {
-            $0.member("valueString", "\(known.kept.newest)")
-        }
-        for event in events {
-            write("notification-event", to: &writer) { writer in
-                writer.key("part")
-                writer.beginArray()
-                write("event-number", to: &writer) {
-                    $0.member("valueString", "\(event.event.number)")
-                }
-                write("timestamp", to: &writer) {
-                    $0.member("valueInstant", Instant.format(Int64(clamping: event.event.atMs)))
-                }
-                if !isEmpty { write("focus", to: &writer) { focus(event, to: &$0) } }
-                writer.endArray()
-            }
-        }
-        writer.endArray()
-        writer.endObject()
-        return writer.bytes
+        return JSONObject([
+            "resourceType": "Parameters", "meta": JSONObject(["profile": [profile]]),
+            "parameter": all.compactMap { $0 },
+        ]).bytes
     }
 
     /// A record by its name, anything else by its kind and what the inbox says that it is about.
-    private static func focus(_ event: Event, to writer: inout JSONWriter) {
-        writer.key("valueReference")
-        writer.beginObject()
-        if let reference = event.reference {
-            writer.member("reference", reference)
-        } else {
-            writer.key("identifier")
-            writer.beginObject()
-            writer.member("system", noticeSystem + event.event.kind)
-            writer.member("value", event.event.about)
-            writer.endObject()
-        }
-        writer.endObject()
-    }
-
-    private static func write(
-        _ name: String, to writer: inout JSONWriter, _ value: (inout JSONWriter) -> Void
-    ) {
-        writer.beginObject()
-        writer.member("name", name)
-        value(&writer)
-        writer.endObject()
+    private static func focus(_ one: Event) -> JSONObject {
+        if let reference = one.reference { return .reference(reference) }
+        let identifier = JSONObject.identifier(noticeSystem + one.event.kind, one.event.about)
+        return JSONObject(["identifier": identifier])
     }
 }

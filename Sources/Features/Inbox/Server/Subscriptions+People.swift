@@ -1,5 +1,6 @@
 import AccessPolicy
 import BreakGlass
+import CivilTime
 import FHIR
 import FeatureKit
 import LedgerCore
@@ -15,10 +16,10 @@ import Vault
 extension Subscriptions {
     /// Blocks that are looked through at once.
     private static let blocksMax: UInt64 = 64
-    /// How long a mail server may be away: a week.
-    static let givenUpMs: UInt64 = 7 * 86_400_000
-    /// Between two attempts to open somebody's record: a minute.
-    private static let againMs: UInt64 = 60_000
+    /// How long a mail server may be away.
+    static let givenUpMs = Duration.days(7).ms
+    /// Between two attempts to open somebody's record.
+    private static let againMs = Duration.minutes(1).ms
     /// Logged instead of the error itself, which may name the record.
     private static let notQueued = "the recipient's record cannot be read, or the mail not stored"
 
@@ -121,7 +122,9 @@ extension Subscriptions {
                 // The disk may be full, or the record's storage backend offline.
                 countFailedMail(Subscriptions.notQueued)
                 breakGlassMail.postpone(record, toMs: now + Subscriptions.againMs)
-                if now >= item.untilMs, (try? breakGlassMail.remove([record])) != nil {
+                guard now >= item.untilMs else { continue }
+                await retries.attempt("expiry") {
+                    try breakGlassMail.remove([record])
                     countDroppedMail()
                 }
             }
@@ -144,8 +147,7 @@ extension Records {
         else { return nil }
         for type in ["Patient", "Practitioner"] {
             guard let stored = try await introduction(type, of: person) else { continue }
-            let resource = try JSONDocument(parsing: try stored.served())
-            if let address = Records.mailAddress(in: resource.root) { return address }
+            if let address = Records.mailAddress(in: try stored.parsed()) { return address }
         }
         return nil
     }
@@ -166,12 +168,10 @@ extension Records {
         let opened = try await vault.open(row.locator)
         let sidecar = try Sidecar(bytes: opened.sidecar)
         let patient = try JSONDocument(parsing: try sidecar.served(opened.content)).root
-        let own = patient["identifier"]?.elements.first {
-            $0["system"]?.string == Records.personSystem
+        let own = patient.identifiers.first { $0.system == Records.personSystem }
+        guard let person = own?.person, let address = Records.mailAddress(in: patient) else {
+            return nil
         }
-        guard let id = own?["value"]?.string, let person = Identifier(hex: id),
-            let address = Records.mailAddress(in: patient)
-        else { return nil }
         return (person, address)
     }
 }

@@ -1,4 +1,5 @@
 import AccessPolicy
+import CivilTime
 import FeatureKit
 import Identity
 import LedgerCore
@@ -10,7 +11,7 @@ extension Subscriptions {
     private static let pauseMs = 250
     /// After a failure, and after many.
     private static let retryMs: UInt64 = 100
-    private static let retryMsMax: UInt64 = 60_000
+    private static let retryMsMax = Duration.minutes(1).ms
     /// Receivers that are waited for at once.
     private static let sendingMax = 64
     /// Of these, one person's.
@@ -18,7 +19,7 @@ extension Subscriptions {
     /// Events of one message.
     static let togetherMax = 100
     /// Between two mails: each says the same, and one suffices for all that came meanwhile.
-    static let mailMs: UInt64 = 600_000
+    static let mailMs = Duration.minutes(10).ms
 
     /// Works until it is cancelled. A receiver that is slow, or away, holds up nobody else.
     ///
@@ -65,7 +66,7 @@ extension Subscriptions {
             return ones[person, default: 0] <= Subscriptions.onesSendingMax
         }.prefix(max(0, free)).map(\.0)
         for id in due {
-            try? change(id, saves: false) { ($0.isSending, $0.round) = (true, round) }
+            changeInMemory(id) { ($0.isSending, $0.round) = (true, round) }
         }
         return due
     }
@@ -103,7 +104,7 @@ extension Subscriptions {
         } catch {
             let words = (error as? NodeError)?.message ?? "the receiver cannot be reached"
             let now = access.clock()
-            try? change(id, saves: false) { entry in
+            changeInMemory(id) { entry in
                 let pause = Subscriptions.retryMs << UInt64(min(entry.failures, 16))
                 entry.nextMs = now + min(pause, Subscriptions.retryMsMax)
                 entry.failures += 1

@@ -238,6 +238,15 @@ package final class Subscriptions: Sendable {
         }
     }
 
+    /// The same for what need not outlast a crash.
+    func changeInMemory(_ id: Identifier, _ body: (inout Entry) -> Void) {
+        entries.withLock { entries in
+            guard var entry = entries[id] else { return }
+            body(&entry)
+            entries[id] = entry
+        }
+    }
+
     private func save(_ kept: WireSubscription) throws {
         guard let id = Identifier(kept.id) else { return }
         try store.write(kept, as: id)

@@ -1,4 +1,3 @@
-import ConsoleKit
 package import FHIR
 
 /// The catalogue's critical limits for an Observation, for whoever changes its value.
@@ -8,8 +7,8 @@ package struct CriticalLimits {
 
     /// `nil` if the catalogue has none for its code and unit.
     package init?(_ observation: JSONView) {
-        let quantity = observation["valueQuantity"]
-        let units = [quantity?["code"]?.string, quantity?["unit"]?.string]
+        let quantity = observation.quantity("valueQuantity")
+        let units = [quantity?.code, quantity?.unit]
         let analyte = Catalogue.entries.flatMap(\.analytes).first {
             $0.critical.text != nil && observation["code"]?.hasCode([$0.code]) == true
                 && (units.contains($0.ucum) || units.contains($0.unit))
@@ -20,8 +19,8 @@ package struct CriticalLimits {
 
     /// The interpretation that its value calls for and that it lacks, in words.
     package var missingFlag: String? {
-        let quantity = observation["valueQuantity"]
-        let typed = (quantity?["comparator"]?.string ?? "") + (quantity?["value"]?.numberText ?? "")
+        let quantity = observation.quantity("valueQuantity")
+        let typed = (quantity?.comparator ?? "") + (quantity?.digits ?? "")
         let critical = Set([Flag.criticalLow, .criticalHigh, .critical].map(\.rawValue))
         guard observation["interpretation"]?.hasCode(critical) != true else { return nil }
         return MeasuredValue(typed).flatMap { analyte.flag($0, in: nil) }?.display

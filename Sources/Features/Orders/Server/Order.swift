@@ -1,6 +1,4 @@
-import ConsoleKit
 import FHIR
-import FHIRAPI
 import LedgerCore
 import RecordStore
 
@@ -20,7 +18,7 @@ struct Order {
 
     init(_ stored: StoredVersion) throws {
         self.stored = stored
-        resource = try JSONDocument(parsing: try stored.served()).root
+        resource = try stored.parsed()
     }
 
     var id: String { stored.row.fhirID }
@@ -31,7 +29,7 @@ struct Order {
     var priority: Priority { resource["priority"]?.string.flatMap(Priority.init) ?? .routine }
     /// The member that placed it; `nil` for this one.
     var custodian: Identifier? { stored.sidecar.origin?.custodian }
-    var patientID: String? { resource["subject"]?.id(ofType: "Patient") }
+    var patientID: String? { resource.reference("subject")?.id(ofType: "Patient") }
     var entry: CatalogueEntry? { Catalogue.entry(for: resource["code"]) }
 
     var orderedMs: Int64 {
@@ -60,15 +58,12 @@ struct Order {
         return isOther ? [] : Department.allCases
     }
 
-    var acknowledgements: [JSONView] {
-        resource.items("extension").filter { $0["url"]?.string == Order.acknowledgementURL }
-    }
+    var acknowledgements: [JSONView] { resource.extensions(Order.acknowledgementURL) }
 
     /// The `ResultPart.key` of each result version that was acknowledged.
     var acknowledged: Set<String> {
-        Set(
-            acknowledgements.flatMap { $0.items("extension") }
-                .filter { $0["url"]?.string == "result" }.compactMap { $0["valueString"]?.string })
+        let results = acknowledgements.flatMap { $0.extensions("result") }
+        return Set(results.compactMap { $0["valueString"]?.string })
     }
 }
 
@@ -89,17 +84,7 @@ enum Priority: String, Sendable, CaseIterable {
 extension Catalogue {
     /// The entry that a CodeableConcept names.
     static func entry(for concept: JSONView?) -> CatalogueEntry? {
-        concept?.items("coding").filter { $0["system"]?.string == loinc }
-            .compactMap { $0["code"]?.string.flatMap { entry($0) } }.first
-    }
-}
-
-extension JSONView {
-    /// The id in a Reference to a resource of this server.
-    func id(ofType wanted: String) -> String? {
-        guard let text = self["reference"]?.string,
-            case .relative(let type, let id, _) = ReferenceTarget(text), type == wanted
-        else { return nil }
-        return id
+        CodeableConceptView(concept)?.codings.filter { $0.system == loinc }
+            .compactMap { $0.code.flatMap { entry($0) } }.first
     }
 }

@@ -1,3 +1,4 @@
+import CivilTime
 import RecordStore
 import SearchIndex
 
@@ -45,11 +46,9 @@ extension RecordIndex {
 }
 
 extension DateMatch {
-    static let dayMs: Int64 = 86_400_000
-
     /// From so many days before a moment on.
     static func within(days: Int, of nowMs: UInt64) -> DateMatch {
-        let fromMs = Int64(clamping: nowMs) - Int64(days) * dayMs
+        let fromMs = Int64(clamping: nowMs) - Duration.days(days).signedMs
         return DateMatch(.greaterOrEqual, lowMs: fromMs, highMs: fromMs)
     }
 }

@@ -1,6 +1,5 @@
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import LedgerCore
 import RecordStore
 
@@ -17,7 +16,7 @@ struct ResultPart {
 
     init(_ stored: StoredVersion) throws {
         self.stored = stored
-        resource = try JSONDocument(parsing: try stored.served()).root
+        resource = try stored.parsed()
     }
 
     /// Names a version in the same way at every member.
@@ -33,40 +32,39 @@ struct ResultPart {
     var isWithdrawn: Bool { ResultPart.withdrawnStatuses.contains(status) }
     var isCritical: Bool { !isWithdrawn && flag?.isCritical == true }
     var orderIDs: [String] {
-        resource.items("basedOn").compactMap { $0.id(ofType: "ServiceRequest") }
+        resource.references("basedOn").compactMap { $0.id(ofType: "ServiceRequest") }
     }
     /// The Observations that a report names.
-    var valueIDs: [String] { resource.items("result").compactMap { $0.id(ofType: "Observation") } }
+    var valueIDs: [String] {
+        resource.references("result").compactMap { $0.id(ofType: "Observation") }
+    }
 
     /// Its gravest flag. R4 gives a report no interpretation, so its conclusion code carries one.
     var flag: Flag? {
-        let concepts =
-            resource.items("interpretation") + resource.items("conclusionCode")
-            + resource.items("component").flatMap { $0.items("interpretation") }
-        let flags = concepts.flatMap { $0.items("coding") }
-            .compactMap { $0["code"]?.string.flatMap(Flag.init) }
+        let codes =
+            resource.codes("interpretation") + resource.codes("conclusionCode")
+            + resource.items("component").flatMap { $0.codes("interpretation") }
+        let flags = codes.compactMap(Flag.init)
         return flags.first(where: \.isCritical) ?? flags.first { $0 != .normal } ?? flags.first
     }
 
     /// A quantity's number with all the digits that were reported.
     var number: String? {
-        guard let quantity = resource["valueQuantity"], let digits = quantity["value"]?.numberText
-        else { return nil }
-        return (quantity["comparator"]?.string ?? "") + digits
+        let quantity = resource.quantity("valueQuantity")
+        return quantity?.digits.map { (quantity?.comparator ?? "") + $0 }
     }
 
     /// The value with its unit, or a report's conclusion.
     var finding: String? {
         guard let number else { return Reading(resource: resource).finding }
-        let unit = resource["valueQuantity"]?.unit
+        let unit = resource.quantity("valueQuantity")?.unitText
         // UCUM's braces hold a comment, and no unit.
         return unit.map { $0.hasPrefix("{") ? number : "\(number) \($0)" } ?? number
     }
 
     var range: String? {
         guard let range = resource["referenceRange"]?.first else { return nil }
-        return ValueRange.text(
-            range["low"]?["value"]?.numberText, range["high"]?["value"]?.numberText)
+        return ValueRange.text(range.quantity("low")?.digits, range.quantity("high")?.digits)
             ?? range["text"]?.filled
     }
 }
@@ -84,7 +82,7 @@ struct OrderResult {
     var isFinal: Bool {
         let reports = reports.filter { !$0.isWithdrawn }
         guard reports.isEmpty else { return reports.allSatisfy(\.isFinal) }
-        let codes = order.resource["code"]?.items("coding").compactMap { $0["code"]?.string } ?? []
+        let codes = order.resource.codes("code")
         return values.contains { $0.isFinal && $0.resource["code"]?.hasCode(Set(codes)) == true }
     }
 

@@ -1,7 +1,6 @@
 import AccessPolicy
 import Contracts
 import FHIR
-import FHIRAPI
 import Identity
 import LedgerCore
 import LedgerRuntime
@@ -88,32 +87,27 @@ extension RecordReader {
             return try records.index.found(record: order.stored.row.record).map(isAddressedHere)
                 ?? false
         }
-        let performers = order.resource.items("performer")
+        let performers = order.resource.references("performer")
         let members = try performers.compactMap(member)
         if !members.isEmpty { return members.contains(access.member) }
         // A ward or a colleague is here; a name alone, or another server's resource, is not.
         return performers.isEmpty
             || performers.contains { performer in
-                guard let text = performer["reference"]?.string,
-                    case .relative = ReferenceTarget(text)
-                else { return false }
-                return true
+                if case .relative? = performer.target { true } else { false }
             }
     }
 
     /// The member that a performer is, or works at.
-    func member(of performer: JSONView) throws -> Identifier? {
+    func member(of performer: ReferenceView) throws -> Identifier? {
         if let id = performer.id(ofType: "Organization") {
             return try records.index.current(type: "Organization", fhirID: id).flatMap {
                 try records.index.member(behind: $0)
             }
         }
-        if performer["identifier"]?["system"]?.string == Order.memberSystem {
-            return performer["identifier"]?["value"]?.string.flatMap { Identifier(hex: $0) }
+        if let identifier = performer.identifier, identifier.system == Order.memberSystem {
+            return identifier.value.flatMap { Identifier(hex: $0) }
         }
-        let person = try performer["reference"]?.string.flatMap {
-            try records.index.people(behind: $0).first
-        }
+        let person = try performer.literal.flatMap { try records.index.people(behind: $0).first }
         return try person.flatMap { try records.state.person($0) }.flatMap { Identifier($0.member) }
     }
 }

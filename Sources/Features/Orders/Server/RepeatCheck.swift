@@ -1,7 +1,5 @@
 import AccessPolicy
-import ConsoleKit
 import FHIR
-import FHIRAPI
 import FHIRSearch
 import RecordStore
 import SearchIndex

@@ -1,3 +1,4 @@
+import CivilTime
 import ConsoleKit
 import FHIR
 import FHIRAPI
@@ -14,7 +15,7 @@ struct ResultEntry {
     /// The narrative findings of a radiology study, in LOINC.
     static let findingsCode = "18782-3"
     /// By so much a workstation's clock may be ahead.
-    private static let clockSkewMs: Int64 = 10 * 60_000
+    private static let clockSkewMs = Duration.minutes(10).signedMs
 
     private var order: Order { result.order }
     private var analytes: [Analyte] { order.entry?.analytes ?? [] }
@@ -114,10 +115,8 @@ struct ResultEntry {
                 references.append(url)
                 return entries.append(.creating(type, all, fullURL: url))
             }
-            var resource = JSONObject(["resourceType": type, "id": row.fhirID])
-            resource.add(contentsOf: all)
             references.append(row.reference)
-            entries.append(.updating(row.reference, with: resource, etag: row.etag))
+            entries.append(.putting(type, id: row.fhirID, all, etag: row.etag))
         }
         let observations = observations(values)
         for (code, members, _) in observations {

@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import CivilTime
 import Contracts
 import FeatureKit
 import Identity
@@ -40,7 +41,7 @@ final class ResultNotices: RecordNoticeSource {
     }
 
     /// Until a critical result goes to the supervisors, and again until it goes to the heads.
-    static let escalationMs: UInt64 = 30 * 60_000
+    static let escalationMs = Duration.minutes(30).ms
     /// Between two looks for people to mail.
     private static let mailPauseMs: UInt64 = 10_000
     /// In one inbox: an import may name one requester thousands of times.

@@ -1,5 +1,6 @@
 import AccessPolicy
 import FHIR
+import FeatureKit
 import LedgerCore
 import NodeSupport
 import RecordStore
@@ -47,6 +48,8 @@ final class ResultTracker: Sendable {
         var results: [String: ResultFacts] = [:]
         var pending: [PendingResult] = []
         var freshUntil = ContinuousClock.now
+        /// Why a version could not be read.
+        var failure: (any Error)?
     }
 
     /// Of each kind of candidate, the newest: more than a large hospital has waiting.
@@ -63,8 +66,12 @@ final class ResultTracker: Sendable {
     let access: AccessControl
     private let last = Mutex(Snapshot())
     private let turns = KeyedMutex()
+    private let failures: RetryQueue<String>
 
-    init(_ access: AccessControl) { self.access = access }
+    init(_ access: AccessControl) {
+        self.access = access
+        failures = RetryQueue("pending-results", access.services)
+    }
 
     private var records: Records { access.records }
 
@@ -93,6 +100,7 @@ final class ResultTracker: Sendable {
             let batch = orders[first...].prefix(ResultTracker.batchOrders)
             try await look(at: Array(batch), before, &next)
         }
+        await failures.attempt("look") { if let failure = next.failure { throw failure } }
         next.pending.sort {
             ($0.criticalMs ?? .max, $0.reportedMs) < ($1.criticalMs ?? .max, $1.reportedMs)
         }
@@ -180,17 +188,29 @@ final class ResultTracker: Sendable {
         }
     }
 
-    /// `nil` for a version that does not open now: it hides no other, and is tried again.
+    /// `nil` for a version that does not open now: it hides no other, is reported, and tried again.
+    private func reading<Facts>(_ next: inout Snapshot, _ read: () async throws -> Facts) async
+        -> Facts?
+    {
+        do { return try await read() } catch {
+            if (error as? NodeError)?.code != .gone { next.failure = error }
+            return nil
+        }
+    }
+
     private func facts(
         ofResult row: VersionRow, _ before: Snapshot, _ next: inout Snapshot
     ) async -> ResultFacts? {
         let key = ResultPart.key(row)
         if let known = next.results[key] ?? before.results[key] {
             next.results[key] = known
-        } else if let part = try? ResultPart(await records.open(row, isDecided: true)) {
-            next.results[key] = ResultFacts(
-                orderIDs: part.orderIDs, valueIDs: part.valueIDs, isCritical: part.isCritical,
-                isPlaceholder: part.isPlaceholder)
+        } else {
+            next.results[key] = await reading(&next) {
+                let part = try ResultPart(await records.open(row, isDecided: true))
+                return ResultFacts(
+                    orderIDs: part.orderIDs, valueIDs: part.valueIDs, isCritical: part.isCritical,
+                    isPlaceholder: part.isPlaceholder)
+            }
         }
         return next.results[key]
     }
@@ -201,12 +221,15 @@ final class ResultTracker: Sendable {
         let key = ResultPart.key(found.row)
         if let known = before.orders[key] {
             next.orders[key] = known
-        } else if let order = try? Order(await records.open(found.row, isDecided: true)) {
-            next.orders[key] = try? OrderFacts(
-                requester: await records.requester(of: order), acknowledged: order.acknowledged,
-                isTest: !order.departments.isEmpty,
-                isClosedElsewhere: order.status == "entered-in-error"
-                    || order.status == "completed" && order.acknowledgements.isEmpty)
+        } else {
+            next.orders[key] = await reading(&next) {
+                let order = try Order(await records.open(found.row, isDecided: true))
+                return try OrderFacts(
+                    requester: await records.requester(of: order), acknowledged: order.acknowledged,
+                    isTest: !order.departments.isEmpty,
+                    isClosedElsewhere: order.status == "entered-in-error"
+                        || order.status == "completed" && order.acknowledgements.isEmpty)
+            }
         }
         return next.orders[key]
     }
@@ -217,7 +240,7 @@ extension Records {
     /// the ledger, its first author. Sharing returns results to the same person.
     func requester(of order: Order) async throws -> Identifier? {
         guard order.custodian == nil else { return nil }
-        if let reference = order.resource["requester"]?["reference"]?.string,
+        if let reference = order.resource.reference("requester")?.literal,
             let person = try index.people(behind: reference).first
         {
             return person

@@ -1,9 +1,7 @@
 package import ArgumentParser
 package import CLIKit
-import CairnClient
 import FHIR
-import FHIRAPI
-import HTTPTypes
+import NodeSupport
 
 extension PatientIdentityFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
@@ -23,8 +21,6 @@ struct PatientCommand: ParsableCommand {
                     """),
         subcommands: [Queue.self, Links.self, Link.self, Merge.self, Unlink.self])
 
-    private static let route = "/api/v1/patient-links"
-
     private static func configuration(_ name: String, _ abstract: String, example: String)
         -> CommandConfiguration
     {
@@ -33,8 +29,8 @@ struct PatientCommand: ParsableCommand {
             discussion: CommandStatus.discussion(examples: "  cairn patient \(name) \(example)"))
     }
 
-    private static func line(_ patient: JSONView?) -> String {
-        ["id", "name", "birth_date", "member_name"].compactMap { patient?[$0]?.string }
+    private static func line(_ patient: LinkAPI.Patient) -> String {
+        [patient.id, patient.name, patient.birthDate, patient.memberName].compactMap { $0 }
             .joined(separator: "  ")
     }
 
@@ -51,18 +47,13 @@ struct PatientCommand: ParsableCommand {
         _ action: LinkAction, _ patient: String, _ other: String, _ server: ServerOptions,
         _ output: OutputOptions
     ) async throws {
-        let (patient, other, asJSON) = (try id(patient), try id(other), output.json)
-        let body = JSONObject(["action": action.rawValue, "patient": patient, "other": other]).bytes
-        try await server.withClient { client, _ in
-            let answer = try await client.send(
-                ClientRequest(
-                    .post, route, headers: [("Content-Type", "application/json")],
-                    body: .bytes(body, digest: nil)))
-            guard !asJSON else { return Output.json(answer.body) }
+        let (patient, other) = (try id(patient), try id(other))
+        let decision = LinkAPI.Decision(action: action, patient: patient, other: other)
+        try await server.show(LinkAPI.decide.call(body: decision), output) { _ in
             switch action {
-            case .link: Output.line("Linked Patient/\(patient) and Patient/\(other).")
-            case .merge: Output.line("Merged Patient/\(patient) into Patient/\(other).")
-            case .unlink: Output.line("Unlinked Patient/\(other) from Patient/\(patient).")
+            case .link: ["Linked Patient/\(patient) and Patient/\(other)."]
+            case .merge: ["Merged Patient/\(patient) into Patient/\(other)."]
+            case .unlink: ["Unlinked Patient/\(other) from Patient/\(patient)."]
             }
         }
     }
@@ -77,24 +68,21 @@ struct PatientCommand: ParsableCommand {
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            let (target, asJSON) = ("\(route)?count=\(count)&offset=\(offset)", output.json)
-            let next = offset &+ count
-            try await server.withClient { client, _ in
-                let answer = try await client.send(ClientRequest(.get, target))
-                guard !asJSON else { return Output.json(answer.body) }
-                let queue = try JSONDocument(parsing: answer.body).root
-                for pair in queue.items("pairs") {
-                    let twins = pair["may_be_twins"]?.bool == true ? ", may be twins" : ""
-                    Output.line((pair["grade"]?.string ?? "") + twins)
-                    for side in ["patient", "other"] { Output.line("  " + line(pair[side])) }
+            let call = try LinkAPI.queue.call(query: ["count": "\(count)", "offset": "\(offset)"])
+            var notes = ""
+            try await server.show(call, output) { queue in
+                if queue.more { notes = "more pairs: --offset \(offset &+ count)\n" }
+                if !queue.complete {
+                    notes += "Patients are still being compared; run this again\n"
+                } else if queue.pairs.isEmpty {
+                    notes += "nothing to review\n"
                 }
-                if queue["more"]?.bool == true { Output.error("more pairs: --offset \(next)\n") }
-                if queue["complete"]?.bool == false {
-                    Output.error("Patients are still being compared; run this again\n")
-                } else if queue.items("pairs").isEmpty {
-                    Output.error("nothing to review\n")
+                return queue.pairs.flatMap { pair in
+                    [pair.grade.rawValue + (pair.mayBeTwins ? ", may be twins" : "")]
+                        + [pair.patient, pair.other].map { "  " + line($0) }
                 }
             }
+            Output.error(notes)
         }
     }
 
@@ -107,9 +95,9 @@ struct PatientCommand: ParsableCommand {
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            try await server.list(
-                "links", at: "\(route)/\(try id(patient))", output, nothing: "no linked Patients"
-            ) { line($0["patient"]) + "  " + ($0["basis"]?.string ?? "") }
+            try await server.show(
+                LinkAPI.links.call(id(patient)), output, nothing: "no linked Patients"
+            ) { $0.links.map { line($0.patient) + "  " + $0.basis } }
         }
     }
 

@@ -1,5 +1,5 @@
 /// FHIR's match-grade.
-package enum MatchGrade: String, Codable, Sendable {
+package enum MatchGrade: String, CaseIterable, Codable, Sendable {
     case possible, probable, certain
 }
 

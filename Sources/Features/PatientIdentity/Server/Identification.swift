@@ -53,8 +53,8 @@ extension RecordReader {
     private typealias Identifiers = [(system: String?, value: String)]
 
     private static func identifiers(of patient: JSONView) -> Identifiers {
-        (patient["identifier"].map { Array($0.elements) } ?? []).prefix(identifiersMax)
-            .compactMap { one in one["value"]?.string.map { (one["system"]?.string, $0) } }
+        patient.identifiers.prefix(identifiersMax)
+            .compactMap { one in one.value.map { (one.system, $0) } }
     }
 
     private func holders(_ matches: [TokenMatch]) throws -> [IndexedPatient] {
@@ -116,9 +116,7 @@ extension JSONView {
     /// Whether this description of a patient leaves it open that it means a Patient: it shares an
     /// identifier's value, is at least a possible match, or says too little to tell.
     package func mayDescribe(_ patient: JSONView) -> Bool {
-        let values = [self, patient].map { one in
-            Set(one["identifier"]?.elements.compactMap { $0["value"]?.string } ?? [])
-        }
+        let values = [self, patient].map { Set($0.identifiers.compactMap(\.value)) }
         let described = Demographics(self)
         return values[0].isEmpty && described.names.isEmpty
             || !values[0].isDisjoint(with: values[1])

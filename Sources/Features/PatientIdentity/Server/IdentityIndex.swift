@@ -15,20 +15,9 @@ struct Registration: Codable, Sendable {
 
     init(_ patient: JSONView) {
         demographics = Demographics(patient)
-        people = (patient["identifier"].map { Array($0.elements) } ?? []).compactMap {
-            $0["system"]?.string == Records.personSystem ? $0["value"]?.string : nil
-        }.filter { Identifier(hex: $0) != nil }
-        replacedBy = (patient["link"].map { Array($0.elements) } ?? []).compactMap {
-            $0["type"]?.string == "replaced-by" ? Registration.target(of: $0) : nil
-        }
-    }
-
-    /// The FHIR id of the Patient that an element of `Patient.link` names.
-    static func target(of link: JSONView) -> String? {
-        guard let text = link["other"]?["reference"]?.string,
-            case .relative("Patient", let id, _) = ReferenceTarget(text)
-        else { return nil }
-        return id
+        people = patient.identifiers.filter { $0.person != nil }.compactMap(\.value)
+        replacedBy = patient.items("link").filter { $0["type"]?.string == "replaced-by" }
+            .compactMap { $0.reference("other")?.id(ofType: "Patient") }
     }
 }
 
@@ -75,7 +64,7 @@ struct IdentityIndex: Sendable {
             return entries(patient, keys: patient.demographics.blockingKeys + links + more)
         }
         if !isCopy, Guardianship(resource) != nil,
-            let text = resource["patient"]?["reference"]?.string,
+            let text = resource.reference("patient")?.literal,
             case .relative("Patient", let ward, _) = ReferenceTarget(text)
         {
             let keys = Registration(resource).people.flatMap {

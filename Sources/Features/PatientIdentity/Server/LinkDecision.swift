@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import LedgerCore
 import RecordStore
 
@@ -32,7 +31,7 @@ struct LinkDecision: Hashable, Sendable {
         let items = records.map { record in
             let resource = JSONObject([
                 "reference": record == patient.record ? patient.reference : nil, "type": "Patient",
-                "identifier": JSONObject(["system": Self.recordSystem, "value": "\(record)"]),
+                "identifier": JSONObject.identifier(Self.recordSystem, "\(record)"),
             ])
             return JSONObject([
                 "type": record == source ? "source" : "alternate", "resource": resource,
@@ -49,7 +48,7 @@ extension LinkDecision {
     init?(_ resource: JSONView, _ row: VersionRow) {
         guard row.type == Self.type, let isSame = resource["active"]?.bool else { return nil }
         let records = resource.items("item").prefix(LinkGraph.patientsMax + 1).compactMap {
-            $0["resource"]?["identifier"]?["value"]?.string.flatMap { Identifier(hex: $0) }
+            $0.reference("resource")?.identifier?.value.flatMap { Identifier(hex: $0) }
         }
         guard records.count >= 2, Set(records).count == records.count else { return nil }
         self.init(isSame: isSame, source: records[0], others: Array(records.dropFirst()))

@@ -1,15 +1,14 @@
 import AccessAudit
-import AccessPolicy
+package import AccessPolicy
 import Contracts
 import FHIR
-import FHIRAPI
 import Identity
 import LedgerCore
 import NodeSupport
 import RecordStore
 
 /// What staff can decide about two Patients.
-enum LinkAction: String, CaseIterable, Sendable {
+enum LinkAction: String, CaseIterable, Codable, Sendable {
     /// They are one person.
     case link
     /// They are one person, and the second replaces the first.
@@ -129,20 +128,20 @@ struct LinkEditor {
     ) async throws {
         let links = patient.resource.items("link")
         let isThere = links.contains {
-            $0["type"]?.string == type && Registration.target(of: $0) == other.id
+            $0["type"]?.string == type && $0.reference("other")?.id(ofType: "Patient") == other.id
         }
         guard !isThere else { return }
         let link = JSONObject([
             "other": JSONObject.reference(other.stored.row.reference), "type": type,
         ])
         try await rewrite(
-            patient, active: active, links: links + [try JSONDocument(parsing: link.bytes).root])
+            patient, active: active, links: links + [try link.parsed()])
     }
 
     private func unmerge(_ patient: ShownPatient, from other: ShownPatient) async throws {
         let all = patient.resource.items("link")
         let kept = all.filter {
-            Registration.target(of: $0) != other.id
+            $0.reference("other")?.id(ofType: "Patient") != other.id
                 || !["replaced-by", "replaces"].contains($0["type"]?.string)
         }
         guard !patient.patient.isCopy, kept.count < all.count else { return }
@@ -155,21 +154,23 @@ struct LinkEditor {
 
     private func activeBeforeMerge(_ patient: ShownPatient) async throws -> Bool? {
         for row in try records.index.history(record: patient.patient.record) where !row.deleted {
-            let version = try JSONDocument(parsing: try await records.open(row).served()).root
+            let version = try await records.open(row).parsed()
             if Registration(version).replacedBy.isEmpty { return version["active"]?.bool }
         }
         return true
     }
 
     private func rewrite(_ patient: ShownPatient, active: Bool?, links: [JSONView]) async throws {
-        var resource = JSONObject([:])
-        for (key, value) in patient.resource.members {
-            if let name = key.string, name != "active", name != "link" { resource.add(name, value) }
-        }
-        resource.add("active", active)
-        resource.add("link", links)
+        let resource = patient.resource.setting(["active": active, "link": links])
         _ = try await records.update(
             type: "Patient", id: patient.id, body: resource.bytes, ifMatch: patient.stored.row.etag,
             request)
+    }
+}
+
+extension RecordReader {
+    /// Records the caller's decision that two Patients, by their FHIR ids, are one person.
+    package func linkPatients(_ id: String, _ other: String) async throws {
+        try await LinkEditor(reader: self).perform(.link, id, other)
     }
 }

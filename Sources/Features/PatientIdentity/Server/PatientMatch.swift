@@ -1,9 +1,7 @@
 import AccessAudit
 package import AccessPolicy
-import ConsoleKit
 import Contracts
 package import FHIR
-import FHIRAPI
 import LedgerCore
 import NodeSupport
 package import RecordStore

@@ -3,7 +3,6 @@ import AccessPolicy
 import ConsoleKit
 import Contracts
 import FHIR
-import FHIRAPI
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -37,11 +36,10 @@ struct ShownPatient: Sendable {
             .joined(separator: ", ")
     }
 
-    var json: JSONObject {
-        JSONObject([
-            "id": id, "record": "\(patient.record)", "name": name, "birth_date": birthDate,
-            "member": "\(patient.member)", "member_name": member,
-        ])
+    var listed: LinkAPI.Patient {
+        LinkAPI.Patient(
+            id: id, record: "\(patient.record)", name: name, birthDate: birthDate,
+            member: "\(patient.member)", memberName: member)
     }
 }
 
@@ -51,8 +49,7 @@ extension RecordReader {
         guard try note(kind, patient.found) else { return nil }
         let stored = try await opened(patient.found.row)
         return ShownPatient(
-            patient: patient, stored: stored,
-            resource: try JSONDocument(parsing: try stored.served()).root,
+            patient: patient, stored: stored, resource: try stored.parsed(),
             member: try access.memberName(patient.member))
     }
 
@@ -67,8 +64,7 @@ extension RecordReader {
                 hint: "try again when the node has finished reindexing")
         }
         return ShownPatient(
-            patient: patient, stored: stored,
-            resource: try JSONDocument(parsing: try stored.served()).root,
+            patient: patient, stored: stored, resource: try stored.parsed(),
             member: try access.memberName(patient.member))
     }
 }

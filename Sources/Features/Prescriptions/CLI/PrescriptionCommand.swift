@@ -1,13 +1,13 @@
 package import ArgumentParser
 package import CLIKit
 import CairnClient
-import FHIR
-import FHIRAPI
 import LedgerCore
+import NodeSupport
+import Vault
 
 extension PrescriptionsFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .clinicians: [PrescriptionCommand.self]
+        .pharmaciesAndInsurers: [PrescriptionCommand.self]
     ]
 }
 
@@ -37,56 +37,45 @@ struct PrescriptionCommand: ParsableCommand {
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
 
-        /// Posts a request; gives the answer unless it was printed as JSON. The key lets the client
-        /// send it again after a lost response.
-        func post(_ action: String, _ body: JSONObject, key: String? = nil) async throws
-            -> JSONView?
-        {
-            var random = SystemRandomNumberGenerator()
-            let request = ClientRequest(
-                .post, "\(PrescriptionsFeature.route)/\(action)",
-                headers: [
-                    ("Content-Type", "application/json"),
-                    ("Idempotency-Key", key ?? "\(Identifier(using: &random))"),
-                ], body: .bytes(body.bytes, digest: nil))
-            let answer = try await server.withClient { client, _ in try await client.send(request) }
-            guard output.json else { return try JSONDocument(parsing: answer.body).root }
-            Output.json(answer.body)
-            return nil
+        /// Posts a request and prints the reply. The key lets the client send it again after a lost
+        /// response.
+        func show<Input>(
+            _ route: Route<Input, PrescriptionAPI.Reply>, _ body: Input,
+            key: String = "\(Identifier.random())", _ lines: (PrescriptionAPI.Reply) -> [String]
+        ) async throws {
+            try await server.show(route.call(body: body, idempotencyKey: key), output, lines)
         }
     }
 
-    /// A token, or else a reference under another name.
-    private static func naming(_ text: String, or name: String) -> JSONObject {
-        var body = JSONObject([:])
-        body.add((try? PrescriptionToken(text: text)) == nil ? name : "token", text)
-        return body
+    private static func isToken(_ text: String) -> Bool {
+        (try? PrescriptionToken(text: text)) != nil
     }
 
-    private static func describe(_ answer: JSONView) {
-        func joined(_ object: JSONView?, _ names: String..., by separator: String = ", ") -> String
-        {
-            names.compactMap { object?[$0]?.scalarText }.joined(separator: separator)
-        }
-        let lines = [
-            ("medication", joined(answer, "medication")), ("dosage", joined(answer, "dosage")),
-            ("quantity", joined(answer, "quantity", "unit", by: " ")),
-            ("repeats", joined(answer, "repeats")), ("valid from", joined(answer, "valid_from")),
-            ("valid until", joined(answer, "valid_until")),
-            ("patient", joined(answer["patient"], "name", "birth_date")),
-            ("prescriber", joined(answer["prescriber"], "name", "member_name")),
-            ("signature", joined(answer["prescriber"], "signature", "signed_with")),
-            ("state", joined(answer, "summary")),
+    private static func name(_ text: String) -> PrescriptionAPI.Name {
+        isToken(text) ? .init(token: text) : .init(prescription: text)
+    }
+
+    private static func describe(_ reply: PrescriptionAPI.Reply) -> [String] {
+        let (patient, prescriber) = (reply.patient, reply.prescriber)
+        let facts: [(String, [String?])] = [
+            ("medication", [reply.medication]), ("dosage", [reply.dosage]),
+            ("quantity", [reply.quantity.words(reply.unit)]), ("repeats", ["\(reply.repeats)"]),
+            ("valid from", [reply.validFrom]), ("valid until", [reply.validUntil]),
+            ("patient", [patient?.name, patient?.birthDate]),
+            ("prescriber", [prescriber.name, prescriber.memberName]),
+            ("signature", [prescriber.signature, prescriber.signedWith]),
+            ("state", [reply.summary]),
         ]
-        for (name, value) in lines where !value.isEmpty { Output.line("\(name): \(value)") }
+        return facts.compactMap { name, parts in
+            let value = parts.compactMap { $0 }.joined(separator: ", ")
+            return value.isEmpty ? nil : "\(name): \(value)"
+        }
     }
 
-    private static func report(_ answer: JSONView, _ verb: String) {
-        let parts = ["dispense_quantity", "unit"].compactMap { answer[$0]?.scalarText }
-        Output.line(
-            "\(answer["replay"]?.bool == true ? "already " : "")\(verb) "
-                + "\(parts.joined(separator: " ")): \(answer["dispense"]?.string ?? "")")
-        describe(answer)
+    private static func report(_ reply: PrescriptionAPI.Reply, _ verb: String) -> [String] {
+        let quantity = reply.dispenseQuantity?.words(reply.unit) ?? ""
+        let done = (reply.replay == true ? "already " : "") + verb
+        return ["\(done) \(quantity): \(reply.dispense ?? "")"] + describe(reply)
     }
 
     struct Token: AsyncParsableCommand {
@@ -97,15 +86,13 @@ struct PrescriptionCommand: ParsableCommand {
         @OptionGroup var options: Options
 
         func run() async throws {
-            guard
-                let answer = try await options.post(
-                    "token", JSONObject(["prescription": prescription]))
-            else { return }
-            for warning in answer.items("warnings") {
-                Output.error("warning: \(TerminalText.escaped(warning["text"]?.string ?? ""))\n")
+            try await options.show(PrescriptionAPI.token, .init(prescription: prescription)) {
+                reply in
+                for warning in reply.warnings ?? [] {
+                    Output.error("warning: \(TerminalText.escaped(warning.text))\n")
+                }
+                return [reply.token ?? ""] + (Output.isTerminal ? describe(reply) : [])
             }
-            Output.line(answer["token"]?.string ?? "")
-            if Output.isTerminal { describe(answer) }
         }
     }
 
@@ -118,7 +105,7 @@ struct PrescriptionCommand: ParsableCommand {
         @OptionGroup var options: Options
 
         func run() async throws {
-            try await options.post("status", naming(prescription, or: "prescription")).map(describe)
+            try await options.show(PrescriptionAPI.status, name(prescription), describe)
         }
     }
 
@@ -145,16 +132,13 @@ struct PrescriptionCommand: ParsableCommand {
         }
 
         func run() async throws {
-            let body = JSONObject([
-                "token": token, "quantity": Amount(text: quantity), "pack": pack,
-            ])
-            var random = SystemRandomNumberGenerator()
-            let key = idempotencyKey ?? "\(Identifier(using: &random))"
+            let body = PrescriptionAPI.Dispense(
+                token: token, quantity: .init(text: quantity), pack: pack)
+            let key = idempotencyKey ?? "\(Identifier.random())"
             do {
-                guard let answer = try await options.post("dispense", body, key: key) else {
-                    return
+                try await options.show(PrescriptionAPI.dispense, body, key: key) {
+                    report($0, "dispensed")
                 }
-                report(answer, "dispensed")
             } catch let error as ClientError where CommandFailure(error).exit == .server {
                 throw CommandFailure(
                     .server, error.code, error.message,
@@ -172,7 +156,7 @@ struct PrescriptionCommand: ParsableCommand {
         @OptionGroup var options: Options
 
         func run() async throws {
-            try await options.post("cancel", naming(prescription, or: "prescription")).map(describe)
+            try await options.show(PrescriptionAPI.cancel, name(prescription), describe)
         }
     }
 
@@ -186,11 +170,9 @@ struct PrescriptionCommand: ParsableCommand {
         @OptionGroup var options: Options
 
         func run() async throws {
-            guard let answer = try await options.post("undo", naming(dispense, or: "dispense"))
-            else {
-                return
-            }
-            report(answer, "undone")
+            let body: PrescriptionAPI.Undo =
+                isToken(dispense) ? .init(token: dispense) : .init(dispense: dispense)
+            try await options.show(PrescriptionAPI.undo, body) { report($0, "undone") }
         }
     }
 }

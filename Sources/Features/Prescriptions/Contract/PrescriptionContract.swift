@@ -1,3 +1,4 @@
+import CivilTime
 package import Contracts
 package import LedgerCore
 import SupplyChainContract
@@ -16,7 +17,7 @@ package enum PrescriptionContract: LedgerContract {
     /// Daily supervised doses for over two years.
     package static let repeatsMax: UInt32 = 999
     /// Ten days, as for packs under Regulation (EU) 2016/161.
-    package static let undoMs: UInt64 = 10 * 86_400_000
+    package static let undoMs = Duration.days(10).ms
     /// Dispenses in one erasure, well within the size of an intent.
     package static let erasedMax = 1_024
     /// A padded memo with its nonce and tag, and room to spare.

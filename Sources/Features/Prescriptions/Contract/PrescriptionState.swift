@@ -37,7 +37,7 @@ extension StateKey {
 }
 
 /// Where a prescription stands at a moment.
-package enum PrescriptionStatus: String, Sendable, CaseIterable {
+package enum PrescriptionStatus: String, Sendable, CaseIterable, Codable {
     case active
     case partlyDispensed = "partly-dispensed"
     case dispensed, cancelled, expired

@@ -1,5 +1,5 @@
 import FHIR
-import FHIRAPI
+import HTTPKit
 import PrescriptionsContract
 
 /// A quantity of a medicine, exact to three decimal places.
@@ -35,7 +35,19 @@ struct Amount: Equatable, Sendable, CustomStringConvertible {
 }
 
 extension Amount: JSONWritable {
-    var isEmptyJSON: Bool { false }
-
     func write(to writer: inout JSONWriter) { writer.raw(Array(description.utf8)[...]) }
+}
+
+/// A JSON number. A Double holds the 15 digits of the largest total exactly.
+extension Amount: Codable, APIDescribed {
+    static var schema: JSONSchema? { APISchema.decimal }
+    static var sample: Amount? { Amount(0) }
+
+    init(from decoder: any Decoder) throws {
+        thousandths = UInt64(exactly: (try Double(from: decoder) * 1_000).rounded()) ?? 0
+    }
+
+    func encode(to encoder: any Encoder) throws {
+        try (Double(thousandths) / 1_000).encode(to: encoder)
+    }
 }

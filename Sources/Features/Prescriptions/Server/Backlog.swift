@@ -1,4 +1,5 @@
 import AccessPolicy
+import CivilTime
 import Contracts
 import Erasure
 import FeatureKit
@@ -47,7 +48,7 @@ struct PrescriptionWorker: Sendable {
     let eraser: Eraser
 
     /// After a start, fills and changed prescriptions of so long before the last block are checked.
-    private static let lookBackMs: UInt64 = 30 * 86_400_000
+    private static let lookBackMs = Duration.days(30).ms
 
     private var ledger: PrescriptionLedger { pharmacy.ledger }
     private var backlog: Backlog { pharmacy.backlog }

@@ -1,10 +1,8 @@
 import AccessAudit
 import AccessPolicy
-import ConsoleKit
 import Contracts
 import Crypto
 import FHIR
-import FHIRAPI
 import FoundationEssentials
 import Identity
 import LedgerCore
@@ -134,6 +132,13 @@ final class Issuer: Sendable {
         return terms
     }
 
+    /// The same; `nil` where the record is no valid prescription.
+    func dispensableTerms(of source: Source) throws -> WirePrescriptionTerms? {
+        do { return try terms(of: source) } catch let error as NodeError
+            where [.conflict, .unprocessable].contains(error.code)
+        { return nil }
+    }
+
     /// Brings the ledger up to a record's newest version.
     ///
     /// - Parameter issuing: whether to register a prescription that is not on the ledger yet.
@@ -170,7 +175,7 @@ final class Issuer: Sendable {
             }
             wanted = entry
             wanted.terms.held = true
-            if let terms = try? terms(of: source) { wanted.terms = terms }
+            if let terms = try dispensableTerms(of: source) { wanted.terms = terms }
             if wanted.total < entry.dispensed { return Self.cancellation(source.id) }
             guard wanted != entry else { return nil }
         } else {
@@ -243,8 +248,8 @@ final class Issuer: Sendable {
         answer.medicine = try await medicine(of: source).map { Data($0) }
         answer.sensitivity = source.found.data.sensitivity.codes
         answer.prescriber = "\(stored.sidecar.author)"
-        answer.prescriberName = await records.practitionerName(stored.sidecar.author)
-        let person = objects ? nil : try JSONDocument(parsing: try patient.served()).root
+        answer.prescriberName = try await records.practitionerName(stored.sidecar.author)
+        let person = objects ? nil : try patient.parsed()
         answer.patient = "\(patient.row.record)"
         answer.patientName = person?["name"]?.humanName
         answer.birthDate = person?["birthDate"]?.string
@@ -285,19 +290,16 @@ final class Issuer: Sendable {
     /// The CodeableConcept of a medicine that is named by reference, as it was when the prescriber
     /// signed: any staff can change a Medication afterwards.
     func medicine(of source: Source) async throws -> [UInt8]? {
-        guard let reference = source.order.json["medicationReference"] else { return nil }
+        guard let reference = source.order.json.reference("medicationReference") else { return nil }
         if let contained = source.order.concept { return Array(contained.rawBytes) }
-        guard
-            case .relative("Medication", let id, _) = ReferenceTarget(
-                reference["reference"]?.string ?? ""),
+        guard let id = reference.id(ofType: "Medication"),
             let current = try records.index.current(type: "Medication", fhirID: id)
         else { return nil }
         let history = try records.index.history(record: current.record).filter { !$0.deleted }
         let signedMs = source.stored.row.lastUpdatedMs
         guard let row = history.first(where: { $0.lastUpdatedMs <= signedMs }) ?? history.last
         else { return nil }
-        let served = try await records.open(row).served()
-        return try JSONDocument(parsing: served).root["code"].map { Array($0.rawBytes) }
+        return try await records.open(row).parsed()["code"].map { Array($0.rawBytes) }
     }
 }
 
@@ -317,9 +319,12 @@ extension Issuer: MemberCallHandler {
 }
 
 extension Records {
-    /// The name in a person's Practitioner, if they have one.
-    func practitionerName(_ person: Identifier) async -> String? {
-        guard let stored = try? await introduction("Practitioner", of: person) else { return nil }
-        return try? JSONDocument(parsing: stored.served()).root["name"]?.humanName
+    /// The name in a person's Practitioner, if they have one. One that does not open holds up no
+    /// dispense.
+    func practitionerName(_ person: Identifier) async throws -> String? {
+        guard let row = try resources("Practitioner", ofPerson: person).first else { return nil }
+        do { return try await open(row).parsed()["name"]?.humanName } catch is NodeError {
+            return nil
+        }
     }
 }

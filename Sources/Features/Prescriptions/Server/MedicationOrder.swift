@@ -1,6 +1,4 @@
-import ConsoleKit
 import FHIR
-import FHIRAPI
 import LedgerCore
 import NodeSupport
 import PrescriptionsContract
@@ -19,12 +17,12 @@ struct MedicationOrder: Sendable {
     }
 
     /// The Quantity of one supply.
-    var quantity: JSONView? {
+    var quantity: QuantityView? {
         let request = json["dispenseRequest"]
-        return request?["quantity"] ?? request?["initialFill"]?["quantity"]
+        return request?.quantity("quantity") ?? request?["initialFill"]?.quantity("quantity")
     }
 
-    var unit: String? { quantity?.unit }
+    var unit: String? { quantity?.unitText }
 
     var dosage: String {
         json.items("dosageInstruction").flatMap { [$0["text"], $0["patientInstruction"]] }
@@ -33,13 +31,11 @@ struct MedicationOrder: Sendable {
 
     /// The CodeableConcept of the medicine, unless that is a record of its own.
     var concept: JSONView? {
-        if let concept = json["medicationCodeableConcept"] { return concept }
-        let reference = json["medicationReference"]?["reference"]?.string
-        return json.items("contained").first { $0["id"]?.string.map { "#\($0)" } == reference }?[
-            "code"]
+        json["medicationCodeableConcept"]
+            ?? json.reference("medicationReference").flatMap(json.contained)?["code"]
     }
 
-    var medicine: String? { concept?.concept ?? json["medicationReference"]?["display"]?.filled }
+    var medicine: String? { concept?.concept ?? json.reference("medicationReference")?.display }
 
     /// What the ledger is to enforce.
     ///
@@ -56,7 +52,7 @@ struct MedicationOrder: Sendable {
             throw Self.unfit(
                 "is not an order to dispense", "set intent to order, without doNotPerform")
         }
-        guard let text = quantity?["value"]?.numberText else {
+        guard let text = quantity?.digits else {
             throw Self.unfit(
                 "has no dispenseRequest.quantity.value",
                 #"add the quantity, such as "dispenseRequest": {"quantity": {"value": 30}}"#)
@@ -71,14 +67,12 @@ struct MedicationOrder: Sendable {
             throw Self.unfit(
                 "allows too many repeats", "allow at most \(PrescriptionContract.repeatsMax)")
         }
-        func range(_ name: String) -> (lowMs: Int64, highMs: Int64)? {
-            request?["validityPeriod"]?[name]?.string.flatMap(FHIRTime.range)
-        }
+        let validity = request?.period("validityPeriod")
         var terms = WirePrescriptionTerms()
         (terms.quantity, terms.repeats) = (amount.thousandths, repeats)
         terms.held = status == "on-hold"
-        terms.fromMs = UInt64(clamping: range("start")?.lowMs ?? 0)
-        terms.untilMs = range("end").map { UInt64(max(1, $0.highMs)) } ?? 0
+        terms.fromMs = UInt64(clamping: validity?.startMs ?? 0)
+        terms.untilMs = validity?.endMs.map { UInt64(max(1, $0)) } ?? 0
         guard terms.untilMs == 0 || terms.fromMs <= terms.untilMs else {
             throw Self.unfit("ends before it starts", "correct dispenseRequest.validityPeriod")
         }

@@ -102,9 +102,7 @@ extension Pharmacy {
         for row in edited {
             guard let first = try records.index.version(record: row.record, 1) else { continue }
             let json = try JSONDocument(parsing: try await records.open(first).content).root
-            if case .relative(_, let patient, _) = ReferenceTarget(
-                json["subject"]?["reference"]?.string ?? "")
-            {
+            if case .relative(_, let patient, _)? = json.reference("subject")?.target {
                 byPatient[patient, default: []].append(row)
             }
         }

@@ -1,7 +1,6 @@
 import AccessPolicy
 import Contracts
 import FHIR
-import FHIRAPI
 import Identity
 import LedgerCore
 import LedgerRuntime
@@ -64,10 +63,10 @@ extension Pharmacy {
                 }
             body = try await resource(id, fill, memo, redeemed, token.record, pharmacist).bytes
         } else if let row, !row.deleted, fill.undoneMs != 0 {
-            let current = try JSONDocument(parsing: try await records.open(row).served()).root
+            let current = try await records.open(row).parsed()
             if current["status"]?.string != "entered-in-error" {
-                let patch = JSONObject(["status": "entered-in-error"]).bytes
-                body = JSONMergePatch.apply(try JSONDocument(parsing: patch).root, to: current)
+                let patch = try JSONObject(["status": "entered-in-error"]).parsed()
+                body = JSONMergePatch.apply(patch, to: current)
             }
         }
         if let body {
@@ -95,9 +94,7 @@ extension Pharmacy {
                 .reference(try records.index.current(record: $0)?.reference ?? "\(type)/\($0)")
             }
         }
-        func identifier(_ system: String, _ value: String) -> JSONObject {
-            JSONObject(["system": system, "value": value])
-        }
+        let identifier = JSONObject.identifier
         func actor(_ system: String, _ id: Identifier, _ name: String?) -> JSONObject {
             JSONObject([
                 "actor": JSONObject(["identifier": identifier(system, "\(id)"), "display": name])
@@ -118,7 +115,7 @@ extension Pharmacy {
         let performers = [
             actor(
                 Records.personSystem, pharmacist.person,
-                await records.practitionerName(pharmacist.person)),
+                try await records.practitionerName(pharmacist.person)),
             actor("urn:cairn:member", member, try ledger.name(of: member)),
         ]
         return JSONObject([
@@ -136,8 +133,8 @@ extension Pharmacy {
                 [$0]
             },
             "quantity": JSONObject([
-                "value": Amount(fill.quantity), "unit": unit?["unit"], "system": unit?["system"],
-                "code": unit?["code"],
+                "value": Amount(fill.quantity), "unit": unit?.unit, "system": unit?.system,
+                "code": unit?.code,
             ]), "whenHandedOver": Instant.format(Int64(clamping: fill.atMs)),
         ])
     }
@@ -145,7 +142,8 @@ extension Pharmacy {
     /// This member's fills of a prescription, newest first.
     func fills(of prescription: Digest) throws -> [(id: Identifier, state: WireFillState)] {
         let query = DispenseRecord.query(
-            DispenseRecord.prescriptionSystem, ["\(prescription)"], limit: Prescribing.listMax)
+            DispenseRecord.prescriptionSystem, ["\(prescription)"],
+            limit: PrescriptionHandler.listMax)
         return try records.index.rows(query, in: .whole).compactMap { found in
             guard let id = DispenseRecord.fill(of: found.row.fhirID),
                 let fill = try ledger.fill(id),

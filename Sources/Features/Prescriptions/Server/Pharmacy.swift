@@ -2,7 +2,6 @@ import AccessPolicy
 import Contracts
 import Crypto
 import FHIR
-import FHIRAPI
 import FoundationEssentials
 import Identity
 import LedgerCore
@@ -123,8 +122,9 @@ final class Pharmacy: Sendable {
             var redeemed: Redeemed
             do { redeemed = try await redeem(token, as: pharmacist, for: id) } catch let error
                 as NodeError
-                where error.code == .unavailable && (try? ledger.fill(id)) != nil
+                where error.code == .unavailable
             {
+                guard try ledger.fill(id) != nil else { throw error }
                 throw NodeError(
                     .unavailable,
                     "this request was dispensed as \(DispenseRecord.reference(of: id)), but "

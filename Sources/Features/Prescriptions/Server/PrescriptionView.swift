@@ -1,6 +1,4 @@
-import ConsoleKit
 import FHIR
-import FHIRAPI
 import LedgerCore
 import NodeSupport
 import PrescriptionsContract
@@ -54,22 +52,21 @@ struct PrescriptionView: Sendable {
             .conflict, "nothing was dispensed; the prescription is \(summary)", hint: hint)
     }
 
-    var json: JSONObject {
+    var reply: PrescriptionAPI.Reply {
         func time(_ ms: UInt64) -> String? { ms == 0 ? nil : Instant.format(Int64(clamping: ms)) }
-        return JSONObject([
-            "state": status.rawValue, "summary": summary, "medication": medicine,
-            "dosage": order.dosage, "quantity": Amount(entry.terms.quantity), "unit": order.unit,
-            "repeats": Int(entry.terms.repeats), "total": Amount(entry.total),
-            "dispensed": Amount(entry.dispensed), "remaining": Amount(entry.remaining),
-            "valid_from": time(entry.terms.fromMs), "valid_until": time(entry.terms.untilMs),
-            "patient": JSONObject(["name": patientName, "birth_date": birthDate]),
-            "prescriber": JSONObject([
-                "person": "\(signature.person)", "name": signature.name, "member": "\(issuer)",
-                "member_name": issuerName,
-                "signature": signature.isVerified ? "verified" : "unverified",
-                "signed_with": signature.isOwnKey ? "own-key" : "node-key",
-            ]),
-        ])
+        let isNamed = patientName != nil || birthDate != nil
+        return PrescriptionAPI.Reply(
+            state: status, summary: summary, medication: medicine,
+            dosage: order.dosage.isEmpty ? nil : order.dosage, unit: order.unit,
+            repeats: entry.terms.repeats, quantity: Amount(entry.terms.quantity),
+            total: Amount(entry.total), dispensed: Amount(entry.dispensed),
+            remaining: Amount(entry.remaining), validFrom: time(entry.terms.fromMs),
+            validUntil: time(entry.terms.untilMs),
+            patient: isNamed ? .init(name: patientName, birthDate: birthDate) : nil,
+            prescriber: .init(
+                person: "\(signature.person)", name: signature.name, member: "\(issuer)",
+                memberName: issuerName, signature: signature.isVerified ? "verified" : "unverified",
+                signedWith: signature.isOwnKey ? "own-key" : "node-key"))
     }
 }
 

@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import CivilTime
 import Contracts
 import FeatureKit
 import Identity
@@ -33,7 +34,7 @@ struct Recalls: RecordNoticeSource {
     }
 
     /// How long a recall stays in inboxes and on home pages.
-    private static let shownMs: UInt64 = 180 * 86_400_000
+    private static let shownMs = Duration.days(180).ms
     /// Dispenses of one lot at one member.
     private static let dispensesMax = 2_000
 

@@ -1,6 +1,4 @@
-import ConsoleKit
 import FHIR
-import FHIRAPI
 
 /// What a medicine or an allergen can be recognised by: its codes, the words of its names, and the
 /// classes of those words. This finds likely matches; it is no drug database.

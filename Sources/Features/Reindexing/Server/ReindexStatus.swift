@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 package import FeatureKit
 import NodeSupport
 import RecordStore
@@ -23,36 +22,29 @@ package struct ReindexStatus: Sendable {
             let job = state.job(for: parameter)
             return Self.searchParameter(
                 parameter.code, parameter.base, job == nil ? "active" : "indexing",
-                Self.part("percent", "valueInteger", job?.percent))
+                .parameter("percent", "valueInteger", job?.percent))
         }
         let inactive = snapshot.inactive.map {
             Self.searchParameter(
-                $0.code, $0.base, "inactive", Self.part("reason", "valueString", $0.reason))
+                $0.code, $0.base, "inactive", .parameter("reason", "valueString", $0.reason))
         }
-        let summary = [
-            Self.part("status", "valueCode", percent == nil ? "completed" : "in-progress"),
-            Self.part("percent", "valueInteger", percent ?? 100),
-            Self.part("waitingRecords", "valueInteger", waitingRecords),
-            Self.part("lostRecords", "valueInteger", lostRecords),
-            Self.part("problem", "valueString", problem),
+        let summary: [JSONObject?] = [
+            .parameter("status", "valueCode", percent == nil ? "completed" : "in-progress"),
+            .parameter("percent", "valueInteger", percent ?? 100),
+            .parameter("waitingRecords", "valueInteger", waitingRecords),
+            .parameter("lostRecords", "valueInteger", lostRecords),
+            .parameter("problem", "valueString", problem),
         ]
-        let all: [JSONObject] = summary.compactMap { $0 } + active + inactive
-        return JSONObject(["resourceType": "Parameters", "parameter": all])
+        return .parameters(summary + active + inactive)
     }
 
     private static func searchParameter(
         _ code: String, _ base: [String], _ status: String, _ detail: JSONObject?
-    ) -> JSONObject {
-        let parts: [JSONObject?] =
-            [part("code", "valueCode", code)] + base.map { part("base", "valueCode", $0) }
-            + [part("status", "valueCode", status), detail]
-        return JSONObject(["name": "searchParameter", "part": parts.compactMap { $0 }])
-    }
-
-    private static func part(
-        _ name: String, _ element: String, _ value: (any JSONWritable)?
     ) -> JSONObject? {
-        value.map { JSONObject(["name": name, element: $0]) }
+        var parts = [JSONObject.parameter("code", "valueCode", code)]
+        parts += base.map { .parameter("base", "valueCode", $0) }
+        parts += [.parameter("status", "valueCode", status), detail]
+        return .parameter("searchParameter", parts: parts)
     }
 }
 

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import NodeSupport
 
 /// One concept, as a CodeSystem defines it or a ValueSet lists it.

@@ -47,22 +47,3 @@ struct Coding {
     /// Each coding costs a pass over the value set or the maps; real concepts have a handful.
     private static let codingsMax = 32
 }
-
-extension JSONObject {
-    /// A Parameters resource. Parameters without a value are left out.
-    static func parameters(_ parameters: [JSONObject?]) -> JSONObject {
-        JSONObject(["resourceType": "Parameters", "parameter": parameters.compactMap { $0 }])
-    }
-
-    /// A parameter or a part, whose value stands in `element`, such as `valueString`.
-    static func parameter(
-        _ name: String, _ element: String, _ value: (any JSONWritable)?
-    ) -> JSONObject? {
-        guard let value, !value.isEmptyJSON else { return nil }
-        return JSONObject(["name": name, element: value])
-    }
-
-    static func parameter(_ name: String, parts: [JSONObject?]) -> JSONObject? {
-        parameter(name, "part", parts.compactMap { $0 })
-    }
-}

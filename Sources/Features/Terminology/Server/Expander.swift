@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 import NodeSupport
 
 /// A code of a value set.

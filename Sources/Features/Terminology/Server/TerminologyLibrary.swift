@@ -71,7 +71,7 @@ final class TerminologyLibrary {
         var canonicals: [VersionRow: Canonical] = [:]
         for found in listed { canonicals[found.row] = cache[found.row] }
         try await reader.scan(listed.filter { canonicals[$0.row] == nil }) { stored in
-            let canonical = Canonical(of: try Self.parse(stored))
+            let canonical = Canonical(of: try stored.parsed())
             canonicals[stored.row] = canonical
             cache.keep(canonical, of: stored.row)
             return true
@@ -85,12 +85,8 @@ final class TerminologyLibrary {
 
     private func open(_ found: [FoundRecord], _ visit: (JSONView) throws -> Void) async throws {
         try await reader.scan(found) { stored in
-            try visit(try Self.parse(stored))
+            try visit(try stored.parsed())
             return true
         }
-    }
-
-    static func parse(_ stored: StoredVersion) throws -> JSONView {
-        try JSONDocument(parsing: try stored.served()).root
     }
 }

@@ -60,12 +60,7 @@ extension TerminologyRequest {
         ])
         let hasDefinition = try input.flag("includeDefinition") ?? false
         let dropped = ["text", "expansion"] + (hasDefinition ? [] : ["compose", "contained"])
-        var result = JSONObject([:])
-        for (key, value) in valueSet.members {
-            if let name = key.string, !dropped.contains(name) { result.add(name, value) }
-        }
-        result.add("expansion", expansion)
-        return result
+        return JSONObject(copying: valueSet, without: Set(dropped)).adding(["expansion": expansion])
     }
 
     private func filtered(_ members: [Member]) throws -> [Member] {

@@ -4,6 +4,7 @@ import FHIRAPI
 import FeatureKit
 import HTTPKit
 import NodeSupport
+import RecordStore
 
 /// One call of a terminology operation, with the resources that its caller may read.
 final class TerminologyRequest {
@@ -14,12 +15,12 @@ final class TerminologyRequest {
     /// The id in the path, at instance level.
     private let id: String?
 
-    init(_ handlers: Handlers, _ call: Call, _ input: OperationInput) throws {
+    init(_ context: RouteContext, _ input: OperationInput) throws {
         self.input = input
-        nowMs = Int64(clamping: handlers.clock())
-        reader = try handlers.reader(call)
+        nowMs = Int64(clamping: context.clock())
+        reader = try context.reader
         library = TerminologyLibrary(reader) { try input.structures("tx-resource") }
-        id = call.arguments.isEmpty ? nil : try call.resourceID(0)
+        id = context.call.arguments.isEmpty ? nil : try context.call.resourceID(0)
     }
 
     /// Checks the parameters. Every operation takes `tx-resource`: resources for this call alone.
@@ -32,12 +33,12 @@ final class TerminologyRequest {
     func target(_ type: String, inline: String?, _ wanted: Canonical?) async throws -> JSONView? {
         var resource = try inline.flatMap { try input.structures($0).first }
         if let resource {
-            guard id == nil, resource["resourceType"]?.string == type else {
+            guard id == nil, resource.resourceType == type else {
                 throw OperationInput.malformed(
                     inline ?? "", expected: "a \(type), and absent where the URL has an id")
             }
         } else if let id {
-            resource = try TerminologyLibrary.parse(try await reader.read(type: type, id: id))
+            resource = try await reader.read(type: type, id: id).parsed()
         } else if let wanted {
             return try await require(type, wanted)
         }

@@ -93,7 +93,7 @@ struct RunRequest {
 
     /// A body that is a ViewDefinition stands for `viewResource`.
     private static func parameters(in body: JSONView) throws -> [(name: String, value: Value)] {
-        let type = body["resourceType"]?.string
+        let type = body.resourceType
         if ViewDefinition.isViewDefinition(type) {
             return [("viewResource", Value(text: nil, json: body))]
         }

@@ -10,22 +10,20 @@ import LedgerCore
 import NodeSupport
 import RecordStore
 
-extension Handlers {
+extension ExportHandler {
     /// Starts an export. It is asynchronous with or without `Prefer: respond-async`.
-    func kickOff(_ call: Call, _ level: ExportLevel) async throws -> Response {
+    func kickOff(_ level: ExportLevel) async throws -> Response {
         guard call.head.method != .head else { throw MethodNotAllowed(allowed: [.get, .post]) }
         let preferences = (call.header(.prefer) ?? "").lowercased()
             .filter { $0 != " " && $0 != "\"" }.split { $0 == "," || $0 == ";" }
         var request = try ExportRequest(
-            try await kickOffParameters(call), isAboutPatients: level != .system,
+            try await kickOffParameters(), isAboutPatients: level != .system,
             isLenient: preferences.contains("handling=lenient"))
-        let reader = try reader(call)
+        let reader = try reader
         if let scope = reader.request.caller.scope { try request.restrict(to: scope) }
         if level == .group {
             let group = try await reader.read(type: "Group", id: try call.resourceID(0))
-            try request.restrict(
-                toGroup: try JSONDocument(parsing: try group.served()).root,
-                nowMs: Int64(clamping: clock()))
+            try request.restrict(toGroup: try group.parsed(), nowMs: Int64(clamping: clock()))
         }
         // An export that finds nothing is audited too.
         reader.trail.add(AccessNote(.listing, of: nil, nil))
@@ -36,15 +34,15 @@ extension Handlers {
     }
 
     /// Those of the query, and of a POST's Parameters resource.
-    private func kickOffParameters(_ call: Call) async throws -> [(name: String, value: String)] {
-        let query = FHIRParameters(try call.parameters()).rest
+    private func kickOffParameters() async throws -> [(name: String, value: String)] {
+        let query = try parameters.rest
         guard call.head.method == .post, call.body.isAnnounced else {
             try call.body.requireNone()
             return query
         }
         try ContentNegotiation.requireJSONBody(call)
         return try await query
-            + call.body.collect(limitBytes: ExportLimits.bodyBytesMax, Handlers.exportParameters)
+            + call.body.collect(limitBytes: ExportLimits.bodyBytesMax, Self.exportParameters)
     }
 
     private static func exportParameters(_ body: [UInt8]) throws -> [(name: String, value: String)]
@@ -55,12 +53,12 @@ extension Handlers {
         } catch {
             throw NodeError(.badRequest, error.description)
         }
-        guard root["resourceType"]?.isString("Parameters") == true else {
+        guard root.resourceType == "Parameters" else {
             throw NodeError(.badRequest, "the body must be a Parameters resource")
         }
-        return try (root["parameter"].map { Array($0.elementsOrSelf) } ?? []).map { parameter in
-            let value = parameter.members.first { $0.key.string?.hasPrefix("value") == true }?.value
-            guard let name = parameter["name"]?.string, let value else {
+        return try root.items("parameter").map { parameter in
+            guard let name = parameter["name"]?.string, let value = parameter.choiceValue?.value
+            else {
                 throw NodeError(.badRequest, "each parameter must have a name and a value")
             }
             let text = (value["reference"] ?? value).string

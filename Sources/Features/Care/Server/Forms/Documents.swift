@@ -1,6 +1,5 @@
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import LedgerCore
 
 /// Notes and uploaded files.
@@ -18,7 +17,7 @@ extension EntryForm {
             [
                 Field(
                     "type", "Type", .select(noteTypes), isRequired: true,
-                    initial: chart.context.may(CareRoles.doctors) ? "11506-3" : "34746-8"),
+                    initial: chart.handler.may(CareRoles.doctors) ? "11506-3" : "34746-8"),
                 Field("title", "Title"), Field("text", "Note", .lines, isRequired: true),
                 .time("Date"), .sensitivity,
             ]
@@ -69,7 +68,7 @@ extension Chart {
             "DocumentReference",
             JSONObject([
                 "meta": values.meta, "status": "current", "docStatus": "final", "type": type,
-                "subject": subject, "date": try context.past("time", values), "author": [author],
+                "subject": subject, "date": try handler.past("time", values), "author": [author],
                 "description": values["title"], "content": [JSONObject(["attachment": attachment])],
                 "context": JSONObject(["encounter": encounter.map { [$0] }]),
             ]))

@@ -1,6 +1,5 @@
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import LedgerCore
 
 /// Problems, allergies and care plans.
@@ -30,8 +29,8 @@ extension EntryForm {
                         },
                         "category": [JSONObject.hl7("condition-category", "problem-list-item")],
                         "code": try diagnosis(values),
-                        "onsetDateTime": try chart.context.past("onset", values),
-                        "recordedDate": chart.context.now, "recorder": chart.author,
+                        "onsetDateTime": try chart.handler.past("onset", values),
+                        "recordedDate": chart.handler.now, "recorder": chart.author,
                         "note": JSONObject.texts(values["comment"]),
                     ])
             ]
@@ -88,7 +87,7 @@ extension Chart {
 
     /// This member's problems or allergies that still hold.
     fileprivate func active(_ type: String) async throws -> [CareRecord] {
-        try await context.ownRecords(
+        try await handler.ownRecords(
             type, of: patient, [("clinical-status:not", "inactive,resolved")]
         )
         .filter { $0.reading.mistake == nil }
@@ -118,7 +117,7 @@ extension Chart {
         let statement = JSONObject([
             "clinicalStatus": status("active"), "category": values.list("category"),
             "criticality": values["criticality"], "code": code, "patient": subject,
-            "encounter": encounter, "recordedDate": context.now, "recorder": author,
+            "encounter": encounter, "recordedDate": handler.now, "recorder": author,
             "reaction": reaction,
         ])
         // Any new statement supersedes an earlier "no known allergy".

@@ -1,6 +1,5 @@
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import LedgerCore
 
 /// One number of FHIR's vital-signs profile.
@@ -174,7 +173,7 @@ extension Chart {
     fileprivate func observations(
         _ category: String, _ findings: [JSONObject?], _ values: FormValues
     ) throws -> [JSONObject] {
-        let (given, time) = (findings.compactMap { $0 }, try context.past("time", values))
+        let (given, time) = (findings.compactMap { $0 }, try handler.past("time", values))
         guard !given.isEmpty else { throw FormError(nil, "Enter at least one value.") }
         return given.map { finding in
             .creating(

@@ -1,7 +1,6 @@
 import AccessPolicy
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import FeatureKit
 import HTTPKit
 import Hummingbird
@@ -14,7 +13,7 @@ import RecordStore
 import SearchIndex
 
 /// /care/register
-extension CareContext {
+extension CareHandler {
     /// Recent patients from whom the identifier systems in use are learned.
     private static let samplesMax = 20
     private static let genders: [Field.Option] = [
@@ -23,10 +22,9 @@ extension CareContext {
 
     /// With `from`, starts from another member's copy of the patient, and links the two.
     func register() async throws -> Response {
-        let parameters = FHIRParameters(try call.parameters())
         try parameters.requireOnly(["from"])
         var copy: CareRecord?
-        if let id = parameters.value("from") {
+        if let id = try parameters.value("from") {
             let named = try await read("Patient", id)
             if let local = try await localPatient(for: named) {
                 let path = "/patients/\(local.id)"
@@ -43,23 +41,20 @@ extension CareContext {
             button: "Register", cancel: copy.map { "/patients/\($0.id)" } ?? "/patients"
         ) { html in
             guard copy != nil else { return }
-            html.element(
-                "p", [("class", "lead")],
+            html.paragraph(
                 "These details come from another member. Check them with the patient. The two "
-                    + "records will be linked.")
+                    + "records will be linked.", style: "lead")
         }
-        return try await handlers.answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             let numberSystem = systems["MR"] ?? "urn:cairn:patient-number:\(caller.member)"
             let patient = try await patient(values, numberSystem: numberSystem)
-            let matches = try await reader.likelyDuplicates(
-                of: JSONDocument(parsing: patient.bytes).root
-            )
-            .filter { $0.row.fhirID != copy?.id }
+            let matches = try await reader.likelyDuplicates(of: patient.parsed())
+                .filter { $0.row.fhirID != copy?.id }
             guard matches.isEmpty || values["distinct"] != nil else {
-                return await warning(form, values, matches)
+                return try await warning(form, values, matches)
             }
             let id = try await save(patient, values)
-            if let copy { try await handlers.linkPatients(id, copy.id, call) }
+            if let copy { try await context.reader.linkPatients(id, copy.id) }
             return .saved(next: "/patients/\(id)")
         }
     }
@@ -108,7 +103,7 @@ extension CareContext {
     /// Where staff see only whom they treat, a patient without a visit would be invisible.
     private func visitField() async throws -> Field {
         var field = try await clinicianField("Open a visit now with")
-        field.isRequired = try handlers.records.state.accessPolicy(of: caller.member)
+        field.isRequired = try records.state.accessPolicy(of: caller.member)
             .needsRelationship
         if !field.isRequired { field.initial = "" }
         return field
@@ -120,10 +115,13 @@ extension CareContext {
             type: "Patient", clauses: [CopyMark.absent], sort: .lastUpdatedDescending,
             limit: Self.samplesMax)
         var identifiers: [JSONView] = []
-        for found in try handlers.records.index.rows(query, in: reader.scope) {
+        for found in try records.index.rows(query, in: reader.scope) {
             // Nothing about these patients is shown, so the reads are not audited.
-            guard let stored = try? await reader.opened(found.row) else { continue }
-            identifiers += try CareRecord(stored).json.items("identifier")
+            do {
+                identifiers += try await reader.opened(found.row).parsed().items("identifier")
+            } catch let error as NodeError {
+                handlers.logFailure("cannot read a patient's identifier systems", error)
+            }
         }
         return ["NI", "MR"].reduce(into: [:]) { usual, type in
             let systems = identifiers.filter { $0["type"]?.hasCode([type]) == true }
@@ -174,43 +172,36 @@ extension CareContext {
     }
 
     /// The form again, below the patients whom it resembles.
-    private func warning(_ form: Form, _ values: FormValues, _ matches: [PatientMatch]) async
-        -> Response
+    private func warning(_ form: Form, _ values: FormValues, _ matches: [PatientMatch])
+        async throws -> Response
     {
         var form = form
         form.fields.insert(
             Field("distinct", "This is none of the patients above", .checkbox), at: 0)
+        let items = try matches.map { match in
+            WorkItem(
+                try CareRecord(match.stored).name, path: "/patients/\(match.row.fhirID)",
+                detail: match.summary, badge: match.isCopy ? "At another member" : nil)
+        }
         form.introduction = { html in
-            html.section("Possibly registered already", id: "duplicates") { html in
-                let items = matches.map { match in
-                    WorkItem(
-                        (try? CareRecord(match.stored).name) ?? "",
-                        path: "/patients/\(match.row.fhirID)",
-                        detail: match.summary,
-                        badge: match.isCopy ? "At another member" : nil)
-                }
-                html.worklist(items, empty: "")
+            html.section("Possibly registered already", id: "duplicates") {
+                $0.worklist(items, empty: "")
             }
         }
         let error = FormError(
             nil, "Open the matching patient, or confirm that this is somebody else.")
-        return await handlers.page(call, form: form, draft: values, errors: [error])
+        return await page(form: form, draft: values, errors: [error])
     }
 
     /// - Returns: the new Patient's FHIR id.
     private func save(_ patient: JSONObject, _ values: FormValues) async throws -> String {
         let url = JSONObject.entryURL(0)
-        var entries = [
-            JSONObject([
-                "fullUrl": url, "resource": patient,
-                "request": JSONObject(["method": "POST", "url": "Patient"]),
-            ])
-        ]
+        var entries = [JSONObject.entry("POST", "Patient", resource: patient, fullURL: url)]
         if values["clinician"] != nil {
             let visit = try await Visit.members(self, values, subject: .reference(url), start: now)
             entries.append(.creating("Encounter", visit))
         }
-        guard let row = try await handlers.save(entries, call, values).first?.row else {
+        guard let row = try await save(entries, values).first?.row else {
             throw NodeError(.gone, "this patient was registered and has since been erased")
         }
         return row.fhirID

@@ -2,8 +2,8 @@ import AccessPolicy
 import ConsoleKit
 import Contracts
 import FHIR
-import FHIRAPI
 import FeatureKit
+import HTTPKit
 import Identity
 import LedgerCore
 import LedgerRuntime
@@ -96,12 +96,12 @@ extension Chart {
     ]
 
     fileprivate func recipients(_ kind: RequestKind) async throws -> [Recipient] {
-        let members = try context.node.peers.members()
-            .filter { $0.id != context.caller.member && $0.until == nil }
+        let members = try handler.node.peers.members()
+            .filter { $0.id != handler.caller.member && $0.until == nil }
         guard kind == .opinion else {
             return members.map { Recipient(member: $0.id, memberName: $0.name) }
         }
-        return try await context.staff(CareRoles.doctors).compactMap { person, name in
+        return try await handler.staff(CareRoles.doctors).compactMap { person, name in
             members.first { $0.id == person.member }.map {
                 Recipient(
                     member: $0.id, memberName: $0.name, doctor: (person.id, name),
@@ -114,7 +114,7 @@ extension Chart {
     fileprivate func attachable() async throws -> [Field.Option] {
         var options: [Field.Option] = []
         for (type, limit) in Self.attachableTypes {
-            let found = try await context.ownRecords(
+            let found = try await handler.ownRecords(
                 type, of: patient, [("_sort", "-_lastUpdated")], atMost: limit)
             options += found.filter { $0.reading.mistake == nil }.map {
                 (
@@ -157,7 +157,7 @@ extension Chart {
                             JSONObject.coded(Systems.snomed, kind.rawValue, text: kind.label)
                         ],
                         "priority": values["urgent"] == nil ? "routine" : "urgent",
-                        "code": JSONObject.text(values["topic"]), "authoredOn": context.now,
+                        "code": JSONObject.text(values["topic"]), "authoredOn": handler.now,
                         "requester": author,
                         "performer": [doctor, organizations[to.member]].compactMap { $0 },
                         "reasonCode": JSONObject.texts(values["question"]),
@@ -176,23 +176,15 @@ extension Chart {
     {
         let identifier = JSONObject.identifier(Systems.member, "\(to.member)")
         let token = "\(Systems.member)|\(to.member)"
-        let known = try await context.search("Organization", [("identifier", token)]).first {
+        let known = try await handler.search("Organization", [("identifier", token)]).first {
             !$0.isCopy
         }
         let target = known?.reference ?? JSONObject.entryURL(entries.count)
         if known == nil {
+            let members = JSONObject(["identifier": [identifier], "name": to.memberName])
             entries.append(
-                JSONObject([
-                    "fullUrl": target,
-                    "resource": JSONObject([
-                        "resourceType": "Organization", "identifier": [identifier],
-                        "name": to.memberName,
-                    ]),
-                    "request": JSONObject([
-                        "method": "POST", "url": "Organization",
-                        "ifNoneExist": "identifier=\(token)",
-                    ]),
-                ]))
+                .creating(
+                    "Organization", members, fullURL: target, ifNoneExist: "identifier=\(token)"))
         }
         return JSONObject(["reference": target, "identifier": identifier, "display": to.memberName])
     }

@@ -1,3 +1,4 @@
+import CivilTime
 import ConsoleKit
 import FHIR
 import FHIRAPI
@@ -18,13 +19,13 @@ struct StatusChange: Sendable {
     let states: [String]
     var fields: [Field] = []
     /// The members that change.
-    let members: @Sendable (CareContext, CareRecord, FormValues) throws -> JSONObject
+    let members: @Sendable (CareHandler, CareRecord, FormValues) throws -> JSONObject
 
     static let visit = StatusChange(
         name: "visits", type: "Encounter", label: "Close visit", roles: CareRoles.reception,
         states: ["arrived", "triaged", "in-progress", "onleave"], fields: [.time("Ended")]
-    ) { context, visit, values in
-        let end = try context.end(of: visit, values)
+    ) { handler, visit, values in
+        let end = try handler.end(of: visit, values)
         return JSONObject(["status": "finished", "period": JSONObject(["end": end])])
     }
 
@@ -41,10 +42,10 @@ struct StatusChange: Sendable {
         StatusChange(
             name: "problems", type: "Condition", label: "Resolve problem", roles: CareRoles.doctors,
             states: ["active", "recurrence", "relapse"], fields: [.time("Resolved")]
-        ) { context, _, values in
+        ) { handler, _, values in
             JSONObject([
                 "clinicalStatus": resolved("condition-clinical"),
-                "abatementDateTime": try context.past("time", values),
+                "abatementDateTime": try handler.past("time", values),
             ])
         },
         StatusChange(
@@ -73,19 +74,18 @@ struct StatusChange: Sendable {
     var endpoints: [Endpoint] {
         Endpoint.form(
             path("{id}"), name: "end\(type)", permission: .roles(roles), summary: "\(label)."
-        ) { try await answer(CareContext($0, $1)) }
+        ) { try await answer(CareHandler($0)) }
     }
 
-    private func answer(_ context: CareContext) async throws -> Response {
-        let (handlers, call) = (context.handlers, context.call)
-        try handlers.requireNoQuery(call)
-        let record = try await context.read(type, try call.resourceID(0))
+    private func answer(_ handler: CareHandler) async throws -> Response {
+        try handler.requireNoQuery()
+        let record = try await handler.read(type, try handler.call.resourceID(0))
         guard applies(to: record) else {
             throw NodeError(
                 .conflict, "this \(type) is no longer open, or belongs to another member",
                 hint: "open it on the patient's page to see its status")
         }
-        let patient = try await context.patient(of: record)
+        let patient = try await handler.patient(of: record)
         let back = patient.map { "/patients/\($0.id)" } ?? "/home"
         // Worklists lead here for an appointment, so its page also offers to keep it.
         let isAppointment = type == "Appointment"
@@ -93,30 +93,29 @@ struct StatusChange: Sendable {
             isAppointment ? "Appointment" : label, action: path(record.id), fields: fields,
             button: label, cancel: isAppointment ? nil : back
         ) { html in
-            if let patient { html.patient(patient, nowMs: context.nowMs) }
+            if let patient { html.patient(patient, nowMs: handler.nowMs) }
             html.element("p", isAppointment ? record.appointmentLine : record.summary)
             guard isAppointment else { return }
             html.styleSheet("care.css")
             if let words = record.json["patientInstruction"]?.filled { html.element("p", words) }
-            html.element("p", [("class", "buttons")]) { context.keep(record, &$0) }
+            html.element("p", [("class", "buttons")]) { handler.keep(record, &$0) }
         }
-        return try await handlers.answer(call, form: form) { values in
-            try await handlers.save(
-                [try record.changing(try members(context, record, values))], call, values,
-                as: context.reader)
+        return try await handler.answer(form: form) { values in
+            let entry = try record.changing(try members(handler, record, values))
+            try await handler.save([entry], values, as: handler.reader)
             return .saved(next: back)
         }
     }
 }
 
-extension CareContext {
+extension CareHandler {
     /// The form has no seconds, so a visit that ends in its first minute ends when it began.
     fileprivate func end(of visit: CareRecord, _ values: FormValues) throws -> String? {
         let text = try past("time", values)
         guard let start = LocalTime(visit.reading.time.start), let end = LocalTime(text),
             end.ms < start.ms
         else { return text }
-        guard start.ms - end.ms < LocalTime.minuteMs else {
+        guard start.ms - end.ms < Duration.minutes(1).signedMs else {
             throw FormError("time", "This must not be before the visit began.")
         }
         return visit.reading.time.start

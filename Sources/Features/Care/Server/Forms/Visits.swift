@@ -1,6 +1,6 @@
+import CivilTime
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import HTTPKit
 import Identity
 import LedgerCore
@@ -13,7 +13,7 @@ extension EntryForm {
         fields: { chart in
             [
                 Field("reason", "Reason", isRequired: true),
-                try await chart.context.clinicianField("With"),
+                try await chart.handler.clinicianField("With"),
                 Field("time", "Starts", .dateTime, isRequired: true),
                 Field(
                     "minutes", "Duration", .integer(5...480, unit: "minutes"), isRequired: true,
@@ -31,8 +31,8 @@ extension EntryForm {
         roles: CareRoles.reception,
         fields: { chart in
             let booked = try await chart.bookedAppointment()
-            var clinician = try await chart.context.clinicianField("Responsible clinician")
-            if let named = booked?.clinician?["identifier"]?["value"]?.string {
+            var clinician = try await chart.handler.clinicianField("Responsible clinician")
+            if let named = booked?.clinician?.identifier?.value {
                 clinician.initial = named
             }
             return [
@@ -49,8 +49,8 @@ extension EntryForm {
             }
             let booked = try await chart.bookedAppointment()
             let visit = try await Visit.members(
-                chart.context, values, subject: chart.subject,
-                start: try chart.context.past("time", values)
+                chart.handler, values, subject: chart.subject,
+                start: try chart.handler.past("time", values)
             ).adding(["appointment": booked.map { [JSONObject.reference($0.reference)] }])
             let kept = try booked.map { [try $0.changing(JSONObject(["status": "fulfilled"]))] }
             return [.creating("Encounter", visit)] + (kept ?? [])
@@ -70,12 +70,12 @@ enum Visit {
 
     /// The members of an Encounter in progress.
     static func members(
-        _ context: CareContext, _ values: FormValues, subject: JSONObject, start: String?
+        _ handler: CareHandler, _ values: FormValues, subject: JSONObject, start: String?
     ) async throws -> JSONObject {
         let kind = values["class"] ?? "AMB"
-        var people = [("ATND", try await context.clinician(values))]
-        if values["clinician"] != "\(context.caller.person)" {
-            people.append(("ADM", try await context.handlers.author(context.call)))
+        var people = [("ATND", try await handler.clinician(values))]
+        if values["clinician"] != "\(handler.caller.person)" {
+            people.append(("ADM", try await handler.author()))
         }
         let participants = people.map { role, person in
             JSONObject([
@@ -95,7 +95,7 @@ extension Chart {
     fileprivate func appointment(_ values: FormValues) async throws -> JSONObject {
         guard let start = LocalTime(values["time"]),
             let minutes = values["minutes"].flatMap({ Int($0) }),
-            start.ms >= context.nowMs - LocalTime.toleranceMs
+            start.ms >= handler.nowMs - LocalTime.toleranceMs
         else { throw FormError("time", "This must not be in the past.") }
         let link = values["link"]
         guard (link != nil) == (values["mode"] == "remote") else {
@@ -111,9 +111,9 @@ extension Chart {
             ])
         }
         var people = [
-            participant(subject, nil), participant(try await context.clinician(values), "ATND"),
+            participant(subject, nil), participant(try await handler.clinician(values), "ATND"),
         ]
-        if values["clinician"] != "\(context.caller.person)" {
+        if values["clinician"] != "\(handler.caller.person)" {
             people.append(participant(author, "ENT"))
         }
         let service = link.map { link in
@@ -128,7 +128,7 @@ extension Chart {
                 "extension": service.map { [$0] }, "status": "booked",
                 "serviceType": JSONObject.texts(link == nil ? "Appointment" : "Remote appointment"),
                 "description": values["reason"], "start": start.text,
-                "end": start.at(start.ms + Int64(minutes) * LocalTime.minuteMs).text,
+                "end": start.adding(.minutes(minutes)).text,
                 "minutesDuration": minutes, "patientInstruction": values["instructions"],
                 "participant": people,
             ]))
@@ -136,8 +136,8 @@ extension Chart {
 
     /// The appointment from which a visit is opened, if the query names one.
     fileprivate func bookedAppointment() async throws -> CareRecord? {
-        guard let id = FHIRParameters(try context.call.parameters()).value("appointment"),
-            let found = try await context.resolve("Appointment/\(id)"),
+        guard let id = try handler.parameters.value("appointment"),
+            let found = try await handler.resolve("Appointment/\(id)"),
             found.patientID == patient.id, StatusChange.appointment.applies(to: found)
         else { return nil }
         return found
@@ -147,15 +147,15 @@ extension Chart {
 extension CareRecord {
     /// Of an Appointment. Any FHIR client can write one, so only https is passed on.
     var meetingLink: String? {
-        json.items("extension").filter { $0["url"]?.string == Visit.virtualService }
+        json.extensions(Visit.virtualService)
             .flatMap { $0.items("extension") }.compactMap { $0["valueUrl"]?.string }
             .first { $0.hasPrefix("https://") }
     }
 
     /// The Reference to who attends an Appointment or Encounter.
-    var clinician: JSONView? {
+    var clinician: ReferenceView? {
         json.items("participant").filter { $0["type"]?.hasCode(["ENT", "ADM"]) != true }
-            .compactMap { $0["actor"] ?? $0["individual"] }
-            .first { $0["reference"]?.string?.hasPrefix("Practitioner") ?? true }
+            .compactMap { $0.reference("actor") ?? $0.reference("individual") }
+            .first { $0.literal?.hasPrefix("Practitioner") ?? true }
     }
 }

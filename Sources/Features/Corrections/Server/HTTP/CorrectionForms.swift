@@ -8,15 +8,15 @@ import NodeSupport
 import RecordStore
 
 /// The forms by which staff correct a record.
-extension Handlers {
+extension CorrectionHandler {
     /// GET and POST /corrections/{type}/{id}/{action}
-    func correctionForm(_ call: Call) async throws -> Response {
-        let parameters = FHIRParameters(try call.parameters())
+    func correctionForm() async throws -> Response {
+        let parameters = try parameters
         guard let correction = Correction(rawValue: call.argument(2)) else {
             throw NodeError(.notFound, "unknown correction", hint: "use amend, error or move")
         }
         try parameters.requireOnly(correction == .move ? ["q"] : [])
-        let reader = try reader(call)
+        let reader = try reader
         let corrector = try await Corrector(
             correction, type: call.argument(0), id: try call.resourceID(1), reader, node)
         let row = corrector.stored.row
@@ -29,11 +29,11 @@ extension Handlers {
         let introduction: PageSection = { html in
             heading.write(&html)
             for request in requests { request.write(&html) }
-            html.element("p", [("class", "quiet")], correction.consequences(for: row.type))
+            html.paragraph(correction.consequences(for: row.type), style: "quiet")
             if correction == .move { html.patientSearch(call.path, words, found: patients.count) }
         }
         guard correction != .move || !patients.isEmpty || call.head.method == .post else {
-            return await page(call, title: correction.title, kind: "form", introduction)
+            return await page(title: correction.title, kind: "form", introduction)
         }
         var fields = correction == .amend ? amendment.fields : []
         if correction == .move {
@@ -49,7 +49,7 @@ extension Handlers {
             correction.title, action: call.path + (call.query.map { "?\($0)" } ?? ""),
             fields: fields, button: correction == .amend ? "Save amendment" : correction.action,
             cancel: heading.path, introduction: introduction)
-        return try await answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             try corrector.requireNewest(values["version"].flatMap { UInt32($0) } ?? 0)
             var (change, next) = (Corrector.Change.error, heading.path)
             if correction == .amend { change = .amend(try amendment.applying(values)) }
@@ -59,7 +59,7 @@ extension Handlers {
             }
             try await corrector.save(
                 change, reason: values["reason"] ?? "",
-                author: try await author(call),
+                author: try await author(),
                 answersRequests: correction != .amend || values["answers"] != nil)
             return .saved(next: next)
         }
@@ -70,7 +70,7 @@ extension Handlers {
     ) async throws -> [Field.Option] {
         guard !words.isEmpty else { return [] }
         let today = FHIRTime.date(Int64(clamping: clock()))
-        return try await found(words, reader).versions.filter {
+        return try await handlers.found(words, reader).versions.filter {
             $0.row.record != current.record && $0.sidecar.origin == nil
         }
         .map { stored in

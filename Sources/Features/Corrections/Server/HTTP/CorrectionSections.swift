@@ -1,7 +1,7 @@
 import AccessPolicy
+import CivilTime
 package import ConsoleKit
 import FHIR
-import FHIRAPI
 import FeatureKit
 package import HTTPKit
 package import Identity
@@ -18,37 +18,38 @@ extension CorrectionsFeature: PageContributor {
     package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
         async throws -> PageSection?
     {
-        switch slot {
-        case .home: try await handlers.correctionsAtHome(call)
-        case .record(let stored, _): try await handlers.corrections(of: stored, call)
-        case .patientActions(let patient): try await handlers.detailsButton(patient, call)
+        let handler = CorrectionHandler(context: RouteContext(handlers, call))
+        return switch slot {
+        case .home: try await handler.correctionsAtHome()
+        case .record(let stored, _): try await handler.corrections(of: stored)
+        case .patientActions(let patient): try await handler.detailsButton(patient)
         case .patient: nil
         }
     }
 }
 
 /// What the console's own pages show of corrections.
-extension Handlers {
+extension CorrectionHandler {
     /// Requests on a home page; the rest is one click away.
     private static let requestsAtHome = 5
     /// How long a home page mentions a correction.
-    private static let newsMs: UInt64 = 7 * 86_400_000
+    private static let newsMs = Duration.days(7).ms
 
     /// It opens no record, so that a visit to the home page is in no patient's access log.
-    fileprivate func correctionsAtHome(_ call: Call) async throws -> PageSection? {
-        let caller = try call.requireCaller()
+    fileprivate func correctionsAtHome() async throws -> PageSection? {
+        let caller = try caller
         guard caller.member == node.identity.member,
             caller.roles.contains(where: Permissions.readers.contains),
             await node.access.correctionRequests.isReady()
         else { return nil }
-        let (reader, requests) = (try reader(call), node.access.correctionRequests)
+        let (reader, requests) = (try reader, node.access.correctionRequests)
         let waiting = try await requests.waiting(for: reader)
-        var items = waiting.prefix(Handlers.requestsAtHome).map { request, row in
+        var items = waiting.prefix(Self.requestsAtHome).map { request, row in
             WorkItem(
                 "A patient requests a correction", path: "/corrections/requests/\(request.id)",
                 detail: RecordHeading.line([Reading.words(row.type), request.asked]), badge: "Open")
         }
-        let sinceMs = clock() - Handlers.newsMs
+        let sinceMs = clock() - Self.newsMs
         let corrected = try await node.access.corrections.events(readBy: caller.person)
         let counts = [
             ("More requests", "requests", waiting.count - items.count, "waiting"),
@@ -69,14 +70,14 @@ extension Handlers {
         return { $0.section("Corrections", id: "corrections") { $0.worklist(items, empty: "") } }
     }
 
-    fileprivate func detailsButton(_ patient: StoredVersion, _ call: Call) async throws
+    fileprivate func detailsButton(_ patient: StoredVersion) async throws
         -> PageSection?
     {
         let path = "/corrections/\(patient.row.reference)"
-        if try reader(call).mayCorrect(patient.row) {
+        if try reader.mayCorrect(patient.row) {
             return { $0.linkButton("Amend details", path + "/amend") }
         }
-        guard try await mayRequestCorrection(of: patient, try call.requireCaller()) else {
+        guard try await mayRequestCorrection(of: patient, try caller) else {
             return nil
         }
         return { $0.linkButton("Correct personal details", path + "/request") }
@@ -84,10 +85,10 @@ extension Handlers {
 
     /// A record's corrections with reason and author, its open requests, and what the caller can
     /// do.
-    fileprivate func corrections(of stored: StoredVersion, _ call: Call) async throws
+    fileprivate func corrections(of stored: StoredVersion) async throws
         -> PageSection?
     {
-        let (reader, caller, row) = (try reader(call), try call.requireCaller(), stored.row)
+        let (reader, caller, row) = (try reader, try caller, stored.row)
         guard !Correction.all(for: row.type).isEmpty else { return nil }
         let provenances = row.version > 1 ? try await reader.provenances(of: [row]) : []
         let history = try provenances.reversed().compactMap(CorrectionNote.init)
@@ -123,7 +124,7 @@ extension Handlers {
                     }
                 }
                 guard let keeper else { return }
-                html.element("p", [("class", "quiet")], "Only \(keeper) can correct this record.")
+                html.paragraph("Only \(keeper) can correct this record.", style: "quiet")
             }
         }
     }
@@ -139,8 +140,8 @@ private struct CorrectionNote {
     /// `nil` for a Provenance that names somebody other than its signer: any author can write one.
     init?(_ stored: StoredVersion) throws {
         let provenance = try stored.parsed()
-        let who = provenance["agent"]?.first?["who"]
-        let person = who?["identifier"]?["value"]?.string.flatMap { Identifier(hex: $0) }
+        let who = provenance["agent"]?.first?.reference("who")
+        let person = who?.identifier?.value.flatMap { Identifier(hex: $0) }
         let signers = stored.sidecar.earlierAuthors + [stored.sidecar.author]
         // A copy does not say who wrote its earlier versions.
         let isUnknown = stored.sidecar.origin != nil && stored.row.version > 1
@@ -150,15 +151,12 @@ private struct CorrectionNote {
             )
         else { return nil }
         correction = kind
-        author = who?["display"]?.filled ?? "person \("\(person)".prefix(8))"
+        author = who?.display ?? "person \("\(person)".prefix(8))"
         atMs = provenance["recorded"]?.string.flatMap(Instant.parse) ?? stored.row.lastUpdatedMs
         reason = provenance["reason"]?.concept ?? ""
     }
 
     func write(_ html: inout HTML) {
-        html.element("dl", [("class", "facts")]) { html in
-            html.element("dt", FHIRTime.day(atMs))
-            html.element("dd", "\(correction.outcome) by \(author): \(reason)")
-        }
+        html.facts([(FHIRTime.day(atMs), "\(correction.outcome) by \(author): \(reason)")])
     }
 }

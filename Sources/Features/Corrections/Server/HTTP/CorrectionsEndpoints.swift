@@ -10,59 +10,61 @@ import NodeSupport
 import RecordStore
 
 extension CorrectionsFeature: EndpointProvider {
+    /// Not a Codable type, because a patch must keep the digits of its decimals.
+    private static let correction = APISchema.object([
+        ("action", APISchema.words(Correction.allCases.map(\.rawValue))),
+        ("record", APISchema.string), ("version", APISchema.count), ("reason", APISchema.string),
+        ("patch?", APISchema.list(patchOperation)), ("patient?", APISchema.string),
+    ])
+    private static let patchOperation = APISchema.standard(
+        "JSON Patch", "https://www.rfc-editor.org/rfc/rfc6902")
+    private static let provenance = APISchema.object([("provenance", APISchema.string)])
+
     package static let endpoints: [Endpoint] =
         [
             // Whoever reads records may be told that one was corrected.
-            Endpoint(
-                .get, "/corrections", name: "corrections", permission: .roles(Permissions.readers),
-                traits: [.page, .onRecords],
-                documentation: .page("Correction requests, and corrections of what one has read.")
-            ) { try await $0.correctionsPage($1) },
+            Endpoint.page(
+                "/corrections", name: "corrections", permission: .roles(Permissions.readers),
+                summary: "Correction requests, and corrections of what one has read.",
+                problems: [404]
+            ) { try await CorrectionHandler($0).correctionsPage() },
             Endpoint(
                 .post, "/api/v1/corrections", name: "correctRecord",
                 permission: .roles(Permissions.authors), traits: [.onRecords],
-                documentation: .correctRecord
-            ) { try await $0.correctRecord($1) },
+                documentation: APIOperation(
+                    summary: "Corrects a record and keeps the reason (docs/guides/corrections.md).",
+                    body: [(APIOperation.json, correction)],
+                    answers: [(201, [(APIOperation.json, provenance)])],
+                    problems: [404, 409, 410, 412, 413, 422, 429, 503, 507])
+            ) { try await CorrectionHandler($0).correctRecord() },
         ]
         + Endpoint.form(
             "/corrections/{type}/{id}/{action}", name: "correctionForm",
             permission: .roles(Permissions.authors),
             summary: "Amends a record (amend), retracts it (error) or reassigns it (move)."
-        ) { try await $0.correctionForm($1) }
+        ) { try await CorrectionHandler($0).correctionForm() }
         + Endpoint.form(
             "/corrections/{type}/{id}/request", name: "requestCorrection",
             permission: .roles([.patient, .guardian]),
             summary: "A patient's request to correct a record."
-        ) { try await $0.requestCorrection($1) }
+        ) { try await CorrectionHandler($0).requestCorrection() }
         + Endpoint.form(
             "/corrections/requests/{id}", name: "answerCorrection",
             permission: .roles(Permissions.authors), summary: "Answers a correction request."
-        ) { try await $0.answerCorrection($1) }
+        ) { try await CorrectionHandler($0).answerCorrection() }
 }
 
-extension APIOperation {
-    fileprivate static var correctRecord: APIOperation {
-        let body = APISchema.object([
-            ("action", APISchema.pattern("^(amend|error|move)$")), ("record", APISchema.string),
-            ("version", APISchema.count), ("reason", APISchema.string),
-            ("patch?", APISchema.list(APISchema.any)), ("patient?", APISchema.string),
-        ])
-        return APIOperation(
-            summary: "Corrects a record and keeps the reason (docs/guides/corrections.md).",
-            body: [(json, body)],
-            answers: [(201, [(json, APISchema.object([("provenance", APISchema.string)]))])],
-            problems: [404, 409, 410, 412, 413, 422, 429, 503, 507])
-    }
-}
+/// Answers one request about corrections.
+struct CorrectionHandler: RouteHandler {
+    let context: RouteContext
 
-extension Handlers {
     /// Room for a patch that replaces a long note.
     private static let correctionBytesMax = 1 << 20
 
     /// POST /api/v1/corrections
-    fileprivate func correctRecord(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let body = try await call.body.collect(limitBytes: Handlers.correctionBytesMax) {
+    fileprivate func correctRecord() async throws -> Response {
+        try requireNoQuery()
+        let body = try await call.body.collect(limitBytes: Self.correctionBytesMax) {
             try? JSONDocument(parsing: $0).root
         }
         guard let body, let correction = body["action"]?.string.flatMap(Correction.init),
@@ -74,7 +76,7 @@ extension Handlers {
                 .badRequest, "a correction needs an action, a record, a version and a reason",
                 hint: #"{"action":"error","record":"Observation/7f3a","version":1,"reason":"…"}"#)
         }
-        let reader = try reader(call)
+        let reader = try reader
         let corrector = try await Corrector(correction, type: type, id: id, reader, node)
         try corrector.requireNewest(version)
         let change: Corrector.Change
@@ -97,7 +99,7 @@ extension Handlers {
                 hint: "patch is a JSON Patch, and patient a Patient's id")
         }
         let provenance = try await corrector.save(
-            change, reason: reason, author: try await author(call))
+            change, reason: reason, author: try await author())
         return Response.json(
             JSONObject(["provenance": provenance]).bytes, status: .created, isFHIR: false)
     }

@@ -11,22 +11,22 @@ import LedgerRuntime
 import RecordStore
 
 /// GET /corrections: open requests, one's own requests, and corrections of what one has read.
-extension Handlers {
+extension CorrectionHandler {
     /// Lines of one list. Each opens a record.
     private static let correctionsShown = 100
 
-    func correctionsPage(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let (reader, caller) = (try reader(call), try call.requireCaller())
+    func correctionsPage() async throws -> Response {
+        try requireNoQuery()
+        let (reader, caller) = (try reader, try caller)
         let waiting = try await waitingRequests(reader)
         let own = try await ownRequests(reader)
         var corrected: [WorkItem] = []
         for event in try await node.access.corrections.events(readBy: caller.person)
-            .prefix(Handlers.correctionsShown)
+            .prefix(Self.correctionsShown)
         {
             corrected.append(try await item(event, reader))
         }
-        return await page(call, title: "Corrections", kind: "work") { html in
+        return await page(title: "Corrections", kind: "work") { html in
             if caller.roles.contains(where: Permissions.authors.contains) {
                 html.section("Requests from patients", id: "requests") {
                     $0.worklist(waiting, empty: "No request is waiting for an answer.")
@@ -50,7 +50,7 @@ extension Handlers {
     private func waitingRequests(_ reader: RecordReader) async throws -> [WorkItem] {
         var items: [WorkItem] = []
         for (request, row) in try await node.access.correctionRequests.waiting(for: reader)
-            .prefix(Handlers.correctionsShown)
+            .prefix(Self.correctionsShown)
         {
             let heading = try await RecordHeading(try reader.readable(row.record), reader)
             items.append(
@@ -85,13 +85,11 @@ extension Handlers {
         for found in answers {
             let task = try await reader.read(type: "Task", id: found.row.fhirID).parsed()
             var heading: RecordHeading?
-            if case .relative(let type, let id, _) = ReferenceTarget(
-                task["focus"]?["reference"]?.string ?? "")
-            {
+            if case .relative(let type, let id, _)? = task.reference("focus")?.target {
                 heading = try await RecordHeading(try reader.referenced(type: type, id: id), reader)
             }
             let outcome = task["businessStatus"]?.concept ?? "Answered"
-            let who = task["owner"]?["display"]?.filled.map { " by \($0)" } ?? ""
+            let who = task.reference("owner")?.display.map { " by \($0)" } ?? ""
             let reason = task["statusReason"]?.concept.map { ": \($0)" } ?? ""
             let parts = [
                 task["description"]?.filled.map { "“\($0)”" },

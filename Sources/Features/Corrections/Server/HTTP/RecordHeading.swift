@@ -1,6 +1,7 @@
 import AccessPolicy
 import ConsoleKit
 import FHIR
+import LedgerCore
 import RecordStore
 
 /// Says which record of which patient a page is about.
@@ -52,6 +53,12 @@ struct RecordHeading {
 }
 
 extension RecordReader {
+    /// A record by its ledger id; `nil` alike where it is unknown, deleted or hidden.
+    func readable(_ record: Identifier?) throws -> FoundRecord? {
+        try record.flatMap { try records.index.current(record: $0) }
+            .flatMap { try referenced(type: $0.type, id: $0.fhirID) }
+    }
+
     /// Opens a Patient for their name.
     func name(ofPatient found: FoundRecord?) async throws -> String? {
         guard let found else { return nil }

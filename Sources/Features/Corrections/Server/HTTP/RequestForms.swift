@@ -10,7 +10,7 @@ import NodeSupport
 import RecordStore
 
 /// A patient's request for a correction, and its answer.
-extension Handlers {
+extension CorrectionHandler {
     /// Whether the caller may dispute a record that they have read. For a copy, its custodian has
     /// the last word.
     func mayRequestCorrection(of stored: StoredVersion, _ caller: Caller) async throws -> Bool {
@@ -23,9 +23,9 @@ extension Handlers {
     }
 
     /// GET and POST /corrections/{type}/{id}/request
-    func requestCorrection(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let (reader, caller) = (try reader(call), try call.requireCaller())
+    func requestCorrection() async throws -> Response {
+        try requireNoQuery()
+        let (reader, caller) = (try reader, try caller)
         let stored = try await reader.read(type: call.argument(0), id: try call.resourceID(1))
         guard try await mayRequestCorrection(of: stored, caller) else {
             throw NodeError(
@@ -42,12 +42,11 @@ extension Handlers {
             cancel: heading.path
         ) { html in
             heading.write(&html)
-            html.element(
-                "p", [("class", "quiet")],
+            html.paragraph(
                 "\(keeper) keeps this record. Its staff will correct it or explain why not. Your "
-                    + "request and their answer become part of your record.")
+                    + "request and their answer become part of your record.", style: "quiet")
         }
-        return try await answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             do {
                 try await node.access.correctionRequests.submit(
                     values["text"] ?? "", about: stored, by: caller.person,
@@ -62,9 +61,9 @@ extension Handlers {
     }
 
     /// GET and POST /corrections/requests/{id}
-    func answerCorrection(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let (reader, requests) = (try reader(call), node.access.correctionRequests)
+    func answerCorrection() async throws -> Response {
+        try requireNoQuery()
+        let (reader, requests) = (try reader, node.access.correctionRequests)
         let id = Identifier(hex: call.argument(0))
         guard
             let (request, row) = try await requests.waiting(for: reader, where: { $0.id == id })
@@ -97,10 +96,10 @@ extension Handlers {
             request.write(&html)
             if heading != nil { html.correctionButtons(row) }
         }
-        return try await answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             let entry = try requests.answer(
                 request, outcome: values["outcome"] == "declined" ? nil : "Corrected",
-                reason: values["reason"], by: try await author(call))
+                reason: values["reason"], by: try await author())
             try await reader.write([entry])
             await requests.close([request])
             return .saved(next: "/corrections")

@@ -1,3 +1,4 @@
+import FHIRAPI
 import FeatureKit
 package import HTTPKit
 import HTTPTypes
@@ -10,18 +11,26 @@ extension DirectoryFeature: EndpointProvider {
         // Patients, too, choose whom they let read.
         Endpoint(
             .get, "/directory/{type}", name: "directory", permission: .roles(Set(Role.allCases)),
-            traits: [.forApplications, .onRecords, .inEmergencies], documentation: .directory
-        ) { try await $0.directory($1) },
+            traits: [.forApplications, .onRecords, .inEmergencies],
+            documentation: .one(
+                "Members, their nodes, people and care teams as FHIR resources "
+                    + "(docs/guides/network.md).", "application/fhir+json",
+                APISchema.named("Resource"), query: APIOperation.Parameter.searchResults,
+                problems: [404, 406], form: .outcome)
+        ) { try await DirectoryHandler($0).directory() },
         Endpoint(
             .post, "/directory/{type}/_search", name: "directoryForm",
             permission: .roles(Set(Role.allCases)),
-            traits: [.forApplications, .onRecords, .inEmergencies], documentation: .directoryForm
-        ) { try await $0.directoryForm($1) },
+            traits: [.forApplications, .onRecords, .inEmergencies], documentation: .searchForm
+        ) { try await DirectoryHandler($0).directoryForm() },
         Endpoint(
             .get, "/directory/{type}/{id}", name: "directoryEntry",
             permission: .roles(Set(Role.allCases)),
-            traits: [.forApplications, .onRecords, .inEmergencies], documentation: .directoryEntry
-        ) { try await $0.directoryEntry($1) },
+            traits: [.forApplications, .onRecords, .inEmergencies],
+            documentation: .one(
+                "One entry of the directory.", "application/fhir+json", APISchema.named("Resource"),
+                query: APIOperation.Parameter.subset, problems: [404, 406], form: .outcome)
+        ) { try await DirectoryHandler($0).directoryEntry() },
     ]
 
     /// By its address, programs find this node's records in other members' directories.

@@ -8,15 +8,15 @@ import LedgerRuntime
 import NodeSupport
 import RecordStore
 
-extension Handlers {
+extension OperationHandler {
     /// `Patient/{id}/$summary`.
-    func patientSummary(_ call: Call, _ input: OperationInput) async throws -> [UInt8] {
+    func patientSummary(_ input: OperationInput) async throws -> [UInt8] {
         try input.allow(["profile"])
         let profile = SummaryDocument.compositionProfile
         guard [nil, profile].contains(try input.text("profile")) else {
             throw OperationInput.malformed("profile", expected: profile)
         }
-        let reader = try reader(call)
+        let reader = try reader
         let stored = try await reader.read(type: "Patient", id: try call.resourceID(0))
         let person = try reader.combined(stored.row.record)
         let (listed, conflicts) = try await Self.sectionEntries(of: person, reader)

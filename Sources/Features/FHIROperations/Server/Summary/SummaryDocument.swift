@@ -34,7 +34,7 @@ struct SummaryDocument {
 
     mutating func add(_ section: SummarySection, _ rows: [VersionRow], conflicts: [[VersionRow]]) {
         var listed = rows.compactMap { byReference[$0.reference] }
-        let used = Set(listed.compactMap { $0.resource["device"]?["reference"]?.string })
+        let used = Set(listed.compactMap { $0.resource.reference("device")?.literal })
         listed.removeAll { used.contains($0.row.reference) }
         var entries = listed.map { $0.row.type == "Device" ? compose(use(of: $0)) : link($0) }
         let disputed = Set(conflicts.joined().map(\.record))
@@ -80,7 +80,7 @@ struct SummaryDocument {
         let stored = records.map { JSONObject(["fullUrl": url($0), "resource": $0.resource]) }
         return JSONObject([
             "resourceType": "Bundle",
-            "identifier": JSONObject(["system": "urn:ietf:rfc:3986", "value": RandomUUID.urn()]),
+            "identifier": JSONObject.identifier("urn:ietf:rfc:3986", RandomUUID.urn()),
             "type": "document", "timestamp": time, "entry": [first] + stored + composed,
         ]).bytes
     }
@@ -88,13 +88,13 @@ struct SummaryDocument {
     private func url(_ record: Record) -> String { "\(base)/\(record.row.reference)" }
 
     /// Absolute, because a relative reference does not resolve in an entry named by a URN.
-    private func link(_ record: Record) -> JSONObject { JSONObject(["reference": url(record)]) }
+    private func link(_ record: Record) -> JSONObject { .reference(url(record)) }
 
     /// Adds an entry; gives the reference to it.
     private mutating func compose(_ resource: JSONObject) -> JSONObject {
         let urn = RandomUUID.urn()
         composed.append(JSONObject(["fullUrl": urn, "resource": resource]))
-        return JSONObject(["reference": urn])
+        return .reference(urn)
     }
 
     /// The section takes statements of use, whereas many systems only give a Device its patient.
@@ -135,6 +135,6 @@ struct SummaryDocument {
     private static func concept(
         _ system: String, _ code: String, _ display: String? = nil
     ) -> JSONObject {
-        JSONObject(["coding": [JSONObject(["system": system, "code": code, "display": display])]])
+        JSONObject(["coding": [JSONObject.coding(system, code, display)]])
     }
 }

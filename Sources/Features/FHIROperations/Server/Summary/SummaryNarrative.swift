@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 
 /// The XHTML of a summary's sections, for readers who see nothing else of a document.
 enum SummaryNarrative {
@@ -30,9 +29,9 @@ enum SummaryNarrative {
             }
             if item.isDisputed { status.append("conflicts with another statement") }
             var cells = [
-                name(of: resource, resolve) ?? resource["resourceType"]?.string ?? "",
+                name(of: resource, resolve) ?? resource.resourceType ?? "",
                 details(of: resource).joined(separator: "; "), status.joined(separator: ", "),
-                CareDates.text(of: resource).map(FHIRTime.words) ?? "",
+                resource.clinicalDate.map { FHIRTime.words($0.text) } ?? "",
             ]
             if hasSources { cells.append(item.source ?? "") }
             html += "<tr>" + cells.map { "<td>\(escaped($0))</td>" }.joined() + "</tr>"
@@ -49,10 +48,10 @@ enum SummaryNarrative {
 
     private static func name(of resource: JSONView, _ resolve: (String) -> JSONView?) -> String? {
         if let own = ownName(of: resource) { return own }
-        guard let link = resource["medicationReference"] ?? resource["device"] else { return nil }
-        let text = link["reference"]?.string ?? ""
-        let contained = resource.items("contained").first { "#\($0["id"]?.string ?? "")" == text }
-        return (contained ?? resolve(text)).flatMap(ownName) ?? link["display"]?.string
+        guard let link = resource.reference("medicationReference") ?? resource.reference("device")
+        else { return nil }
+        return (resource.contained(link) ?? link.literal.flatMap(resolve)).flatMap(ownName)
+            ?? link.display
     }
 
     private static func ownName(of resource: JSONView) -> String? {
@@ -60,7 +59,7 @@ enum SummaryNarrative {
             "code", "medicationCodeableConcept", "vaccineCode", "type", "title", "deviceName",
         ]
         let names = elements.compactMap { words(resource.items($0).first) }
-        let isPlan = resource["resourceType"]?.string == "CarePlan"
+        let isPlan = resource.resourceType == "CarePlan"
         return names.first ?? (isPlan ? words(resource.items("category").last) : nil)
     }
 
@@ -83,13 +82,9 @@ enum SummaryNarrative {
     private static func words(_ value: JSONView?) -> String? {
         guard let value else { return nil }
         if let text = value.scalarText ?? (value["text"] ?? value["name"])?.string { return text }
-        if let number = value["value"]?.numberText {
-            let unit = (value["unit"] ?? value["code"])?.string.map { " \($0)" } ?? ""
-            return (value["comparator"]?.string ?? "") + number + unit
-        }
-        let codings = value.items("coding")
-        return (codings.compactMap { $0["display"] } + codings.compactMap { $0["code"] }).first?
-            .string
+        if let quantity = QuantityView(value)?.displayText { return quantity }
+        let codings = CodeableConceptView(value)?.codings ?? []
+        return (codings.compactMap(\.display) + codings.compactMap(\.code)).first
     }
 
     private static func escaped(_ text: String) -> String {

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRAPI
 
 /// A section of the International Patient Summary, and which resources belong in it.
 struct SummarySection: Sendable {
@@ -38,7 +37,7 @@ struct SummarySection: Sendable {
                 type: "MedicationStatement", code: "no-medication-info",
                 display: "No information about medications"),
             includes: {
-                $0.hasCode("status", in: ["active", "intended", "on-hold", "unknown"])
+                $0.has("status", in: ["active", "intended", "on-hold", "unknown"])
                     && $0["doNotPerform"]?.bool != true
             }),
         SummarySection(
@@ -49,35 +48,42 @@ struct SummarySection: Sendable {
             isLatestOnly: true,
             includes: {
                 $0["result"] != nil || $0["conclusion"] != nil
-                    || $0.hasCode("category", in: ["laboratory", "imaging", "LAB", "RAD"])
+                    || $0.has("category", in: ["laboratory", "imaging", "LAB", "RAD"])
             }),
         SummarySection(
             title: "History of Procedures", loinc: "47519-4", types: ["Procedure"],
             includes: { _ in true }),
         SummarySection(
             title: "Medical Devices", loinc: "46264-8", types: ["DeviceUseStatement", "Device"],
-            includes: { !$0.hasCode("status", in: ["inactive"]) }),
+            includes: { !$0.has("status", in: ["inactive"]) }),
         SummarySection(
             title: "Vital Signs", loinc: "8716-3", types: ["Observation"], isLatestOnly: true,
-            includes: { $0.hasCode("category", in: ["vital-signs"]) }),
+            includes: { $0.has("category", in: ["vital-signs"]) }),
         SummarySection(
             title: "History of Past Problems", loinc: "11348-0", types: ["Condition"],
             includes: { isOver($0) }),
         SummarySection(
             title: "Social History", loinc: "29762-2", types: ["Observation"], isLatestOnly: true,
-            includes: { $0.hasCode("category", in: ["social-history"]) }),
+            includes: { $0.has("category", in: ["social-history"]) }),
         SummarySection(
             title: "Plan of Care", loinc: "18776-5", types: ["CarePlan"],
-            includes: { $0.hasCode("status", in: ["active", "on-hold"]) }),
+            includes: { $0.has("status", in: ["active", "on-hold"]) }),
     ]
 
     /// Whether a resource is a mistake, or records what did not happen: no section lists it.
     static func isVoid(_ resource: JSONView) -> Bool {
-        resource.hasCode("status", in: ["entered-in-error", "not-done", "cancelled", "registered"])
-            || resource.hasCode("verificationStatus", in: ["entered-in-error", "refuted"])
+        resource.has("status", in: ["entered-in-error", "not-done", "cancelled", "registered"])
+            || resource.has("verificationStatus", in: ["entered-in-error", "refuted"])
     }
 
     private static func isOver(_ resource: JSONView) -> Bool {
-        resource.hasCode("clinicalStatus", in: ["inactive", "resolved", "remission"])
+        resource.has("clinicalStatus", in: ["inactive", "resolved", "remission"])
+    }
+}
+
+extension JSONView {
+    /// Whether an element of type code or CodeableConcept has one of these codes.
+    func has(_ name: String, in wanted: Set<String>) -> Bool {
+        !wanted.isDisjoint(with: strings(name) + codes(name))
     }
 }

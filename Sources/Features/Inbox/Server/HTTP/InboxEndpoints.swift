@@ -1,3 +1,4 @@
+import ConsoleKit
 import FHIRAPI
 import FeatureKit
 package import HTTPKit
@@ -6,55 +7,104 @@ import Hummingbird
 import LedgerCore
 
 extension InboxFeature: EndpointProvider {
-    package static let endpoints: [Endpoint] = [
+    package static let endpoints = inbox + subscriptions + statusOperations + eventOperations
+
+    private static let everybody = Permissions.Rule.roles(Set(Role.allCases))
+    private static let fhir = "application/fhir+json"
+    private static let resource = APISchema.named("Resource")
+
+    private static let inbox: [Endpoint] = [
+        .page(
+            "/inbox", name: "ownInbox", permission: everybody,
+            summary: "The caller's pending tasks and notifications.", problems: [429, 503, 507]
+        ) { try await InboxHandler($0).ownInbox() },
+        .json(
+            NoticeList.route, name: "inbox", permission: everybody, traits: [.onRecords],
+            summary: "The caller's recent notifications, newest first.",
+            query: [
+                .init(
+                    name: "since", summary: "Start time in ms since 1970; 30 days ago by default.",
+                    schema: APISchema.count)
+            ], problems: [429, 503, 507]
+        ) { try await InboxHandler($0).list() },
         Endpoint(
-            .get, "/inbox", name: "ownInbox", permission: .roles(Set(Role.allCases)),
-            traits: [.page, .onRecords], documentation: .ownInbox
-        ) { try await $0.ownInbox($1) },
-        Endpoint(
-            .get, "/api/v1/inbox", name: "inbox", permission: .roles(Set(Role.allCases)),
-            traits: [.onRecords], documentation: .inbox
-        ) { try await $0.inbox($1) },
-        Endpoint(
-            .get, "/api/v1/inbox/events", name: "inboxEvents",
-            permission: .roles(Set(Role.allCases)), traits: [.onRecords, .stream],
-            documentation: .inboxEvents
-        ) { try $0.inboxEvents($1) },
-        Endpoint(
-            .get, "/fhir/Subscription", name: "subscriptions",
-            permission: .roles(Set(Role.allCases)), documentation: .subscriptions
-        ) { try await $0.answerSubscriptions($1) },
-        Endpoint(
-            .post, "/fhir/Subscription", name: "subscribe", permission: .roles(Set(Role.allCases)),
-            traits: [.onRecords], documentation: .subscribe
-        ) { try await $0.answerSubscriptions($1) },
-        Endpoint(
-            .get, "/fhir/Subscription/{id}", name: "subscription",
-            permission: .roles(Set(Role.allCases)), documentation: .subscription
-        ) { try await $0.answerSubscriptions($1) },
-        Endpoint(
-            .delete, "/fhir/Subscription/{id}", name: "endSubscription",
-            permission: .roles(Set(Role.allCases)), documentation: .endSubscription
-        ) { try await $0.answerSubscriptions($1) },
-        Endpoint(
-            .get, "/fhir/Subscription/{id}/$status", name: "subscriptionStatus",
-            permission: .roles(Set(Role.allCases)), documentation: .subscriptionStatus
-        ) { try await $0.answerSubscriptions($1) },
-        Endpoint(
-            .post, "/fhir/Subscription/{id}/$status", name: "subscriptionStatusByPost",
-            permission: .roles(Set(Role.allCases)), documentation: .subscriptionStatusByPost
-        ) { try await $0.answerSubscriptions($1) },
-        Endpoint(
-            .get, "/fhir/Subscription/{id}/$events", name: "subscriptionEvents",
-            permission: .roles(Set(Role.allCases)), traits: [.onRecords],
-            documentation: .subscriptionEvents
-        ) { try await $0.answerSubscriptions($1) },
-        Endpoint(
-            .post, "/fhir/Subscription/{id}/$events", name: "subscriptionEventsByPost",
-            permission: .roles(Set(Role.allCases)), traits: [.onRecords],
-            documentation: .subscriptionEventsByPost
-        ) { try await $0.answerSubscriptions($1) },
+            .get, "/api/v1/inbox/events", name: "inboxEvents", permission: everybody,
+            traits: [.onRecords, .stream],
+            documentation: APIOperation(
+                summary: "Streams the caller's notifications as server-sent events.",
+                query: [
+                    .init(
+                        name: "seconds", summary: "Duration of the stream; 900 by default.",
+                        schema: APISchema.count)
+                ],
+                headers: [
+                    .init(
+                        name: "Last-Event-ID", summary: "The id of the last event received.",
+                        schema: APISchema.string)
+                ], answers: [(200, [("text/event-stream", APISchema.string)])], problems: [429])
+        ) { try InboxHandler($0).inboxEvents() },
     ]
+
+    private static let subscriptions = [
+        Endpoint(
+            .get, "/fhir/Subscription", name: "subscriptions", permission: everybody,
+            documentation: .one(
+                "The caller's subscriptions.", fhir, resource, problems: [406], form: .outcome)
+        ) { try await SubscriptionHandler($0).list() },
+        Endpoint(
+            .post, "/fhir/Subscription", name: "subscribe", permission: everybody,
+            traits: [.onRecords],
+            documentation: APIOperation(
+                summary: "Creates a subscription for the caller (docs/guides/notifications.md).",
+                body: [(fhir, resource)], answers: [(201, [(fhir, resource)])],
+                problems: [404, 406, 409, 410, 413, 415, 422], form: .outcome)
+        ) { try await SubscriptionHandler($0).subscribe() },
+        Endpoint(
+            .get, "/fhir/Subscription/{id}", name: "subscription", permission: everybody,
+            documentation: .one(
+                "One of the caller's subscriptions.", fhir, resource, problems: [404, 406],
+                form: .outcome)
+        ) { try await SubscriptionHandler($0).read() },
+        Endpoint(
+            .delete, "/fhir/Subscription/{id}", name: "endSubscription", permission: everybody,
+            documentation: APIOperation(
+                summary: "Deletes one of the caller's subscriptions.", answers: [(204, [])],
+                problems: [404, 406], form: .outcome)
+        ) { try await SubscriptionHandler($0).end() },
+    ]
+
+    private static let statusOperations = [false, true].map { isPost in
+        Endpoint(
+            isPost ? .post : .get, "/fhir/Subscription/{id}/$status",
+            name: isPost ? "subscriptionStatusByPost" : "subscriptionStatus", permission: everybody,
+            documentation: operation("The subscription's delivery status and event count.", isPost)
+        ) { try await SubscriptionHandler($0).status() }
+    }
+
+    private static let eventOperations = [false, true].map { isPost in
+        Endpoint(
+            isPost ? .post : .get, "/fhir/Subscription/{id}/$events",
+            name: isPost ? "subscriptionEventsByPost" : "subscriptionEvents", permission: everybody,
+            traits: [.onRecords],
+            documentation: operation(
+                "The subscription's events that the caller may still see.", isPost,
+                numbers: ["eventsSinceNumber", "eventsUntilNumber"])
+        ) { try await SubscriptionHandler($0).events() }
+    }
+
+    private static func operation(_ summary: String, _ isPost: Bool, numbers: [String] = [])
+        -> APIOperation
+    {
+        APIOperation(
+            summary: summary,
+            query: numbers.map {
+                .init(name: $0, summary: "An event's number.", schema: APISchema.count)
+            },
+            body: isPost ? [(fhir, resource)] : [], bodyIsRequired: !isPost,
+            answers: [(200, [(fhir, resource)])],
+            problems: [404, 406] + (isPost ? [413, 415] : []),
+            form: .outcome)
+    }
 
     package static func prepare(_ handlers: Handlers) {
         let subscriptions = handlers.node.subscriptions

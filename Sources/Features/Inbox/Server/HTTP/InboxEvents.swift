@@ -16,8 +16,8 @@ import Notifications
 ///
 /// Ids are places in ledger and receipts. Who comes back with `Last-Event-ID` is told what came
 /// after that place, and nothing twice.
-extension Handlers {
-    func inboxEvents(_ call: Call) throws -> Response {
+extension InboxHandler {
+    func inboxEvents() throws -> Response {
         try call.body.requireNone()
         let seconds = try LedgerQuery(call, ["seconds"]).number("seconds")
         var place = try node.access.newestPlace()
@@ -29,16 +29,16 @@ extension Handlers {
             }
             place = known
         }
-        let request = try reader(call).request
-        guard let seat = live.enter(request.caller.person) else {
+        let request = try reader.request
+        guard let seat = handlers.live.enter(request.caller.person) else {
             throw NodeError(.busy, "too many live streams are open", hint: "try again later")
         }
         let now = clock()
         let follower = InboxFollower(
-            node: node, lifecycle: lifecycle, seat: seat, place: place, request: request,
+            node: node, lifecycle: handlers.lifecycle, seat: seat, place: place, request: request,
             wantedMs: now + min(seconds ?? .max, InboxFollower.secondsMax) * 1_000,
             endMs: min(now + InboxFollower.secondsMax * 1_000, call.session?.endsMs ?? .max),
-            clock: clock)
+            clock: handlers.clock)
         return Response(
             status: .ok,
             headers: [
@@ -83,8 +83,10 @@ private struct InboxFollower: Sendable {
             let found = try await node.access.streamedNews(after: place, for: listener)
             try await listener.keep(told: found.news.map(\.notice), to: request)
             for one in found.news {
-                var json = JSONWriter()
-                one.notice.write(to: &json)
+                let json = JSONObject([
+                    "kind": one.notice.kind.rawValue, "atMs": Int(clamping: one.notice.atMs),
+                    "about": one.notice.about,
+                ])
                 let data = String(decoding: json.bytes, as: UTF8.self)
                 try await write("event: notice\ndata: \(data)\n\n", to: &writer)
             }
@@ -107,41 +109,5 @@ private struct InboxFollower: Sendable {
 
     private func write(_ text: String, to writer: inout any ResponseBodyWriter) async throws {
         try await writer.write(ByteBuffer(string: text))
-    }
-}
-
-extension Notice {
-    /// As the inbox has it.
-    func write(to writer: inout JSONWriter) {
-        writer.beginObject()
-        writer.member("kind", kind.rawValue)
-        writer.key("atMs")
-        writer.integer(Int(clamping: atMs))
-        writer.member("about", about)
-        writer.endObject()
-    }
-}
-
-extension Handlers {
-    /// GET /api/v1/inbox: what happened lately that concerns the caller.
-    func inbox(_ call: Call) async throws -> Response {
-        let parameters = FHIRParameters(try call.parameters())
-        try parameters.requireOnly(["since"])
-        let since = try parameters.value("since").map { text in
-            guard let since = UInt64(text) else {
-                throw NodeError(.badRequest, "since must be a time in milliseconds since 1970")
-            }
-            return since
-        }
-        var writer = JSONWriter(capacityBytes: 4_096)
-        writer.beginObject()
-        writer.key("notices")
-        writer.beginArray()
-        for notice in try await reader(call).notices(sinceMs: since) {
-            notice.write(to: &writer)
-        }
-        writer.endArray()
-        writer.endObject()
-        return Response.json(writer.bytes, isFHIR: false)
     }
 }

@@ -9,25 +9,25 @@ import Notifications
 
 /// GET /inbox: what awaits somebody, and what happened lately that concerns them. Mails send people
 /// here who have no `cairn`.
-extension Handlers {
-    func ownInbox(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let reader = try reader(call)
+extension InboxHandler {
+    func ownInbox() async throws -> Response {
+        try requireNoQuery()
+        let reader = try reader
         let notices = try await reader.notices(sinceMs: nil)
         let lines = try InboxLine.all(notices, node.access.recordNoticeSources) {
             try address(ofRecord: $0)
         }
         let patients = try reader.request.own.compactMap { try node.reference(ofSubject: $0) }
             .sorted()
-        let page = await page(call, title: "Inbox", kind: "inbox")
+        let page = await page(title: "Inbox", kind: "inbox")
         return Response.page(
             page.html { html in
                 html.element("h1", "Inbox")
-                html.element(
-                    "p", [("class", "lead")],
+                html.paragraph(
                     lines.isEmpty
                         ? "You have no pending tasks and no notifications from the last 30 days."
-                        : "Your pending tasks, and notifications from the last 30 days.")
+                        : "Your pending tasks, and notifications from the last 30 days.",
+                    style: "lead")
                 html.element("ul", [("id", "notices")]) { html in
                     for line in lines { line.write(to: &html) }
                 }

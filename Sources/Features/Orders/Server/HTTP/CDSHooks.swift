@@ -1,7 +1,5 @@
 import AccessPolicy
-import ConsoleKit
 import FHIR
-import FHIRAPI
 import HTTPKit
 import HTTPTypes
 import Hummingbird
@@ -11,13 +9,13 @@ import RecordStore
 
 /// The repeat check as a CDS Hooks 2.0 service. It reads this node's records as the caller, and so
 /// uses neither `fhirServer` nor `prefetch`.
-extension Handlers {
+extension OrderHandler {
     private static let service = "repeat-orders"
 
-    func cdsServices(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
+    /// The response to discovery, which needs no caller.
+    static func cdsServices() -> Response {
         let service = JSONObject([
-            "hook": OrderSignRequest.hook, "id": Handlers.service, "title": "Repeat orders",
+            "hook": OrderSignRequest.hook, "id": Self.service, "title": "Repeat orders",
             "description": "Shows a recent result or an open order of the same test or image, "
                 + "from any member that shares it with the caller.",
             "usageRequirements":
@@ -26,9 +24,9 @@ extension Handlers {
         return .json(JSONObject(["services": [service]]).bytes, isFHIR: false)
     }
 
-    func cdsService(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        guard call.argument(0) == Handlers.service else {
+    func cdsService() async throws -> Response {
+        try requireNoQuery()
+        guard call.argument(0) == Self.service else {
             throw NodeError(.notFound, "there is no such CDS service", hint: "see /cds-services")
         }
         guard
@@ -40,19 +38,11 @@ extension Handlers {
                 hint: "send Content-Type: \(APIOperation.json)")
         }
         let body = try await call.body.collect(limitBytes: OrderSignRequest.bodyBytesMax) { $0 }
-        let cards = try await OrderContext(self, call).cards(
-            try OrderSignRequest(body), call.origin)
+        let cards = try await cards(try OrderSignRequest(body), call.origin)
         // Unlike any other array, this one is required even when it is empty.
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.key("cards")
-        cards.write(to: &writer)
-        writer.endObject()
-        return .json(writer.bytes, isFHIR: false)
+        return .json(JSONObject(["cards": JSONValue.keeping(cards)]).bytes, isFHIR: false)
     }
-}
 
-extension OrderContext {
     /// The specification allows fewer than 140.
     private static let summaryCharactersMax = 139
     private static let overrideReasons = [
@@ -61,7 +51,7 @@ extension OrderContext {
         ("result-unreliable", "The earlier result is unreliable"),
     ]
 
-    fileprivate func cards(_ request: OrderSignRequest, _ origin: String) async throws
+    private func cards(_ request: OrderSignRequest, _ origin: String) async throws
         -> [JSONObject]
     {
         // With fewer scopes nothing would be found, which reads as "no repeat".
@@ -83,7 +73,7 @@ extension OrderContext {
             let repeats = try await RepeatCheck(
                 test, patient: request.patientID, reader, except: id)
             guard !repeats.isEmpty else { continue }
-            var card = await card(test, repeats)
+            var card = try await card(test, repeats)
             let removal = id.map {
                 JSONObject([
                     "type": "delete", "description": "Remove the draft order",
@@ -108,12 +98,12 @@ extension OrderContext {
         }
         let gaps = request.drafts.isEmpty ? [] : try await gaps(about: patient.row.record)
         if !gaps.isEmpty {
-            cards.append(OrderContext.card("Earlier results may be missing", "info", gaps))
+            cards.append(OrderHandler.card("Earlier results may be missing", "info", gaps))
         }
         return cards
     }
 
-    private func card(_ test: RequestedTest, _ repeats: RepeatCheck) async -> JSONObject {
+    private func card(_ test: RequestedTest, _ repeats: RepeatCheck) async throws -> JSONObject {
         var lines = repeats.results.map { earlier in
             let findings = (earlier.values + [earlier.part]).compactMap { part in
                 part.finding.map { finding in
@@ -128,14 +118,14 @@ extension OrderContext {
         for order in repeats.orders {
             lines.append(
                 "\(order.title), ordered on \(FHIRTime.day(order.orderedMs)) by "
-                    + "\(await requesterLabel(of: order)): \(order.status)")
+                    + "\(try await requesterLabel(of: order)): \(order.status)")
         }
         let state =
             repeats.results.first.map { "Done \(age($0.atMs))" } ?? "Already ordered"
-        var card = OrderContext.card("\(state): \(test.name)", "warning", lines)
+        var card = OrderHandler.card("\(state): \(test.name)", "warning", lines)
         card.add(
             "overrideReasons",
-            OrderContext.overrideReasons.map {
+            OrderHandler.overrideReasons.map {
                 JSONObject.coding("urn:cairn:repeat-reason", $0, $1)
             })
         return card

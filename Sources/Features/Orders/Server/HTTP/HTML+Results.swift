@@ -24,7 +24,7 @@ extension HTML {
                 html.text(part.isReport ? "Conclusion " : "Findings ")
                 html.revision(part)
             }
-            if let text { element("p", [("class", "typed")], text) }
+            if let text { paragraph(text, style: "typed") }
         }
     }
 

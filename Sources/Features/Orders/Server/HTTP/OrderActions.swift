@@ -1,17 +1,16 @@
 import AccessPolicy
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import HTTPKit
 import Hummingbird
 import NodeSupport
 import RecordStore
 
 /// What is done to an order: its result is entered and acknowledged, or it is cancelled.
-extension OrderContext {
+extension OrderHandler {
     /// GET and POST /orders/{id}/result.
-    func resultForm(_ call: Call) async throws -> Response {
-        try handlers.requireNoQuery(call)
+    func resultForm() async throws -> Response {
+        try requireNoQuery()
         let result = try await result(ofOrder: call.argument(0))
         let order = result.order
         guard let department = try department(for: order) else {
@@ -37,13 +36,13 @@ extension OrderContext {
             order.title, action: order.path + "/result", fields: entry.fields,
             button: "Save and send", cancel: "/worklist",
             introduction: { $0.element("div", [("class", "result-entry")], heading) })
-        return try await handlers.answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             let errors = entry.errors(in: values, nowMs: nowMs)
             guard errors.isEmpty else {
-                return await handlers.page(call, form: form, draft: values, errors: errors)
+                return await page(form: form, draft: values, errors: errors)
             }
-            let author = try await handlers.author(call)
-            try await change(order, seen: values["seen"], call, values) { _ in
+            let author = try await author()
+            try await change(order, seen: values["seen"], values) { _ in
                 entry.entries(values, by: author, nowMs: nowMs)
             }
             return .saved(next: order.path)
@@ -51,8 +50,8 @@ extension OrderContext {
     }
 
     /// POST /orders/{id}/acknowledge. It updates the order, which the performer has a copy of.
-    func acknowledge(_ call: Call) async throws -> Response {
-        try handlers.requireNoQuery(call)
+    func acknowledge() async throws -> Response {
+        try requireNoQuery()
         let values = try await FormValues(call)
         let result = try await result(ofOrder: call.argument(0))
         let order = result.order
@@ -65,8 +64,8 @@ extension OrderContext {
             throw NodeError(.conflict, "this order has no result that you can read")
         }
         guard !result.unacknowledged.isEmpty else { return .saved(next: order.path) }
-        let author = try await handlers.author(call)
-        try await change(order, seen: values["seen"], call, values) { result in
+        let author = try await author()
+        try await change(order, seen: values["seen"], values) { result in
             let parts =
                 result.unacknowledged.map { JSONObject(["url": "result", "valueString": $0.key]) }
                 + [
@@ -82,8 +81,8 @@ extension OrderContext {
     }
 
     /// GET and POST /orders/{id}/cancel.
-    func cancelForm(_ call: Call) async throws -> Response {
-        try handlers.requireNoQuery(call)
+    func cancelForm() async throws -> Response {
+        try requireNoQuery()
         let result = try await result(ofOrder: call.argument(0))
         let order = result.order
         guard result.isCancellable else {
@@ -95,12 +94,12 @@ extension OrderContext {
             "Cancel order: \(order.title)", action: order.path + "/cancel",
             fields: [Field("reason", "Reason", isRequired: true)], button: "Cancel the order",
             introduction: try await heading(of: order))
-        return try await handlers.answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             let note = JSONObject([
-                "authorReference": try await handlers.author(call), "time": Instant.format(nowMs),
+                "authorReference": try await author(), "time": Instant.format(nowMs),
                 "text": "Cancelled: \(values["reason"] ?? "")",
             ])
-            try await change(order, seen: result.fingerprint, call, values) { _ in
+            try await change(order, seen: result.fingerprint, values) { _ in
                 [order.update(status: "revoked", "note", note)]
             }
             return .saved(next: order.path)
@@ -109,7 +108,7 @@ extension OrderContext {
 
     /// Writes entries, unless the order or a result differs from what the caller saw.
     private func change(
-        _ order: Order, seen: String?, _ call: Call, _ values: FormValues,
+        _ order: Order, seen: String?, _ values: FormValues,
         entries: (OrderResult) -> [JSONObject]
     ) async throws {
         try await notices.tracker.changing(order: order.id) {
@@ -119,7 +118,7 @@ extension OrderContext {
                     .conflict, "the order or its result changed after this page was loaded",
                     hint: "reload the page and review it")
             }
-            try await handlers.save(entries(current), call, values)
+            try await save(entries(current), values)
         }
     }
 }
@@ -127,18 +126,8 @@ extension OrderContext {
 extension Order {
     /// A transaction entry that sets the status and appends an item to a repeating element.
     fileprivate func update(status: String, _ element: String, _ item: JSONObject) -> JSONObject {
-        var next = JSONObject(resource, without: ["status", element])
-        next.add("status", status)
-        next.add(element, resource.items(element).map { JSONObject($0, without: []) } + [item])
+        let items = resource.items(element).map { JSONObject(copying: $0) } + [item]
+        let next = resource.setting(["status": status, element: items])
         return .updating(stored.row.reference, with: next, etag: stored.row.etag)
-    }
-}
-
-extension JSONObject {
-    fileprivate init(_ object: JSONView, without omitted: Set<String>) {
-        self.init([:])
-        for (key, value) in object.members {
-            if let name = key.string, !omitted.contains(name) { add(name, value) }
-        }
     }
 }

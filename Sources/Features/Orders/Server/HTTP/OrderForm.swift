@@ -1,7 +1,6 @@
 import AccessPolicy
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import HTTPKit
 import Hummingbird
 import LedgerCore
@@ -10,12 +9,12 @@ import RecordStore
 import SearchIndex
 
 /// GET and POST /new-order/{id}, for the Patient with this id.
-extension OrderContext {
+extension OrderHandler {
     /// As long as a line of a form may be.
     private static let reasonCharactersMax = 500
 
-    func orderForm(_ call: Call) async throws -> Response {
-        try handlers.requireNoQuery(call)
+    func orderForm() async throws -> Response {
+        try requireNoQuery()
         let patient = try await reader.read(type: "Patient", id: call.argument(0))
         // A copy is destroyed when its share ends, and the order would then name nobody.
         guard patient.sidecar.origin == nil else {
@@ -23,38 +22,35 @@ extension OrderContext {
                 .conflict, "another member registered this patient",
                 hint: "register them here first")
         }
-        let label = OrderContext.label(try JSONDocument(parsing: try patient.served()).root)
-        let page = "/patients/\(patient.row.fhirID)"
+        let label = OrderHandler.label(try patient.parsed())
         let gaps = try await gaps(about: patient.row.record)
         let form = Form(
             "Order a test or image", action: "/new-order/\(patient.row.fhirID)", fields: fields,
-            button: "Order",
-            cancel: page,
+            button: "Order", cancel: "/patients/\(patient.row.fhirID)",
             introduction: { html in
                 html.styleSheet("orders.css")
-                html.element("p", [("class", "lead")], label)
+                html.paragraph(label, style: "lead")
                 if !gaps.isEmpty {
                     html.element(
                         "p", [("class", "alert"), ("id", "gaps")],
                         "Earlier results may be missing. " + gaps.joined(separator: " "))
                 }
             })
-        return try await handlers.answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             let choice = try Choice(values)
             let performer = members.first { "\($0.id)" == values["performer"] } ?? members[0]
             let repeats = try await RepeatCheck(choice.test, patient: patient.row.fhirID, reader)
-            let problem = OrderContext.problem(withReason: values["reason"])
+            let problem = OrderHandler.problem(withReason: values["reason"])
             if !repeats.isEmpty, let problem {
                 let isAsked = values["asked"] != nil
-                return await handlers.page(
-                    call, form: try await reasonForm(form, values, choice.test, repeats),
+                return await page(
+                    form: try await reasonForm(form, values, choice.test, repeats),
                     draft: isAsked ? values : nil,
                     errors: isAsked ? [FormError("reason", problem)] : [])
             }
             let reason = repeats.isEmpty ? nil : values["reason"]
-            let order = try await request(choice, values, patient.row, performer, reason, call)
-            let written = try await handlers.save(
-                [.creating("ServiceRequest", order)], call, values)
+            let order = try await request(choice, values, patient.row, performer, reason)
+            let written = try await save([.creating("ServiceRequest", order)], values)
             return .saved(next: written.first?.row.map { "/orders/\($0.fhirID)" } ?? "/orders")
         }
     }
@@ -123,7 +119,7 @@ extension OrderContext {
             orders.append(
                 WorkItem(
                     order.title, path: order.path,
-                    detail: "\(await requesterLabel(of: order)) · \(age(order.orderedMs))",
+                    detail: "\(try await requesterLabel(of: order)) · \(age(order.orderedMs))",
                     badge: order.isOpen ? "On order" : "Completed"))
         }
         var form = first
@@ -143,9 +139,9 @@ extension OrderContext {
             for (place, earlier) in repeats.results.enumerated() {
                 html.element("section", [("class", "part result earlier")]) { html in
                     html.element("h2", "\(FHIRTime.day(earlier.atMs)), \(sources[place])")
-                    html.element(
-                        "p", [("class", "quiet")],
-                        "\(ConsolePage.sentence(ages[place])) Status: \(earlier.part.status).")
+                    html.paragraph(
+                        "\(ConsolePage.sentence(ages[place])) Status: \(earlier.part.status).",
+                        style: "quiet")
                     html.parts([earlier.part] + earlier.values)
                 }
             }
@@ -160,7 +156,7 @@ extension OrderContext {
 
     private func request(
         _ choice: Choice, _ values: FormValues, _ patient: VersionRow,
-        _ performer: (id: Identifier, name: String), _ reason: String?, _ call: Call
+        _ performer: (id: Identifier, name: String), _ reason: String?
     ) async throws -> JSONObject {
         let category = choice.department.category
         let organization = try await organization(performer)
@@ -169,7 +165,7 @@ extension OrderContext {
             "category": [JSONObject.concept(Catalogue.snomed, category.code, category.display)],
             "priority": values["priority"], "code": choice.code,
             "subject": JSONObject.reference(patient.reference),
-            "authoredOn": Instant.format(nowMs), "requester": try await handlers.author(call),
+            "authoredOn": Instant.format(nowMs), "requester": try await author(),
             "performer": [JSONObject.reference(organization, display: performer.name)],
             "reasonCode": values["indication"].map { [JSONObject(["text": $0])] },
             "note": reason.map { [JSONObject(["text": "Reason for the repeat: \($0)"])] },
@@ -187,7 +183,7 @@ extension OrderContext {
         }
         let resource = JSONObject([
             "resourceType": "Organization", "name": member.name,
-            "identifier": [JSONObject(["system": Order.memberSystem, "value": "\(member.id)"])],
+            "identifier": [JSONObject.identifier(Order.memberSystem, "\(member.id)")],
         ])
         let made = try await reader.records.create(
             type: "Organization", body: resource.bytes,

@@ -1,7 +1,6 @@
 import AccessPolicy
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import HTTPKit
 import Hummingbird
 import Identity
@@ -10,11 +9,12 @@ import NodeSupport
 import RecordStore
 
 /// GET /orders/{id}: an order, its result and who acknowledged it, at either member.
-extension OrderContext {
+extension OrderHandler {
     /// The versions of an order that are searched for acknowledgements.
     private static let versionsMax = 100
 
-    func orderPage(_ call: Call) async throws -> Response {
+    func orderPage() async throws -> Response {
+        try requireNoQuery()
         let result = try await result(ofOrder: call.argument(0))
         let order = result.order
         let heading = try await heading(of: order)
@@ -27,7 +27,7 @@ extension OrderContext {
             order.isOpen && order.acknowledgements.isEmpty
             ? "No result yet, or none that is shared with you." : "No result is shared with you."
         let (isPending, patient) = (!result.unacknowledged.isEmpty, try await patient(of: order))
-        return await handlers.page(call, title: order.title) { html in
+        return await page(title: order.title) { html in
             heading(&html)
             if result.unacknowledged.contains(where: \.isCritical) {
                 html.element("p", [("class", "alert order-alert"), ("id", "critical")]) { html in
@@ -37,13 +37,12 @@ extension OrderContext {
             }
             html.element("section", [("class", "part result"), ("id", "result")]) { html in
                 html.element("h2", result.heading)
-                html.element("p", [("class", "quiet")], source ?? awaited)
+                html.paragraph(source ?? awaited, style: "quiet")
                 html.parts(result.parts)
                 if result.missingValues > 0 {
-                    html.element(
-                        "p", [("class", "alert")],
+                    html.paragraph(
                         "Incomplete: \(result.missingValues) of the report's values are not here. "
-                            + "Reload this page in a moment.")
+                            + "Reload this page in a moment.", style: "alert")
                 }
                 if isPending, mayAcknowledge {
                     html.postButton(
@@ -76,14 +75,14 @@ extension OrderContext {
         let reasons = order.resource.items("reasonCode").compactMap(\.concept)
         let facts = [
             ("Status", Order.words(status: order.status)), ("Priority", order.priority.title),
-            ("Requester", await requesterLabel(of: order)),
+            ("Requester", try await requesterLabel(of: order)),
             ("Performer", try performerLabel(of: order)),
             ("Indication", reasons.joined(separator: "; ")),
             ("Notes", notes.joined(separator: "\n")),
         ]
         return { html in
             html.styleSheet("orders.css")
-            html.element("p", [("class", "lead")], patient)
+            html.paragraph(patient, style: "lead")
             html.element("dl", [("class", "facts order-facts")]) { html in
                 html.element("dt", "Ordered")
                 html.element("dd") { $0.time(ms: order.orderedMs) }
@@ -100,7 +99,7 @@ extension OrderContext {
         guard let part = result.reports.first ?? result.parts.first else { return nil }
         let issued = part.resource["issued"]?.string.flatMap { FHIRTime.range($0)?.lowMs }
         let names = [
-            part.resource["performer"]?.first?["display"]?.filled,
+            part.resource.reference("performer")?.display,
             name(ofMember: part.stored.sidecar.origin?.custodian),
         ]
         return "Reported \(age(issued ?? part.stored.row.lastUpdatedMs)) by "
@@ -112,7 +111,7 @@ extension OrderContext {
     private func acknowledgements(of order: Order) async throws -> [(name: String, atMs: Int64)] {
         guard !order.acknowledgements.isEmpty else { return [] }
         let history = try await reader.history(
-            type: "ServiceRequest", id: order.id, count: OrderContext.versionsMax, before: nil)
+            type: "ServiceRequest", id: order.id, count: OrderHandler.versionsMax, before: nil)
         var (all, known) = ([(name: String, atMs: Int64)](), Set<String>())
         for stored in history.versions.reversed().compactMap(\.stored) {
             let version = try Order(stored)
@@ -120,9 +119,9 @@ extension OrderContext {
             guard !version.acknowledged.isSubset(of: known) else { continue }
             let author = stored.sidecar.author
             let by = version.acknowledgements.last?.items("extension")
-                .compactMap { $0["valueReference"] }
-                .first { $0["identifier"]?["value"]?.string == "\(author)" }
-            let name = await name(ofPerson: author) ?? by?["display"]?.filled ?? "person \(author)"
+                .compactMap { $0.reference("valueReference") }
+                .first { $0.identifier?.value == "\(author)" }
+            let name = try await name(ofPerson: author) ?? by?.display ?? "person \(author)"
             all.append(
                 ("\(name), \(self.name(ofMember: order.custodian))", stored.row.lastUpdatedMs))
         }

@@ -1,6 +1,4 @@
-import ConsoleKit
 import FHIR
-import FHIRAPI
 import NodeSupport
 
 /// The body of a CDS Hooks 2.0 call for the `order-sign` hook.
@@ -55,7 +53,7 @@ struct OrderSignRequest {
                 throw refusal(field, "a FHIR resource")
             }
             guard type == "ServiceRequest", draft["doNotPerform"]?.bool != true else { return nil }
-            if let subject = draft["subject"]?.id(ofType: "Patient"), subject != patient {
+            if let subject = draft.reference("subject")?.id(ofType: "Patient"), subject != patient {
                 throw refusal("\(field).subject", "the Patient of context.patientId")
             }
             return RequestedTest(draft: draft).map { (draft["id"]?.filled, $0) }

@@ -27,21 +27,21 @@ extension OrdersFeature: PageContributor {
             caller.roles.contains(where: staff.contains)
         else { return nil }
         let isTreating = caller.roles.contains(where: Permissions.treating.contains)
+        let context = RouteContext(handlers, call)
         switch slot {
-        case .home: return try await OrderContext(handlers, call).home()
+        case .home: return try await OrderHandler(context).home()
         case .patientActions(let patient)
         where caller.holds(.practitioner) && patient.sidecar.origin == nil:
             return { $0.linkButton("Order a test", "/new-order/\(patient.row.fhirID)") }
         case .patient(let patient) where isTreating:
-            let items = try await OrderContext(handlers, call)
-                .openOrders(ofPatient: patient.row.fhirID)
+            let items = try await OrderHandler(context).openOrders(ofPatient: patient.row.fhirID)
             guard !items.isEmpty else { return nil }
             return { html in
                 html.styleSheet("orders.css")
                 html.section("Open orders", id: "open-orders") { $0.worklist(items, empty: "") }
             }
         case .record(let stored, _) where isTreating:
-            guard let path = try await OrderContext(handlers, call).orderPath(of: stored) else {
+            guard let path = try await OrderHandler(context).orderPath(of: stored) else {
                 return nil
             }
             return { html in
@@ -52,14 +52,14 @@ extension OrdersFeature: PageContributor {
     }
 }
 
-extension OrderContext {
+extension OrderHandler {
     fileprivate func home() async throws -> PageSection? {
         var sections = [PageSection]()
         let escalated = try await escalations()
         if !escalated.isEmpty {
             sections.append { html in
                 html.section("Escalated critical results", id: "escalations") {
-                    OrderContext.escalationList(escalated, &$0)
+                    OrderHandler.escalationList(escalated, &$0)
                 }
             }
         }

@@ -1,15 +1,17 @@
 import AccessPolicy
+import CivilTime
 import ConsoleKit
 import FHIR
 import FHIRSearch
 import HTTPKit
+import Hummingbird
 import Identity
 import LedgerCore
 import RecordStore
 import SearchIndex
 
 /// What requesters, and those above them, see of orders.
-extension OrderContext {
+extension OrderHandler {
     /// Of the list of closed orders.
     private static let closedMax = 20
 
@@ -57,10 +59,10 @@ extension OrderContext {
     func escalations() async throws -> [WorkItem] {
         var items = [WorkItem]()
         let all = try await notices.escalations(to: caller, atMs: reader.access.clock())
-        for result in all.prefix(OrderContext.linesMax).map(\.result) {
+        for result in all.prefix(OrderHandler.linesMax).map(\.result) {
             guard let person = result.requester else { continue }
             let since = age(Int64(clamping: result.criticalMs ?? 0))
-            var detail = "Ordered by \(await name(ofPerson: person) ?? "person \(person)")"
+            var detail = "Ordered by \(try await name(ofPerson: person) ?? "person \(person)")"
             detail += " · reported \(since)"
             var order: Order?
             if caller.roles.contains(where: Permissions.treating.contains),
@@ -79,17 +81,27 @@ extension OrderContext {
 
     static func escalationList(_ items: [WorkItem], _ html: inout HTML) {
         if !items.isEmpty {
-            html.element(
-                "p", [("class", "quiet")], "Reach the requester, or whoever covers for them, now.")
+            html.paragraph("Reach the requester, or whoever covers for them, now.", style: "quiet")
         }
+        let minutes = Duration.milliseconds(ResultNotices.escalationMs).wholeMinutes
         html.limitedList(
             items,
             empty: "Nothing is escalated to you. A critical result appears here when its requester "
-                + "has not acknowledged it within \(ResultNotices.escalationMs / 60_000) minutes.")
+                + "has not acknowledged it within \(minutes) minutes.")
+    }
+
+    /// GET /escalations
+    func escalationsPage() async throws -> Response {
+        try requireNoQuery()
+        let items = try await escalations()
+        return await page(title: "Escalated critical results") { html in
+            html.element("div", [("class", "part")]) { Self.escalationList(items, &$0) }
+        }
     }
 
     /// GET /orders: the caller's own orders.
-    func ownOrders() async throws -> PageSection {
+    func ordersPage() async throws -> Response {
+        try requireNoQuery()
         let named = try reader.records.resources("Practitioner", ofPerson: caller.person)
             .map { ("requester", $0.reference) }
         let criteria =
@@ -102,16 +114,16 @@ extension OrderContext {
         func list(_ statuses: [String], limit: Int) async throws -> [WorkItem] {
             let found = try reader.find(
                 "ServiceRequest", [own, .status(statuses), CopyMark.absent],
-                sort: .lastUpdatedDescending, limit: OrderContext.linesMax + pending.count)
+                sort: .lastUpdatedDescending, limit: OrderHandler.linesMax + pending.count)
             return try await lines(found.filter { !pending.contains($0.row.record) }, limit: limit)
             {
                 try line($0, try await patientLabel(of: $0))
             }
         }
         let awaiting = awaitingSection(try await awaiting())
-        let open = try await list(Order.openStatuses, limit: OrderContext.linesMax)
-        let closed = try await list(["completed", "revoked"], limit: OrderContext.closedMax)
-        return { html in
+        let open = try await list(Order.openStatuses, limit: OrderHandler.linesMax)
+        let closed = try await list(["completed", "revoked"], limit: OrderHandler.closedMax)
+        return await page(title: "Orders") { html in
             awaiting(&html)
             html.section("Open orders", id: "open") {
                 $0.limitedList(open, empty: "No open orders. Order from a patient's page.")
@@ -132,8 +144,8 @@ extension OrderContext {
         let found = try await reader.list(matching: query).sorted {
             $0.data.dataMs > $1.data.dataMs
         }
-        return try await lines(found, limit: OrderContext.closedMax) {
-            try line($0, await requesterLabel(of: $0))
+        return try await lines(found, limit: OrderHandler.closedMax) {
+            try line($0, try await requesterLabel(of: $0))
         }
     }
 

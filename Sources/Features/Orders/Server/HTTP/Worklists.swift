@@ -3,6 +3,7 @@ import ConsoleKit
 import FHIR
 import FeatureKit
 import HTTPKit
+import Hummingbird
 import Identity
 import LedgerCore
 import NodeSupport
@@ -10,7 +11,7 @@ import RecordStore
 import SearchIndex
 
 /// The work of the laboratory and of radiology.
-extension OrderContext {
+extension OrderHandler {
     /// Lines of one list. The most pressing come first, and the rest move up.
     static let linesMax = 200
     /// Index rows from which one list is chosen.
@@ -18,6 +19,12 @@ extension OrderContext {
     /// Of the list of what was reported.
     private static let reportedMax = 20
     private static let reportedDays = 7
+
+    /// GET /worklist
+    func worklistPage() async throws -> Response {
+        try requireNoQuery()
+        return await page(title: "Worklist", try await worklists(withReported: true))
+    }
 
     /// Critical results that nobody has acknowledged, then each of the caller's departments.
     func worklists(withReported: Bool) async throws -> PageSection {
@@ -30,7 +37,7 @@ extension OrderContext {
             withheld(&html)
             if !critical.isEmpty {
                 html.section("Critical results not yet acknowledged", id: "critical-results") {
-                    $0.element("p", [("class", "quiet")], "Telephone the requester.")
+                    $0.paragraph("Telephone the requester.", style: "quiet")
                     $0.limitedList(critical, empty: "")
                 }
             }
@@ -45,7 +52,7 @@ extension OrderContext {
                 html.section("Reported", id: "reported") {
                     $0.worklist(
                         reported,
-                        empty: "No results in the last \(OrderContext.reportedDays) days.")
+                        empty: "No results in the last \(OrderHandler.reportedDays) days.")
                 }
             }
         }
@@ -56,16 +63,15 @@ extension OrderContext {
         let problem = reader.withheldCopies?.message
         return { html in
             guard let problem else { return }
-            html.element(
-                "p", [("class", "alert part")],
+            html.paragraph(
                 "Orders and results from other members may be missing. "
-                    + ConsolePage.sentence(problem))
+                    + ConsolePage.sentence(problem), style: "alert part")
         }
     }
 
     /// Opens candidates in turn, until `limit` of them gave a line.
     func lines(
-        _ found: [FoundRecord], limit: Int = OrderContext.linesMax,
+        _ found: [FoundRecord], limit: Int = OrderHandler.linesMax,
         _ line: (Order) async throws -> WorkItem?
     ) async throws -> [WorkItem] {
         var items = [WorkItem]()
@@ -99,7 +105,7 @@ extension OrderContext {
             .missing(parameter: "category", true),
         ])
         return try reader.find(
-            "ServiceRequest", clauses + [theirs], sort: sort, limit: OrderContext.candidatesMax
+            "ServiceRequest", clauses + [theirs], sort: sort, limit: OrderHandler.candidatesMax
         ).filter { try $0.data.share == nil || reader.isAddressedHere(copy: $0) }
     }
 
@@ -152,16 +158,16 @@ extension OrderContext {
     }
 
     private func reported() async throws -> [WorkItem] {
-        let recent = DateMatch.within(days: OrderContext.reportedDays, of: reader.access.clock())
+        let recent = DateMatch.within(days: OrderHandler.reportedDays, of: reader.access.clock())
         let reports = try reader.find(
             "DiagnosticReport",
             [
                 .status(ResultPart.finalStatuses), .date(parameter: "issued", anyOf: [recent]),
                 CopyMark.absent,
-            ], sort: .lastUpdatedDescending, limit: OrderContext.linesMax)
+            ], sort: .lastUpdatedDescending, limit: OrderHandler.linesMax)
         let ids = try reader.records.index.orderIDs(of: reports)
         let found = try candidates(departments, [.fhirId(anyOf: ids)], sort: .lastUpdatedDescending)
-        return try await lines(found, limit: OrderContext.reportedMax) { order in
+        return try await lines(found, limit: OrderHandler.reportedMax) { order in
             guard try department(for: order) != nil else { return nil }
             let isPending = try await !reader.result(of: order).unacknowledged.isEmpty
             return WorkItem(
@@ -171,8 +177,8 @@ extension OrderContext {
     }
 
     private func detail(_ order: Order, _ time: String?) async throws -> String {
-        [try await patientLabel(of: order), await requesterLabel(of: order), time].compactMap { $0 }
-            .joined(separator: " · ")
+        let parts = try await [patientLabel(of: order), requesterLabel(of: order), time]
+        return parts.compactMap { $0 }.joined(separator: " · ")
     }
 }
 
@@ -180,7 +186,7 @@ extension HTML {
     /// A list that says when it is cut off.
     mutating func limitedList(_ items: [WorkItem], empty: String) {
         worklist(items, empty: empty)
-        guard items.count >= OrderContext.linesMax else { return }
-        element("p", [("class", "quiet")], "Only the first \(items.count) are shown.")
+        guard items.count >= OrderHandler.linesMax else { return }
+        paragraph("Only the first \(items.count) are shown.", style: "quiet")
     }
 }

@@ -24,17 +24,18 @@ extension PatientIdentityFeature: PageContributor {
         guard let caller = call.caller, caller.member == handlers.node.identity.member,
             caller.roles.contains(where: Permissions.authors.contains)
         else { return nil }
+        let handler = IdentityHandler(context: RouteContext(handlers, call))
         switch slot {
-        case .home: return try await handlers.identityHome(call, caller)
+        case .home: return try await handler.identityHome(caller)
         case .patientActions(let patient):
             return { $0.linkButton("Linked records", "/identity/\(patient.row.fhirID)") }
-        case .patient(let patient): return try await handlers.queuedCopies(like: patient, call)
+        case .patient(let patient): return try await handler.queuedCopies(like: patient)
         case .record: return nil
         }
     }
 }
 
-extension Handlers {
+extension IdentityHandler {
     /// A home page shows what is known by then, and the queue's own page waits longer.
     private static let homeWait = Duration.milliseconds(200)
     private static let pageWait = Duration.seconds(3)
@@ -46,12 +47,12 @@ extension Handlers {
 
     /// Clerks get the list. They cannot see what is shared for treatment, so practitioners and
     /// nurses are told when another member's record waits.
-    fileprivate func identityHome(_ call: Call, _ caller: Caller) async throws -> PageSection? {
+    fileprivate func identityHome(_ caller: Caller) async throws -> PageSection? {
         let isClerk = caller.holds(.registrationClerk)
         let treats = caller.holds(.practitioner) || caller.holds(.nurse)
         guard isClerk || treats && node.access.shares.mayHaveCopies else { return nil }
         let isComplete = await node.reviewQueue.refresh(waiting: Self.homeWait, isGlance: true)
-        let reader = try reader(call)
+        let reader = try reader
         let pairs = try node.reviewQueue.pairs(for: reader, atMost: Self.pairsUsual)
             .filter { isClerk || $0.other.isCopy }
         guard isClerk || !pairs.isEmpty else { return nil }
@@ -65,10 +66,10 @@ extension Handlers {
         }
     }
 
-    fileprivate func queuedCopies(like patient: StoredVersion, _ call: Call) async throws
+    fileprivate func queuedCopies(like patient: StoredVersion) async throws
         -> PageSection?
     {
-        let reader = try reader(call)
+        let reader = try reader
         let pairs = try node.reviewQueue.copies(like: patient.row.record, for: reader)
         let items = try await workItems(pairs.prefix(Self.homePairs), reader)
         guard !items.isEmpty else { return nil }
@@ -93,17 +94,15 @@ extension Handlers {
         }
     }
 
-    func queuePage(_ call: Call) async throws -> Response {
-        let parameters = FHIRParameters(try call.parameters())
+    func queuePage() async throws -> Response {
         try parameters.requireOnly(["offset"])
-        let offset = try Self.number("offset", parameters, in: 0...Self.offsetMax) ?? 0
+        let offset = try number("offset", in: 0...Self.offsetMax) ?? 0
         let isComplete = await node.reviewQueue.refresh(waiting: Self.pageWait)
-        let (reader, end) = (try reader(call), offset + Self.pairsUsual)
+        let (reader, end) = (try reader, offset + Self.pairsUsual)
         let pairs = try node.reviewQueue.pairs(for: reader, atMost: end + 1)
         let items = try await workItems(pairs.dropFirst(offset).prefix(Self.pairsUsual), reader)
-        return await page(call, title: "Identity review") { html in
-            html.element(
-                "p", [("class", "lead")], "Are these the same person? The likeliest are first.")
+        return await page(title: "Identity review") { html in
+            html.paragraph("Are these the same person? The likeliest are first.", style: "lead")
             if !isComplete { html.element("p", [("role", "status")], Self.stillComparing) }
             if isComplete || !items.isEmpty { html.worklist(items, empty: Self.emptyQueue) }
             guard pairs.count > end else { return }
@@ -111,8 +110,8 @@ extension Handlers {
         }
     }
 
-    func linksPage(_ call: Call) async throws -> Response {
-        let reader = try reader(call)
+    func linksPage() async throws -> Response {
+        let reader = try reader
         let patient = try await reader.show(patient: call.argument(0))
         let relations = try await reader.relations(of: patient.patient)
         let known = relations.map(\.other.patient.record) + [patient.patient.record]
@@ -149,7 +148,7 @@ extension Handlers {
                     }, empty: "")
             }
         }
-        return try await answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             let id = String((values["other"] ?? "").split(separator: "/").last ?? "")
             guard id != patient.id, try reader.referenced(type: "Patient", id: id) != nil else {
                 throw FormError("other", "Enter the id of another patient whom you can see.")

@@ -1,10 +1,7 @@
 import AccessAudit
 import AccessPolicy
-import FHIR
-import FHIRAPI
 import FeatureKit
-package import HTTPKit
-import Hummingbird
+import HTTPKit
 import LedgerCore
 import NodeSupport
 import RecordStore
@@ -60,7 +57,10 @@ extension Neighbourhood {
     }
 }
 
-extension Handlers {
+/// Answers one request about linked Patients.
+struct IdentityHandler: RouteHandler {
+    let context: RouteContext
+
     static let pairsUsual = 50
     /// Each pair is two records to open and two audit events.
     static let pairsMax = 500
@@ -68,39 +68,23 @@ extension Handlers {
     static let offsetMax = 100_000
     /// Well within what clients and proxies wait.
     private static let queueWait = Duration.seconds(20)
-    /// Two ids and an action.
-    private static let decisionBytesMax = 4_096
 
-    /// Records the caller's decision that two Patients, by their FHIR ids, are one person.
-    package func linkPatients(_ id: String, _ other: String, _ call: Call) async throws {
-        try await LinkEditor(reader: try reader(call)).perform(.link, id, other)
-    }
-
-    func linkQueue(_ call: Call) async throws -> Response {
-        let parameters = FHIRParameters(try call.parameters())
-        try parameters.requireOnly(["count", "offset"])
-        let count = try Self.number("count", parameters, in: 1...Self.pairsMax) ?? Self.pairsUsual
-        let offset = try Self.number("offset", parameters, in: 0...Self.offsetMax) ?? 0
+    func linkQueue() async throws -> LinkAPI.Queue {
+        let count = try number("count", in: 1...Self.pairsMax) ?? Self.pairsUsual
+        let offset = try number("offset", in: 0...Self.offsetMax) ?? 0
         let isComplete = await node.reviewQueue.refresh(waiting: Self.queueWait)
-        let reader = try reader(call)
+        let reader = try reader
         let all = try node.reviewQueue.pairs(for: reader, atMost: offset + count + 1)
         let pairs = try await reader.show(all.dropFirst(offset).prefix(count)).map {
-            JSONObject([
-                "patient": $0.one.json, "other": $0.other.json, "grade": $0.pair.grade.rawValue,
-                "score": RawJSON($0.pair.comparison.score),
-                "may_be_twins": $0.pair.comparison.mayBeTwins,
-            ])
+            LinkAPI.Pair(
+                patient: $0.one.listed, other: $0.other.listed, grade: $0.pair.grade,
+                score: $0.pair.comparison.score, mayBeTwins: $0.pair.comparison.mayBeTwins)
         }
-        let answer = JSONObject([
-            "pairs": RawJSON(pairs), "more": all.count > offset + count, "complete": isComplete,
-        ])
-        return Response.json(answer.bytes, isFHIR: false)
+        return LinkAPI.Queue(pairs: pairs, more: all.count > offset + count, complete: isComplete)
     }
 
-    static func number(_ name: String, _ parameters: FHIRParameters, in range: ClosedRange<Int>)
-        throws -> Int?
-    {
-        guard let text = parameters.value(name) else { return nil }
+    func number(_ name: String, in range: ClosedRange<Int>) throws -> Int? {
+        guard let text = try parameters.value(name) else { return nil }
         guard let number = Int(text), range.contains(number) else {
             throw NodeError(
                 .badRequest, "\(name) must be from \(range.lowerBound) to \(range.upperBound)")
@@ -108,29 +92,19 @@ extension Handlers {
         return number
     }
 
-    func linkList(of id: String, _ call: Call) async throws -> Response {
-        let reader = try reader(call)
-        let patient = try await reader.show(patient: id).patient
-        let links = try await reader.relations(of: patient).map {
-            JSONObject(["patient": $0.other.json, "basis": $0.basis?.rawValue ?? "unlinked"])
-        }
-        return Response.json(JSONObject(["links": RawJSON(links)]).bytes, isFHIR: false)
+    func links(of id: String) async throws -> LinkAPI.Links {
+        let reader = try reader
+        let relations = try await reader.relations(of: try await reader.show(patient: id).patient)
+        return LinkAPI.Links(
+            links: relations.map {
+                LinkAPI.Link(patient: $0.other.listed, basis: $0.basis?.rawValue ?? "unlinked")
+            })
     }
 
-    func decideLink(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
+    func decide(_ decision: LinkAPI.Decision) async throws -> LinkAPI.Links {
         try ContentNegotiation.requireJSONBody(call)
-        let body = try await call.body.collect(limitBytes: Self.decisionBytesMax) {
-            try Self.parse($0)
-        }
-        guard let action = body["action"]?.string.flatMap(LinkAction.init),
-            let id = body["patient"]?.string, let other = body["other"]?.string
-        else {
-            throw NodeError(
-                .badRequest, "the body needs an action, and the ids patient and other",
-                hint: "the actions are link, merge and unlink")
-        }
-        try await LinkEditor(reader: try reader(call)).perform(action, id, other)
-        return try await linkList(of: id, call)
+        try await LinkEditor(reader: reader).perform(
+            decision.action, decision.patient, decision.other)
+        return try await links(of: decision.patient)
     }
 }

@@ -8,18 +8,18 @@ import NodeSupport
 import RecordStore
 
 /// `Patient/$match`.
-extension Handlers {
+extension IdentityHandler {
     private static let matchesUsual = 10
     private static let matchesMax = 100
 
-    func match(_ call: Call, body: [UInt8]) async throws -> [UInt8] {
+    func match(body: [UInt8]) async throws -> [UInt8] {
         let input = try OperationInput(call, parameters: try Self.parse(body))
         try input.allow(["resource", "onlyCertainMatches", "count", "network"])
         let demographics = try Self.demographics(in: input)
         let count = min(
             try input.integer("count", atLeast: 1) ?? Self.matchesUsual, Self.matchesMax)
         let onlyCertain = try input.flag("onlyCertainMatches") == true
-        let reader = try reader(call)
+        let reader = try reader
         var people = try reader.people(matching: demographics, atMost: max(count, 2))
         if onlyCertain {
             people.removeAll { $0.grade != .certain }
@@ -28,7 +28,8 @@ extension Handlers {
         }
         var entries = try await reader.open(Array(people.prefix(count))).map { match in
             Self.entry(
-                "\(call.fhirBase)/\(match.row.reference)", RawJSON(try match.stored.served()),
+                "\(call.fhirBase)/\(match.row.reference)",
+                JSONValue.raw(try match.stored.served()[...]),
                 match.grade, match.score)
         }
         var warnings = reader.withheldCopies.map { [$0.message] } ?? []
@@ -50,7 +51,7 @@ extension Handlers {
         ]).bytes
     }
 
-    static func parse(_ body: [UInt8]) throws -> JSONView {
+    private static func parse(_ body: [UInt8]) throws -> JSONView {
         do { return try JSONDocument(input: body).root } catch {
             throw NodeError(.badRequest, "\(error)")
         }
@@ -58,7 +59,7 @@ extension Handlers {
 
     private static func demographics(in input: OperationInput) throws -> Demographics {
         guard let patient = try input.structures("resource").first,
-            patient["resourceType"]?.string == "Patient"
+            patient.resourceType == "Patient"
         else { throw OperationInput.malformed("resource", expected: "a Patient") }
         let demographics = Demographics(patient)
         guard !demographics.blockingKeys.isEmpty else {
@@ -93,7 +94,9 @@ extension Handlers {
             "url": "http://hl7.org/fhir/StructureDefinition/match-grade",
             "valueCode": grade.rawValue,
         ])
-        let search = JSONObject(["extension": [mark], "mode": "match", "score": RawJSON(score)])
+        let search = JSONObject([
+            "extension": [mark], "mode": "match", "score": JSONValue.number("\(score)"),
+        ])
         return (score, JSONObject(["fullUrl": url, "resource": resource, "search": search]))
     }
 
@@ -117,22 +120,4 @@ extension Handlers {
         let outcome = JSONObject(["resourceType": "OperationOutcome", "issue": issues])
         return [JSONObject(["resource": outcome, "search": JSONObject(["mode": "outcome"])])]
     }
-}
-
-/// A value that is JSON already.
-struct RawJSON: JSONWritable {
-    private let bytes: [UInt8]
-
-    init(_ bytes: [UInt8]) { self.bytes = bytes }
-    init(_ number: Double) { bytes = Array("\(number)".utf8) }
-
-    /// Outside of FHIR, an empty list is written too.
-    init(_ list: [JSONObject]) {
-        var writer = JSONWriter()
-        list.write(to: &writer)
-        bytes = writer.bytes
-    }
-
-    var isEmptyJSON: Bool { false }
-    func write(to writer: inout JSONWriter) { writer.raw(bytes) }
 }

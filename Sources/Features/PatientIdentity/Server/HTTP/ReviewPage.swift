@@ -1,7 +1,6 @@
 import AccessPolicy
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import HTTPKit
 import Hummingbird
 import LedgerCore
@@ -29,10 +28,10 @@ private struct ReviewPage {
             "p", [("class", "lead"), ("id", "link-state")],
             (state ?? (isApart ? "Marked as different people" : comparison.verdict)) + ".")
         if comparison.mayBeTwins, state == nil, !isApart {
-            html.element(
-                "p", [("class", "alert")],
+            html.paragraph(
                 "Twins share a family name, a birth date and an address. Check an identity "
-                    + "document, or ask the patient, before you link these records.")
+                    + "document, or ask the patient, before you link these records.", style: "alert"
+            )
         }
         table(&html)
         actions(&html)
@@ -59,7 +58,7 @@ private struct ReviewPage {
     private func rows(_ html: inout HTML) {
         func names(_ patient: ShownPatient, _ part: String) -> [String] {
             patient.resource.items("name").map {
-                $0.items(part).compactMap(\.string).joined(separator: " ")
+                $0.strings(part).joined(separator: " ")
             }
         }
         let swapped = comparison.isSwapped ? "Swapped" : nil
@@ -128,16 +127,15 @@ private struct ReviewPage {
         }
         html.element("a", [("href", "/identity")], "Review queue")
         html.raw("</div>")
-        html.element(
-            "p", [("class", "quiet")],
+        html.paragraph(
             "No entry is moved or deleted, and you can reverse your decision under Linked records "
-                + "on the patient’s page.")
+                + "on the patient’s page.", style: "quiet")
     }
 }
 
-extension Handlers {
-    func reviewPage(_ call: Call) async throws -> Response {
-        let reader = try reader(call)
+extension IdentityHandler {
+    func reviewPage() async throws -> Response {
+        let reader = try reader
         let one = try await reader.show(patient: call.argument(0))
         let other = try await reader.show(patient: call.argument(1))
         let (first, second) = (one.patient.record, other.patient.record)
@@ -148,16 +146,16 @@ extension Handlers {
             one: one, other: other, comparison: one.patient.compared(with: other.patient),
             basis: around.basis(between: first, and: second),
             isApart: graph.separates(graph.person(of: first), from: graph.person(of: second)))
-        return await page(call, title: "Compare records", review.write)
+        return await page(title: "Compare records", review.write)
     }
 
-    func submitReview(_ call: Call) async throws -> Response {
+    func submitReview() async throws -> Response {
         let values = try await FormValues(call)
         guard let action = values["action"].flatMap(LinkAction.init) else {
             throw NodeError(.badRequest, "action must be link, merge or unlink")
         }
         let (id, other) = (call.argument(0), call.argument(1))
-        try await LinkEditor(reader: try reader(call)).perform(action, id, other)
+        try await LinkEditor(reader: try reader).perform(action, id, other)
         return Response.saved(
             next: values["next"] == "queue" ? "/identity" : "/identity/\(id)/\(other)")
     }
@@ -177,9 +175,9 @@ extension Agreement {
 extension ShownPatient {
     fileprivate func identifiers(national: Bool) -> [String] {
         let systems = patient.registration.demographics.numbers.filter(\.isNational).map(\.system)
-        return resource.items("identifier").filter {
-            let system = $0["system"]?.string ?? ""
+        return resource.identifiers.filter {
+            let system = $0.system ?? ""
             return system != Records.personSystem && systems.contains(system) == national
-        }.compactMap { $0["value"]?.string }
+        }.compactMap(\.value)
     }
 }

@@ -9,121 +9,83 @@ extension PrescriptionsFeature: EndpointProvider {
     static let holders: Set<Role> = [.practitioner, .patient, .guardian]
     private static let doctors = Permissions.Rule.roles([.practitioner])
     private static let pharmacists = Permissions.Rule.roles([.pharmacist])
-    static let route = "/api/v1/prescriptions"
+    private static let problems = [404, 409, 410, 412, 415, 422]
 
     package static let endpoints: [Endpoint] = [api, pages, forms].flatMap { $0 }
 
-    private static let api = [
-        Endpoint(
-            .post, "\(route)/token", name: "prescriptionToken", permission: .roles(holders),
+    private static let api: [Endpoint] = [
+        .json(
+            PrescriptionAPI.token, name: "prescriptionToken", permission: .roles(holders),
             traits: .onRecords,
-            documentation: .prescription(
+            summary:
                 "A prescription's token, which is always the same, and the prescriber's warnings.",
-                ["prescription"])
-        ) { try await Prescribing($0, $1).tokenRoute() },
+            problems: problems, bodyBytesMax: PrescriptionAPI.bodyBytesMax
+        ) { try await PrescriptionHandler($0).token($1) },
         Endpoint(
-            .post, "\(route)/status", name: "prescriptionStatus",
+            PrescriptionAPI.status, name: "prescriptionStatus",
             permission: .roles(holders.union([.pharmacist])), traits: .onRecords,
-            documentation: .prescription(
-                "A prescription and what is left of it.", ["prescription?", "token?"])
-        ) { try await Prescribing($0, $1).statusRoute() },
+            documentation: .json(
+                "A prescription and what is left of it.", PrescriptionAPI.status, problems: problems
+            )
+        ) { try await PrescriptionHandler($0).status() },
+        .json(
+            PrescriptionAPI.cancel, name: "cancelPrescription", permission: doctors,
+            traits: .onRecords, summary: "Cancels what is left of a prescription.",
+            problems: problems, bodyBytesMax: PrescriptionAPI.bodyBytesMax
+        ) { try await PrescriptionHandler($0).cancel($1) },
         Endpoint(
-            .post, "\(route)/cancel", name: "cancelPrescription", permission: doctors,
-            traits: .onRecords,
-            documentation: .prescription(
-                "Cancels what is left of a prescription.", ["prescription?", "token?"])
-        ) { try await Prescribing($0, $1).cancelRoute() },
-        Endpoint(
-            .post, "\(route)/dispense", name: "dispensePrescription", permission: pharmacists,
-            traits: .onRecords, documentation: .dispense
-        ) { try await Prescribing($0, $1).dispenseRoute() },
-        Endpoint(
-            .post, "\(route)/undo", name: "undoDispense", permission: pharmacists,
-            traits: .onRecords,
-            documentation: .prescription(
-                "Undoes a dispense, or this member's newest one for a token.",
-                ["dispense?", "token?"])
-        ) { try await Prescribing($0, $1).undoRoute() },
+            PrescriptionAPI.dispense, name: "dispensePrescription", permission: pharmacists,
+            traits: .onRecords, documentation: dispensing
+        ) { try await PrescriptionHandler($0).dispense() },
+        .json(
+            PrescriptionAPI.undo, name: "undoDispense", permission: pharmacists, traits: .onRecords,
+            summary: "Undoes a dispense, or this member's newest one for a token.",
+            problems: problems, bodyBytesMax: PrescriptionAPI.bodyBytesMax
+        ) { try await PrescriptionHandler($0).undo($1) },
     ]
 
+    private static var dispensing: APIOperation {
+        var operation = APIOperation.json(
+            "Dispenses from a prescription. A repeated request gets 200 and changes nothing.",
+            PrescriptionAPI.dispense, statuses: [200, 201], problems: problems)
+        operation.headers = [
+            .init(
+                name: "Idempotency-Key", summary: "The same for every attempt at one dispense.",
+                schema: APISchema.string)
+        ]
+        return operation
+    }
+
     private static let pages = [
-        Endpoint(
-            .get, "/prescriptions", name: "prescriptionsPage", permission: .roles(holders),
-            traits: [.page, .onRecords], documentation: .page("The caller's prescriptions.")
-        ) { try await Prescribing($0, $1).listPage() },
-        Endpoint(
-            .get, "/prescriptions/{id}", name: "prescriptionPage", permission: .roles(holders),
-            traits: [.page, .onRecords],
-            documentation: .page("A prescription and its QR code.", problems: [404, 409, 410, 422])
-        ) { try await Prescribing($0, $1).prescriptionPage() },
+        Endpoint.page(
+            "/prescriptions", name: "prescriptionsPage", permission: .roles(holders),
+            summary: "The caller's prescriptions.", problems: [404]
+        ) { try await PrescriptionHandler($0).listPage() },
+        Endpoint.page(
+            "/prescriptions/{id}", name: "prescriptionPage", permission: .roles(holders),
+            summary: "A prescription and its QR code.", problems: [404, 409, 410, 422]
+        ) { try await PrescriptionHandler($0).prescriptionPage() },
         Endpoint.post(
             "/prescriptions/{id}/cancel", name: "cancelPrescriptionSubmit", permission: doctors,
             summary: "Cancels a prescription."
-        ) { try await Prescribing($0, $1).cancelSubmit() },
-        Endpoint(
-            .get, "/pharmacy/dispenses/{id}", name: "dispensePage", permission: pharmacists,
-            traits: [.page, .onRecords],
-            documentation: .page("One of this member's dispenses.", problems: [404, 409, 410])
-        ) { try await Prescribing($0, $1).dispensePage() },
+        ) { try await PrescriptionHandler($0).cancelSubmit() },
+        Endpoint.page(
+            "/pharmacy/dispenses/{id}", name: "dispensePage", permission: pharmacists,
+            summary: "One of this member's dispenses."
+        ) { try await PrescriptionHandler($0).dispensePage() },
         Endpoint.post(
             "/pharmacy/dispenses/{id}/undo", name: "undoDispenseSubmit", permission: pharmacists,
             summary: "Undoes a dispense."
-        ) { try await Prescribing($0, $1).undoSubmit() },
+        ) { try await PrescriptionHandler($0).undoSubmit() },
     ]
 
     private static let forms =
         Endpoint.form(
             "/prescribe/{id}", name: "prescribeForm", permission: doctors,
             summary: "Checks, signs and saves a prescription for a patient."
-        ) { try await Prescribing($0, $1).prescribePage() }
+        ) { try await PrescriptionHandler($0).prescribePage() }
         + Endpoint.form(
             "/pharmacy", name: "pharmacyForm", permission: pharmacists,
             summary: "Shows the prescription behind a token, and dispenses from it."
-        ) { try await Prescribing($0, $1).pharmacyPage() }
-}
-
-extension APIOperation {
-    private static let decimal = JSONTree.object([("type", .text("number"))])
-    private static let failures = [404, 409, 410, 412, 413, 415, 422]
-
-    private static func strings(_ names: [String]) -> [(String, JSONTree)] {
-        names.map { ($0, APISchema.string) }
-    }
-
-    private static let prescriptionView: JSONTree = {
-        let states = PrescriptionStatus.allCases.map(\.rawValue).joined(separator: "|")
-        var members = strings([
-            "summary", "medication", "dosage?", "unit?", "valid_from?", "valid_until?", "token?",
-            "prescription?", "dispense?",
-        ])
-        members += ["quantity", "total", "dispensed", "remaining", "dispense_quantity?"].map {
-            ($0, decimal)
-        }
-        let prescriber = ["person", "name?", "member", "member_name", "signature", "signed_with"]
-        members += [
-            ("state", APISchema.pattern("^(\(states))$")), ("repeats", APISchema.count),
-            ("replay?", APISchema.flag), ("resource?", APISchema.any),
-            ("dispenses?", APISchema.list(APISchema.string)),
-            ("patient?", APISchema.object(strings(["name?", "birth_date?"]))),
-            ("prescriber", APISchema.object(strings(prescriber))),
-            ("warnings?", APISchema.list(APISchema.object(strings(["kind", "text"])))),
-        ]
-        return APISchema.object(members)
-    }()
-
-    fileprivate static func prescription(_ summary: String, _ fields: [String]) -> APIOperation {
-        APIOperation(
-            summary: summary, body: [(json, APISchema.object(strings(fields)))],
-            answers: [(200, [(json, prescriptionView)])], problems: failures)
-    }
-
-    fileprivate static let dispense = APIOperation(
-        summary: "Dispenses from a prescription. A repeated request gets 200 and changes nothing.",
-        headers: [
-            Parameter(
-                name: "Idempotency-Key", summary: "The same for every attempt at one dispense.",
-                schema: APISchema.string)
-        ], body: [(json, APISchema.object(strings(["token", "pack?"]) + [("quantity", decimal)]))],
-        answers: [(200, [(json, prescriptionView)]), (201, [(json, prescriptionView)])],
-        problems: failures)
+        ) { try await PrescriptionHandler($0).pharmacyPage() }
 }

@@ -1,7 +1,6 @@
 import CQREncode
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import PrescriptionsContract
 
 /// Parts of the pages about prescriptions.
@@ -10,13 +9,8 @@ extension HTML {
     private static let quietZone = 4
 
     /// A list of terms; those without a value are left out.
-    mutating func facts(_ facts: [(String, String?)]) {
-        element("dl", [("class", "facts rx-facts")]) { html in
-            for case (let term, let value?) in facts where !value.isEmpty {
-                html.element("dt", term)
-                html.element("dd", value)
-            }
-        }
+    mutating func prescriptionFacts(_ list: [(String, String?)]) {
+        facts(list, style: "facts rx-facts")
     }
 
     mutating func patientLine(_ patient: JSONView) {
@@ -35,10 +29,9 @@ extension HTML {
     mutating func warnings(_ warnings: [PrescriptionWarning]) {
         for warning in warnings { alert(warning.text, style: warning.kind.rawValue) }
         guard warnings.allSatisfy({ $0.kind == .incomplete }) else { return }
-        element(
-            "p", [("class", "quiet")],
+        paragraph(
             "No recorded allergy or current medicine matches this name. Brand names and "
-                + "interactions are not checked.")
+                + "interactions are not checked.", style: "quiet")
     }
 
     /// What prescriber, patient and pharmacist all see.
@@ -53,7 +46,7 @@ extension HTML {
         let key =
             signature.isOwnKey
             ? "the prescriber's own key" : "\(view.issuerName) for the prescriber"
-        facts([
+        prescriptionFacts([
             (
                 "Patient",
                 joined(view.patientName, view.birthDate.map { "born " + FHIRTime.words($0) })
@@ -101,18 +94,17 @@ extension HTML {
 extension JSONView {
     /// A part of a MedicationDispense's pack, such as `lot`.
     func pack(_ part: String) -> String? {
-        items("extension").first { $0["url"]?.string == "urn:cairn:pack" }?.items("extension")
-            .first { $0["url"]?.string == part }?["valueString"]?.string
+        extensions("urn:cairn:pack").first?.extensions(part).first?["valueString"]?.string
     }
 
     /// The pharmacy of a MedicationDispense.
-    var pharmacyName: String? { items("performer").last?["actor"]?["display"]?.filled }
+    var pharmacyName: String? { items("performer").last?.reference("actor")?.display }
 
     /// A MedicationDispense as a line of a list.
     func dispenseItem(path: String?, badge: String? = nil) -> WorkItem {
-        let quantity = [self["quantity"]?["value"]?.numberText, self["quantity"]?.unit]
+        let amount = [quantity("quantity")?.digits, quantity("quantity")?.unitText]
         let details: [String?] = [
-            quantity.compactMap { $0 }.joined(separator: " "), pharmacyName,
+            amount.compactMap { $0 }.joined(separator: " "), pharmacyName,
             self["whenHandedOver"]?.string.flatMap { FHIRTime.range($0) }.map {
                 FHIRTime.day($0.lowMs)
             },

@@ -1,7 +1,6 @@
 import AccessPolicy
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import HTTPKit
 import Hummingbird
 import Identity
@@ -14,7 +13,7 @@ import SearchIndex
 import SupplyChainContract
 
 /// The pharmacist's pages. Tokens travel in form bodies only.
-extension Prescribing {
+extension PrescriptionHandler {
     /// Dispenses on the home page.
     private static let recentMax = 10
 
@@ -35,8 +34,7 @@ extension Prescribing {
         let affected = try Recalls.affecting(reader, upTo: ledger.nowMs).map(\.found)
             .filter { $0.data.share == nil }
         try await reader.scan(affected) {
-            recalled.append(
-                item($0, try JSONDocument(parsing: try $0.served()).root, badge: "Recalled"))
+            recalled.append(item($0, try $0.parsed(), badge: "Recalled"))
             return true
         }
         let query = IndexQuery(
@@ -60,8 +58,8 @@ extension Prescribing {
     }
 
     func pharmacyPage() async throws -> Response {
-        try handlers.requireNoQuery(call)
-        return try await handlers.answer(call, form: Self.scanForm()) { values in
+        try requireNoQuery()
+        return try await answer(form: Self.scanForm()) { values in
             let token: PrescriptionToken
             var view: PrescriptionView
             do {
@@ -108,7 +106,7 @@ extension Prescribing {
             html.prescription(view)
         }
         guard view.status.isDispensable else {
-            return await handlers.page(call, title: view.medicine) { html in
+            return await page(title: view.medicine) { html in
                 html.alert(
                     problem ?? "This prescription cannot be dispensed: it is \(view.status.words).")
                 details(&html)
@@ -129,41 +127,46 @@ extension Prescribing {
         let form = Form(
             view.medicine, action: "/pharmacy", fields: fields, button: "Dispense",
             cancel: "/pharmacy", introduction: details)
-        return await handlers.page(
-            call, form: form, draft: draft, errors: problem.map { [FormError(nil, $0)] } ?? [])
+        return await page(
+            form: form, draft: draft, errors: problem.map { [FormError(nil, $0)] } ?? [])
     }
 
     func dispensePage() async throws -> Response {
-        try handlers.requireNoQuery(call)
+        try requireNoQuery()
         let stored = try await reader.read(type: DispenseRecord.type, id: try call.resourceID(0))
         guard let id = DispenseRecord.fill(of: stored.row.fhirID), let fill = try ledger.fill(id)
         else { throw Pharmacy.unknownDispense }
-        let json = try JSONDocument(parsing: try stored.served()).root
+        let json = try stored.parsed()
         var redeemed: Pharmacy.Redeemed?
         if let memo = WireFillMemo(decrypting: fill.memo, of: id, records),
             let token = PrescriptionToken(bytes: [UInt8](memo.token))
         {
-            redeemed = try? await pharmacy.redeem(
-                token, as: pharmacist(), version: memo.version, for: id)
+            do {
+                redeemed = try await pharmacy.redeem(
+                    token, as: pharmacist(), version: memo.version, for: id)
+            } catch {
+                // The dispense must stay visible while the prescriber's member is offline.
+                handlers.logFailure("cannot fetch a dispense's prescription", error)
+            }
         }
         let recalledMs = try Identifier(fill.pack).flatMap {
             try Packs.recall(ofPack: $0, ledger.state.overlay)
         }
         let mayUndo = fill.undoneMs == 0 && ledger.nowMs <= fill.atMs + PrescriptionContract.undoMs
         let title = json["medicationCodeableConcept"]?.concept ?? "Dispense"
-        return await handlers.page(call, title: title) { html in
+        return await page(title: title) { html in
             html.styleSheet("prescriptions.css")
             if let recalledMs, fill.undoneMs == 0 {
                 let day = FHIRTime.day(Int64(clamping: recalledMs))
                 html.alert("This pack's lot was recalled on \(day). Contact the patient.")
             }
-            let quantity = Amount(fill.quantity).words(json["quantity"]?.unit)
+            let quantity = Amount(fill.quantity).words(json.quantity("quantity")?.unitText)
             html.element(
                 "p", [("class", "verdict"), ("id", "dispense-state")],
                 (fill.undoneMs == 0 ? "Dispensed: " : "Undone: ") + quantity)
-            html.facts([
+            html.prescriptionFacts([
                 ("When", FHIRTime.minute(Int64(clamping: fill.atMs))),
-                ("Pharmacist", json["performer"]?.first?["actor"]?["display"]?.filled),
+                ("Pharmacist", json["performer"]?.first?.reference("actor")?.display),
                 ("GTIN", json.pack("gtin")), ("Serial number", json.pack("serial")),
                 ("Lot", json.pack("lot")), ("Expiry", json.pack("expiry").map(FHIRTime.words)),
                 ("Patient's phone", recalledMs == nil ? nil : redeemed?.answer.phone),
@@ -175,8 +178,8 @@ extension Prescribing {
             }
             html.section("Prescription", id: "prescription") { html in
                 guard let redeemed else {
-                    return html.element(
-                        "p", [("class", "quiet")], "The prescriber's member did not supply it.")
+                    return html.paragraph(
+                        "The prescriber's member did not supply it.", style: "quiet")
                 }
                 html.prescription(redeemed.view)
             }

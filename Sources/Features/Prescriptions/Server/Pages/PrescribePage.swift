@@ -1,7 +1,7 @@
 import AccessPolicy
+import CivilTime
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import FeatureKit
 import HTTPKit
 import Hummingbird
@@ -16,11 +16,11 @@ import RecordStore
 ///
 /// The second step posts the same values again, with the seed and time from which browser and node
 /// derive one intent. A browser without a key leaves the signature to the node, as for other forms.
-extension Prescribing {
+extension PrescriptionHandler {
     /// As for a private prescription in Germany.
-    private static let validityMs: Int64 = 90 * 86_400_000
+    private static let validityMs = Duration.days(90).signedMs
     /// How far the ledger's clock may be behind this node's.
-    private static let skewMs: UInt64 = 60_000
+    private static let skewMs = Duration.minutes(1).ms
 
     private var fields: [Field] {
         [
@@ -43,7 +43,7 @@ extension Prescribing {
     }
 
     func prescribePage() async throws -> Response {
-        try handlers.requireNoQuery(call)
+        try requireNoQuery()
         let patient = try await reader.read(type: "Patient", id: try call.resourceID(0))
         guard patient.sidecar.origin == nil else {
             throw NodeError(
@@ -51,7 +51,7 @@ extension Prescribing {
                 hint: "open the patient's page and register them here first")
         }
         try ledger.requireActive()
-        let person = try JSONDocument(parsing: try patient.served()).root
+        let person = try patient.parsed()
         let findings = try await findings(of: patient)
         let form = Form(
             "Prescribe", action: "/prescribe/\(patient.row.fhirID)", fields: fields,
@@ -64,11 +64,11 @@ extension Prescribing {
                 return names.isEmpty
                     ? "None in the records that you can read" : names.joined(separator: "; ")
             }
-            html.facts([
+            html.prescriptionFacts([
                 ("Allergies", list(.allergy)), ("Current medicines", list(.duplicateTherapy)),
             ])
         }
-        return try await handlers.answer(call, form: form) { values in
+        return try await answer(form: form) { values in
             try await submit(values, patient, person, form)
         }
     }
@@ -117,7 +117,7 @@ extension Prescribing {
             "resourceType": "MedicationRequest", "status": "active", "intent": "order",
             "medicationCodeableConcept": JSONObject(["text": values["medication"]]),
             "subject": JSONObject.reference(draft.patient.row.reference),
-            "authoredOn": Instant.format(atMs), "requester": try await handlers.author(call),
+            "authoredOn": Instant.format(atMs), "requester": try await author(),
             "reasonCode": values["reason"].map { [JSONObject(["text": $0])] },
             "dosageInstruction": [JSONObject(["text": values["dosage"]])],
             "dispenseRequest": JSONObject([
@@ -168,7 +168,7 @@ extension Prescribing {
             fields.append(Field("warned", "", .hidden, initial: "yes"))
             fields.append(Field("acknowledged", "Prescribe despite these warnings", .checkbox))
         }
-        let stamping = try Stamping(try handlers.ledgerPerson(call), handlers.node)
+        let stamping = try Stamping(try handlers.ledgerPerson(call), node)
         let form = Form(
             "Review and sign", action: first.action, fields: fields, button: "Sign and save",
             cancel: first.action
@@ -176,7 +176,7 @@ extension Prescribing {
             html.styleSheet("prescriptions.css")
             html.patientLine(person)
             html.warnings(warnings)
-            html.facts([
+            html.prescriptionFacts([
                 ("Medicine", values["medication"]), ("Directions", values["dosage"]),
                 ("Quantity", draft.quantity.words(values["unit"])), ("Repeats", values["repeats"]),
                 ("Valid until", values["until"].map(FHIRTime.words) ?? "No end date"),
@@ -186,7 +186,7 @@ extension Prescribing {
             html.script("prescribe.js")
         }
         let errors = [FormError("acknowledged", "Tick this box to continue.")]
-        return await handlers.page(call, form: form, errors: isUnacknowledged ? errors : [])
+        return await page(form: form, errors: isUnacknowledged ? errors : [])
     }
 
     private func save(_ draft: Draft) async throws -> Response {

@@ -3,7 +3,6 @@ import AccessPolicy
 package import ConsoleAssets
 package import ConsoleKit
 import FHIR
-import FHIRAPI
 import FeatureKit
 package import HTTPKit
 import Hummingbird
@@ -35,9 +34,9 @@ extension PrescriptionsFeature: PageContributor {
         }
         switch slot {
         case .home where caller.holds(.pharmacist):
-            return try await Prescribing(handlers, call).pharmacyHome()
+            return try await PrescriptionHandler(RouteContext(handlers, call)).pharmacyHome()
         case .home where caller.holds(.patient) || caller.holds(.guardian):
-            return try await Prescribing(handlers, call).patientHome()
+            return try await PrescriptionHandler(RouteContext(handlers, call)).patientHome()
         case .patientActions(let patient)
         where caller.holds(.practitioner) && patient.sidecar.origin == nil:
             return { $0.linkButton("Prescribe", "/prescribe/\(patient.row.fhirID)") }
@@ -56,9 +55,9 @@ extension PrescriptionsFeature: PageContributor {
 }
 
 /// The pages of prescribers and patients.
-extension Prescribing {
+extension PrescriptionHandler {
     func listPage() async throws -> Response {
-        try handlers.requireNoQuery(call)
+        try requireNoQuery()
         let recalls = try await recallAlerts()
         var items = try await self.items(.subject(anyOf: reader.request.own.sorted()))
         if caller.holds(.practitioner) {
@@ -72,7 +71,7 @@ extension Prescribing {
             caller.holds(.practitioner)
             ? "You have no prescriptions yet. To write one, open a patient and choose Prescribe."
             : "When a doctor prescribes something for you, its code for the pharmacy appears here."
-        return await handlers.page(call, title: "Prescriptions") { html in
+        return await page(title: "Prescriptions") { html in
             html.styleSheet("prescriptions.css")
             for recall in recalls { html.alert(recall) }
             html.worklist(items.map(\.item), empty: empty)
@@ -110,7 +109,7 @@ extension Prescribing {
             var entry = try ledger.entry(source.id) ?? WirePrescriptionState()
             if order.isEnded {
                 entry.cancelledMs = UInt64(clamping: stored.row.lastUpdatedMs)
-            } else if let terms = try? issuer.terms(of: source) {
+            } else if let terms = try issuer.dispensableTerms(of: source) {
                 entry.terms = terms
             } else {
                 continue
@@ -133,17 +132,20 @@ extension Prescribing {
 
     private func patientName(_ order: MedicationOrder) async throws -> String? {
         guard let text = PatientCompartment.subject(of: order.json),
-            case .relative("Patient", let id, _) = ReferenceTarget(text),
-            let patient = try? await reader.read(type: "Patient", id: id)
+            case .relative("Patient", let id, _) = ReferenceTarget(text)
         else { return nil }
-        return try JSONDocument(parsing: try patient.served()).root["name"]?.humanName
+        do {
+            return try await reader.read(type: "Patient", id: id).parsed()["name"]?.humanName
+        } catch let error as NodeError where [.notFound, .gone, .forbidden].contains(error.code) {
+            return nil
+        }
     }
 
     private func recallAlerts() async throws -> [String] {
         var alerts = [String]()
         let affected = try Recalls.affecting(reader, upTo: ledger.nowMs).filter(\.isOwn)
         try await reader.scan(affected.map(\.found)) { stored in
-            let json = try JSONDocument(parsing: try stored.served()).root
+            let json = try stored.parsed()
             let medicine = json["medicationCodeableConcept"]?.concept ?? "a medicine"
             let lot = json.pack("lot").map { " (lot \($0))" } ?? ""
             alerts.append(
@@ -155,7 +157,7 @@ extension Prescribing {
     }
 
     func prescriptionPage() async throws -> Response {
-        try handlers.requireNoQuery(call)
+        try requireNoQuery()
         let own = try await prescription(try await record(named: try call.resourceID(0)))
         let (view, row) = (own.view, own.source.found.row)
         let dispenses = try await open(
@@ -164,7 +166,7 @@ extension Prescribing {
         ).map { $0.json.dispenseItem(path: nil) }
         let isOpen = ![.dispensed, .cancelled, .expired].contains(view.status)
         let token = isOpen && mayHoldToken(of: own.source.found) ? own.source.token.text : nil
-        return await handlers.page(call, title: view.medicine) { html in
+        return await page(title: view.medicine) { html in
             html.styleSheet("prescriptions.css")
             html.element("div", [("class", "rx")]) { html in
                 if let token {

@@ -1,9 +1,9 @@
 import AccessAudit
 import AccessPolicy
+import CivilTime
 import ConsoleKit
 import Directory
 import FHIR
-import FHIRAPI
 import FeatureKit
 import HTTPKit
 import Identity
@@ -11,20 +11,21 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
+import Synchronization
 
 /// What one request's pages are made from: the caller's reader, and the names around an order.
-final class OrderContext {
-    let handlers: Handlers
+final class OrderHandler: RouteHandler {
+    let context: RouteContext
     let reader: RecordReader
     /// Those that take part, this one first.
     let members: [(id: Identifier, name: String)]
-    private var patients: [String: JSONView?] = [:]
+    private let patients = Mutex<[String: JSONView?]>([:])
 
-    init(_ handlers: Handlers, _ call: Call) throws {
-        self.handlers = handlers
-        reader = try handlers.reader(call)
-        let own = handlers.node.identity.member
-        let all = try handlers.node.reader.directory.members().filter { $0.until == nil }
+    init(context: RouteContext) throws {
+        self.context = context
+        reader = try context.reader
+        let own = context.node.identity.member
+        let all = try context.node.reader.directory.members().filter { $0.until == nil }
             .sorted { $0.name < $1.name }
         members = (all.filter { $0.id == own } + all.filter { $0.id != own }).map {
             ($0.id, $0.name)
@@ -32,7 +33,7 @@ final class OrderContext {
     }
 
     var caller: Caller { reader.request.caller }
-    var notices: ResultNotices { handlers.node.resultNotices }
+    var notices: ResultNotices { node.resultNotices }
     var nowMs: Int64 { Int64(clamping: reader.access.clock()) }
     var departments: [Department] { Department.allCases.filter { caller.holds($0.role) } }
 
@@ -42,25 +43,22 @@ final class OrderContext {
     }
 
     /// What somebody is called at their own member.
-    func name(ofPerson person: Identifier) async -> String? {
-        await handlers.name(of: person, isOwn: false)
-            ?? (try? reader.access.listings.name(of: person))
+    func name(ofPerson person: Identifier) async throws -> String? {
+        try await name(of: person, isOwn: false) ?? reader.access.listings.name(of: person)
     }
 
     /// An order's Patient; `nil` where the caller may not read it, or it has not arrived.
     func patient(of order: Order) async throws -> JSONView? {
         guard let id = order.patientID else { return nil }
-        if let known = patients[id] { return known }
+        if let known = patients.withLock({ $0[id] }) { return known }
         let found = try reader.referenced(type: "Patient", id: id)
-        let patient = try await reader.opened(all: found.map { [$0] } ?? []).first.map {
-            try JSONDocument(parsing: try $0.served()).root
-        }
-        patients[id] = .some(patient)
+        let patient = try await reader.opened(all: found.map { [$0] } ?? []).first?.parsed()
+        patients.withLock { $0[id] = .some(patient) }
         return patient
     }
 
     func patientLabel(of order: Order) async throws -> String {
-        try await patient(of: order).map(OrderContext.label) ?? "Patient not available"
+        try await patient(of: order).map(OrderHandler.label) ?? "Patient not available"
     }
 
     /// "Maren Castellanos, born 3 March 1961".
@@ -70,12 +68,16 @@ final class OrderContext {
     }
 
     /// "Dr. Lindqvist, Clinic".
-    func requesterLabel(of order: Order) async -> String {
-        var name = order.resource["requester"]?["display"]?.filled
+    func requesterLabel(of order: Order) async throws -> String {
+        var name = order.resource.reference("requester")?.display
         if name == nil {
-            let local = try? await reader.records.requester(of: order)
+            var local: Identifier?
+            do { local = try await records.requester(of: order) } catch let error as NodeError {
+                // The order's first version may be unreadable while this one is not.
+                handlers.logFailure("cannot read an order's requester", error)
+            }
             if let person = local ?? order.stored.sidecar.origin?.requester {
-                name = await self.name(ofPerson: person)
+                name = try await self.name(ofPerson: person)
             }
         }
         return [name, self.name(ofMember: order.custodian)].compactMap { $0 }
@@ -84,11 +86,11 @@ final class OrderContext {
 
     func performerLabel(of order: Order) throws -> String {
         if try reader.isPerformedHere(order) { return name(ofMember: nil) }
-        let performers = order.resource.items("performer")
+        let performers = order.resource.references("performer")
         if order.custodian == nil, let member = try performers.compactMap(reader.member).first {
             return name(ofMember: member)
         }
-        return performers.compactMap { $0["display"]?.filled }.first ?? "Not stated"
+        return performers.compactMap(\.display).first ?? "Not stated"
     }
 
     /// Why other members' results about a Patient may be missing, in sentences.
@@ -100,12 +102,12 @@ final class OrderContext {
 
     /// "25 minutes ago".
     func age(_ ms: Int64) -> String {
-        let minutes = max(0, nowMs - ms) / 60_000
-        switch minutes {
-        case ..<2: return "just now"
-        case ..<120: return "\(minutes) minutes ago"
-        case ..<2_880: return "\(minutes / 60) hours ago"
-        default: return "\(minutes / 1_440) days ago"
+        let age = Duration.milliseconds(max(0, nowMs - ms))
+        switch age {
+        case ..<Duration.minutes(2): return "just now"
+        case ..<Duration.hours(2): return "\(age.wholeMinutes) minutes ago"
+        case ..<Duration.days(2): return "\(age.wholeHours) hours ago"
+        default: return "\(age.wholeDays) days ago"
         }
     }
 

@@ -10,22 +10,24 @@ import NodeSupport
 
 /// Whom records can be given to, as IHE's mCSD asks for it. What clients stored of the same types
 /// is below /fhir.
-extension Handlers {
+struct DirectoryHandler: RouteHandler {
+    let context: RouteContext
+
     /// GET /directory/{type}: a search, or what the directory can do.
-    func directory(_ call: Call) async throws -> Response {
-        if call.argument(0) == "metadata" { return try directoryCapabilities(call) }
-        return try await searchDirectory(call, query: call.query ?? "")
+    func directory() async throws -> Response {
+        if call.argument(0) == "metadata" { return try directoryCapabilities() }
+        return try await searchDirectory(query: call.query ?? "")
     }
 
     /// POST /directory/{type}/_search
-    func directoryForm(_ call: Call) async throws -> Response {
-        try await searchForm(call) { try await searchDirectory(call, query: $0) }
+    func directoryForm() async throws -> Response {
+        try await handlers.searchForm(call) { try await searchDirectory(query: $0) }
     }
 
     /// GET /directory/{type}/{id}
-    func directoryEntry(_ call: Call) async throws -> Response {
+    func directoryEntry() async throws -> Response {
         let subset = try call.fhirParameters().subsetOfRead()
-        let page = try await findInDirectory(call, [("_id", try call.resourceID())]).page
+        let page = try await findInDirectory([("_id", try call.resourceID())]).page
         guard let entry = page.entries.first else {
             throw NodeError(
                 .notFound, "the directory has no \(try call.resourceType()) with this id")
@@ -34,13 +36,13 @@ extension Handlers {
     }
 
     /// GET /directory/{type}, and POST /directory/{type}/_search
-    private func searchDirectory(_ call: Call, query: String) async throws -> Response {
+    private func searchDirectory(query: String) async throws -> Response {
         let parameters: FHIRParameters
         do {
             parameters = FHIRParameters(try QueryString.pairs(query))
         } catch { throw NodeError(.badRequest, error.description) }
         try ContentNegotiation.requireJSON(call, format: parameters.format)
-        let (search, page) = try await findInDirectory(call, parameters.rest)
+        let (search, page) = try await findInDirectory(parameters.rest)
         let base = call.origin + "/directory"
         let links = SearchLinks(
             base: "\(base)/\(search.type)", query: query, without: search.ignored)
@@ -66,7 +68,7 @@ extension Handlers {
     }
 
     private func findInDirectory(
-        _ call: Call, _ parameters: SearchQuery.Pairs
+        _ parameters: SearchQuery.Pairs
     ) async throws -> (query: SearchQuery, page: CareDirectory.Page) {
         let type = try call.resourceType()
         guard CareDirectory.types.contains(type) else {
@@ -74,7 +76,7 @@ extension Handlers {
                 .notFound, "the directory has no resources of type \(type)",
                 hint: "supported types: " + CareDirectory.types.joined(separator: ", "))
         }
-        let scope = try call.requireCaller().scope
+        let scope = try caller.scope
         let readable = try CareDirectory.types.filter { try scope?.allows($0, .reading) ?? true }
         guard readable.contains(type) else {
             throw NodeError(
@@ -90,20 +92,21 @@ extension Handlers {
         } catch {
             throw NodeError(.badRequest, error.diagnostics, issues: [error.issue])
         }
-        if !query.codeSets.isEmpty { query = try await reader(call).resolved([query])[0] }
+        if !query.codeSets.isEmpty { query = try await reader.resolved([query])[0] }
         let page = try await node.access.careDirectory.search(
             query, address: call.fhirBase, readable: readable)
         return (query, page)
     }
 
     /// GET /directory/metadata: what can be asked of it, which clients look at first.
-    private func directoryCapabilities(_ call: Call) throws -> Response {
-        try capabilityResponse(call) {
+    private func directoryCapabilities() throws -> Response {
+        try handlers.capabilityResponse(call) {
             CapabilityStatement.json(
                 directory: CareDirectory.types,
                 search: SearchParameters.standard.capabilities(of: CareDirectory.types),
-                baseURL: call.origin + "/directory", softwareVersion: configuration.version,
-                dateMs: Int64(clamping: startedMs))
+                baseURL: call.origin + "/directory",
+                softwareVersion: handlers.configuration.version,
+                dateMs: Int64(clamping: handlers.startedMs))
         }
     }
 }

@@ -9,10 +9,12 @@ import NIOCore
 import NodeSupport
 
 /// The status, the files and the cancellation of an export.
-extension Handlers {
-    func exportStatus(_ call: Call) throws -> Response {
-        let job = try exportJob(call)
-        _ = try exportReader(call, job)
+struct ExportHandler: RouteHandler {
+    let context: RouteContext
+
+    func exportStatus() throws -> Response {
+        let job = try exportJob()
+        _ = try exportReader(job)
         func waiting(_ progress: String) -> Response {
             Response.empty(.accepted, headers: [.own("X-Progress"): progress, .retryAfter: "1"])
         }
@@ -24,19 +26,19 @@ extension Handlers {
             var headers = HTTPFields()
             headers[.expires] = job.expiresMs.map { HTTPDate.format(Int64(clamping: $0)) }
             return Response.bytes(
-                manifest(job, files, call), mediaType: APIOperation.json, headers: headers)
+                manifest(job, files), mediaType: APIOperation.json, headers: headers)
         }
     }
 
-    func cancelExport(_ call: Call) async throws -> Response {
-        let (job, exports) = (try exportJob(call), node.exports)
+    func cancelExport() async throws -> Response {
+        let (job, exports) = (try exportJob(), node.exports)
         await exports.offThread { exports.remove(job) }
         return Response.empty(.accepted)
     }
 
-    func exportFile(_ call: Call) async throws -> Response {
-        let (job, exports) = (try exportJob(call), node.exports)
-        let reader = try exportReader(call, job)
+    func exportFile() async throws -> Response {
+        let (job, exports) = (try exportJob(), node.exports)
+        let reader = try exportReader(job)
         let status = job.status
         if case .failed(let error) = status { throw error }
         guard case .complete(let files) = status,
@@ -51,44 +53,36 @@ extension Handlers {
             try await writer.finish(nil)
         }
         return Response.file(
-            mediaType: ExportFile.mediaType, status: .ok, headers: [:], body: transfer(body, call))
+            mediaType: ExportFile.mediaType, status: .ok, headers: [:],
+            body: handlers.transfer(body, call))
     }
 
-    private func exportJob(_ call: Call) throws -> ExportJob {
+    private func exportJob() throws -> ExportJob {
         try call.body.requireNone()
-        return try node.exports.job(call.argument(0), of: try call.requireCaller())
+        return try node.exports.job(call.argument(0), of: try caller)
     }
 
     /// Decides with this request's credential, for the purpose of the kick-off.
-    private func exportReader(_ call: Call, _ job: ExportJob) throws -> RecordReader {
+    private func exportReader(_ job: ExportJob) throws -> RecordReader {
         try node.access.exportReader(
             AccessRequest(
-                try call.requireCaller(), purpose: job.requester.purpose,
+                try caller, purpose: job.requester.purpose,
                 workstation: try call.workstation() ?? call.sight.address))
     }
 
-    private func manifest(_ job: ExportJob, _ files: [ExportFile], _ call: Call) -> [UInt8] {
-        var writer = JSONWriter()
-        writer.beginObject()
-        writer.member("transactionTime", Instant.format(Int64(clamping: job.transactionMs)))
-        writer.member("request", job.url)
-        writer.key("requiresAccessToken")
-        writer.boolean(true)
+    private func manifest(_ job: ExportJob, _ files: [ExportFile]) -> [UInt8] {
+        var manifest = JSONObject([
+            "transactionTime": Instant.format(Int64(clamping: job.transactionMs)),
+            "request": job.url, "requiresAccessToken": true,
+        ])
         for section in ExportFile.Section.allCases {
-            writer.key(section.rawValue)
-            writer.beginArray()
-            for file in files where file.section == section {
-                writer.beginObject()
-                writer.member("type", file.type)
-                writer.member("url", "\(call.statusURL(of: job))/\(file.name)")
-                writer.key("count")
-                writer.integer(file.lines)
-                writer.endObject()
+            let listed = files.filter { $0.section == section }.map { file in
+                let url = "\(call.statusURL(of: job))/\(file.name)"
+                return JSONObject(["type": file.type, "url": url, "count": file.lines])
             }
-            writer.endArray()
+            manifest.add(section.rawValue, JSONValue.keeping(listed))
         }
-        writer.endObject()
-        return writer.bytes
+        return manifest.bytes
     }
 }
 

@@ -10,14 +10,16 @@ import LedgerCore
 import NodeSupport
 import RecordStore
 
-extension Handlers {
+struct ViewHandler: RouteHandler {
+    let context: RouteContext
+
     /// `ViewDefinition/$run`. The table is made whole before it is sent, so that every read is
     /// audited first and a failure cannot pass for the table's end.
-    func runView(_ call: Call) async throws -> Response {
+    func runView() async throws -> Response {
         if call.endpoint.method != .post { try call.body.requireNone() }
         if call.body.isAnnounced { try ContentNegotiation.requireJSONBody(call) }
         return try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) { body in
-            let (request, reader) = (try RunRequest(call, body: body), try reader(call))
+            let (request, reader) = (try RunRequest(call, body: body), try reader)
             var run = ViewRun(request, nowMs: Int64(clamping: clock()))
             var headers = HTTPFields()
             if request.resources.isEmpty {

@@ -1,14 +1,14 @@
 import AccessPolicy
 import ConsoleKit
 import FHIR
-import FHIRAPI
+import HTTPKit
 import Identity
 import LedgerCore
 import RecordStore
 
 /// Something that a prescriber should know before signing.
-struct PrescriptionWarning: Sendable {
-    enum Kind: String, Sendable {
+struct PrescriptionWarning: Codable, Sendable {
+    enum Kind: String, CaseIterable, Codable, Sendable {
         case allergy
         case duplicateTherapy = "duplicate-therapy"
         /// Some of the patient's records could not be checked.
@@ -20,7 +20,7 @@ struct PrescriptionWarning: Sendable {
     let text: String
 }
 
-extension Prescribing {
+extension PrescriptionHandler {
     /// A current allergy or medicine of a patient.
     struct Finding {
         let kind: PrescriptionWarning.Kind

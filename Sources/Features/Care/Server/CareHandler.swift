@@ -2,7 +2,6 @@ import AccessPolicy
 import ConsoleKit
 import Directory
 import FHIR
-import FHIRAPI
 import FHIRSearch
 import FeatureKit
 import HTTPKit
@@ -25,20 +24,20 @@ struct CareRecord {
 
     init(_ stored: StoredVersion) throws {
         self.stored = stored
-        json = try JSONDocument(parsing: try stored.served()).root
+        json = try stored.parsed()
     }
 
     /// Without its reasons, if the reader's roles do not reach them.
     init(_ stored: StoredVersion, for reader: RecordReader) throws {
         self.stored = stored
-        let whole = try JSONDocument(parsing: try stored.served()).root
+        let whole = try stored.parsed()
         guard try reader.hidesReasons(of: stored) else {
             json = whole
             return
         }
-        var shown = JSONObject([:])
+        var shown = JSONObject()
         for name in Self.scheduling { shown.add(name, whole[name]) }
-        json = try JSONDocument(parsing: shown.bytes).root
+        json = try shown.parsed()
     }
 
     var id: String { stored.row.fhirID }
@@ -59,17 +58,14 @@ struct CareRecord {
 
     /// The transaction entry that merges members into this version.
     func changing(_ members: JSONObject) throws -> JSONObject {
-        let whole = try JSONDocument(parsing: try stored.served()).root
-        let merged = JSONMergePatch.apply(try JSONDocument(parsing: members.bytes).root, to: whole)
-        return .updating(
-            reference, with: try JSONDocument(parsing: merged).root, etag: stored.row.etag)
+        let merged = JSONMergePatch.apply(try members.parsed(), to: try stored.parsed())
+        return .updating(reference, with: JSONValue.raw(merged[...]), etag: stored.row.etag)
     }
 }
 
 /// One request to a page of this feature.
-struct CareContext {
-    let handlers: Handlers
-    let call: Call
+struct CareHandler: RouteHandler {
+    let context: RouteContext
     let caller: Caller
     let reader: RecordReader
     let nowMs: Int64
@@ -83,14 +79,12 @@ struct CareContext {
         .unavailable, "some records cannot be read at the moment",
         hint: "try again; if it persists, ask the node's operator to check the storage")
 
-    init(_ handlers: Handlers, _ call: Call) throws {
-        (self.handlers, self.call) = (handlers, call)
-        caller = try call.requireCaller()
-        reader = try handlers.reader(call).forReception()
-        nowMs = Int64(clamping: handlers.clock())
+    init(context: RouteContext) throws {
+        self.context = context
+        caller = try context.caller
+        reader = try context.reader.forReception()
+        nowMs = Int64(clamping: context.clock())
     }
-
-    var node: CairnNode { handlers.node }
 
     func may(_ roles: Set<Role>) -> Bool { !roles.isDisjoint(with: caller.roles) }
 
@@ -116,13 +110,13 @@ struct CareContext {
     func search(
         _ type: String, _ parameters: [(name: String, value: String)], atMost limit: Int = listMax
     ) async throws -> [CareRecord] {
-        let page = try await page(type, parameters, atMost: limit)
+        let page = try await searchPage(type, parameters, atMost: limit)
         // A list with a gap would pass for the whole.
         guard page.unread.isEmpty else { throw Self.unreadable }
         return try page.versions.map { try CareRecord($0, for: reader) }
     }
 
-    func page(
+    func searchPage(
         _ type: String, _ parameters: [(name: String, value: String)], atMost limit: Int = listMax
     ) async throws -> SearchPage {
         let query = try SearchQuery(
@@ -141,7 +135,7 @@ struct CareContext {
 
     /// The search criterion for records whose reference `parameter` names the caller.
     func namingCaller(_ parameter: String) throws -> (name: String, value: String) {
-        let own = try handlers.records.resources("Practitioner", ofPerson: caller.person)
+        let own = try records.resources("Practitioner", ofPerson: caller.person)
         return own.isEmpty
             ? ("\(parameter):identifier", "\(Records.personSystem)|\(caller.person)")
             : (parameter, own.map(\.reference).joined(separator: ","))
@@ -184,10 +178,10 @@ struct CareContext {
     func clinician(_ values: FormValues) async throws -> JSONObject? {
         guard let person = values["clinician"].flatMap({ Identifier(hex: $0) }) else { return nil }
         return JSONObject([
-            "reference": try handlers.records.resources("Practitioner", ofPerson: person).first?
+            "reference": try records.resources("Practitioner", ofPerson: person).first?
                 .reference,
             "identifier": JSONObject.identifier(Records.personSystem, "\(person)"),
-            "display": await handlers.name(of: person, isOwn: false),
+            "display": await name(of: person, isOwn: false),
         ])
     }
 }

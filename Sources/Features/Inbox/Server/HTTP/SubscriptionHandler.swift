@@ -11,57 +11,63 @@ import RecordStore
 
 /// Whom this node tells that something concerns them, as FHIR Subscriptions
 /// (docs/guides/notifications.md).
-extension Handlers {
-    func answerSubscriptions(_ call: Call) async throws -> Response {
-        var parameters = try call.fhirParameters()
-        switch call.operation {
-        case "subscribe":
-            try parameters.requireOnly([])
-            return try await subscribe(call)
-        case "subscriptionStatusByPost", "subscriptionEventsByPost":
-            let posted = try await postedParameters(call)
-            parameters = FHIRParameters(parameters.rest + posted)
-        default: try call.body.requireNone()
+struct SubscriptionHandler: RouteHandler {
+    let context: RouteContext
+
+    /// The subscription in the path.
+    private var named: Subscriptions.Known {
+        get throws { try node.subscriptions.one(call.argument(0), of: caller.person) }
+    }
+
+    func list() async throws -> Response {
+        try await input().requireOnly([])
+        try node.subscriptions.load()
+        let all = try node.subscriptions.all(of: caller.person)
+        var bundle = BundleWriter(
+            .searchset, total: all.count, selfLink: "\(call.fhirBase)/Subscription")
+        for known in all {
+            let json = SubscriptionDocument.json(known)
+            bundle.append(.init(fullUrl: url(known), resource: json, searchMode: .match))
         }
-        let person = try call.requireCaller().person
-        switch call.operation {
-        case "subscriptionEvents", "subscriptionEventsByPost":
-            let numbers = try eventNumbers(parameters)
-            let known = try node.subscriptions.one(call.argument(0), of: person)
-            let events = try node.subscriptions.events(of: known, numbers, for: try reader(call))
-            return Response.json(
-                SubscriptionDocument.message(.query, known, events), isFHIR: true)
-        case "subscriptionStatus", "subscriptionStatusByPost":
-            // They choose among several: the backport has them ignored where one is named.
-            try parameters.requireOnly(["id", "status"])
-            let known = try node.subscriptions.one(call.argument(0), of: person)
-            return Response.json(SubscriptionDocument.message(.status, known), isFHIR: true)
-        default: try parameters.requireOnly([])
+        return Response.json(bundle.finish(), isFHIR: true)
+    }
+
+    func read() async throws -> Response {
+        try await input().requireOnly([])
+        return Response.json(SubscriptionDocument.json(try named), isFHIR: true)
+    }
+
+    func end() async throws -> Response {
+        try await input().requireOnly([])
+        try node.subscriptions.end(call.argument(0), of: caller.person)
+        return Response.empty(.noContent)
+    }
+
+    func status() async throws -> Response {
+        // They choose among several: the backport has them ignored where one is named.
+        try await input().requireOnly(["id", "status"])
+        return Response.json(SubscriptionDocument.message(.status, try named), isFHIR: true)
+    }
+
+    func events() async throws -> Response {
+        let (numbers, known) = (try eventNumbers(await input()), try named)
+        let events = try node.subscriptions.events(of: known, numbers, for: reader)
+        return Response.json(SubscriptionDocument.message(.query, known, events), isFHIR: true)
+    }
+
+    /// The parameters of the query and, for POST, of the body.
+    private func input() async throws -> FHIRParameters {
+        let query = try call.fhirParameters()
+        guard call.endpoint.method == .post else {
+            try call.body.requireNone()
+            return query
         }
-        switch call.operation {
-        case "subscriptions":
-            try node.subscriptions.load()
-            let all = node.subscriptions.all(of: person)
-            var bundle = BundleWriter(
-                .searchset, total: all.count, selfLink: "\(call.fhirBase)/Subscription")
-            for known in all {
-                bundle.append(
-                    BundleWriter.Entry(
-                        fullUrl: url(known, call), resource: SubscriptionDocument.json(known),
-                        searchMode: .match))
-            }
-            return Response.json(bundle.finish(), isFHIR: true)
-        case "endSubscription":
-            try node.subscriptions.end(call.argument(0), of: person)
-            return Response.empty(.noContent)
-        default:
-            let known = try node.subscriptions.one(call.argument(0), of: person)
-            return Response.json(SubscriptionDocument.json(known), isFHIR: true)
-        }
+        return FHIRParameters(query.rest + (try await postedParameters()))
     }
 
     /// POST /fhir/Subscription: who asks is told, and nobody else.
-    private func subscribe(_ call: Call) async throws -> Response {
+    func subscribe() async throws -> Response {
+        try call.fhirParameters().requireOnly([])
         try ContentNegotiation.requireJSONBody(call)
         var draft = try await call.body.collect(
             limitBytes: GatewayLimits.subscriptionBodyBytesMax
@@ -72,7 +78,7 @@ extension Handlers {
             }
             return try SubscriptionDocument.read(document.root)
         }
-        let reader = try reader(call)
+        let reader = try reader
         var subject: Identifier?
         if !draft.patient.isEmpty {
             draft.filter.patient = try reader.named(draft.filter.patient, type: "Patient").fhirID
@@ -81,15 +87,15 @@ extension Handlers {
         let known = try node.subscriptions.add(draft, about: subject, by: reader.request)
         return Response.json(
             SubscriptionDocument.json(known), status: .created, isFHIR: true,
-            headers: [.location: url(known, call)])
+            headers: [.location: url(known)])
     }
 
-    private func url(_ known: Subscriptions.Known, _ call: Call) -> String {
+    private func url(_ known: Subscriptions.Known) -> String {
         "\(call.fhirBase)/Subscription/\(Hex.encode(known.kept.id))"
     }
 
     /// What an operation is asked with by POST: a Parameters resource, or nothing.
-    private func postedParameters(_ call: Call) async throws -> [(name: String, value: String)] {
+    private func postedParameters() async throws -> [(name: String, value: String)] {
         try await call.body.collect(
             limitBytes: GatewayLimits.subscriptionBodyBytesMax
         ) { body -> [(name: String, value: String)] in
@@ -105,11 +111,10 @@ extension Handlers {
                     .badRequest, "the body is not a valid FHIR R4 Parameters resource", hint: hint,
                     issues: issues)
             }
-            let all = root["parameter"]?.elements.map { one -> (name: String, value: String) in
-                let value = one.members.first { $0.key.string?.hasPrefix("value") == true }?.value
+            return root.items("parameter").map { one in
+                let value = one.choiceValue?.value
                 return (one["name"]?.string ?? "", value?.string ?? value?.numberText ?? "")
             }
-            return all ?? []
         }
     }
 

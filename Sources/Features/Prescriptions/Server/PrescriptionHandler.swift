@@ -1,9 +1,7 @@
 import AccessAudit
 import AccessPolicy
-import ConsoleKit
 import Contracts
 import FHIR
-import FHIRAPI
 import FeatureKit
 import HTTPKit
 import Identity
@@ -15,7 +13,7 @@ import RecordStore
 import SearchIndex
 
 /// One request about prescriptions, with the caller's view of the records.
-struct Prescribing {
+struct PrescriptionHandler: RouteHandler {
     /// A prescription of this member that the caller may read.
     struct Own {
         let source: Issuer.Source
@@ -26,21 +24,19 @@ struct Prescribing {
     /// Records in one list: few enough to open while somebody waits.
     static let listMax = 100
 
-    let handlers: Handlers
-    let call: Call
+    let context: RouteContext
     let caller: Caller
     let reader: RecordReader
     let pharmacy: Pharmacy
 
-    init(_ handlers: Handlers, _ call: Call) throws {
-        (self.handlers, self.call) = (handlers, call)
-        (caller, reader) = (try call.requireCaller(), try handlers.reader(call))
-        pharmacy = handlers.node.services[Pharmacy.self]
+    init(context: RouteContext) throws {
+        self.context = context
+        (caller, reader) = (try context.caller, try context.reader)
+        pharmacy = context.services[Pharmacy.self]
     }
 
     var ledger: PrescriptionLedger { pharmacy.ledger }
     var issuer: Issuer { pharmacy.issuer }
-    var records: Records { handlers.records }
 
     /// The caller, unless they are suspended.
     func pharmacist() throws -> Caller {
@@ -86,14 +82,14 @@ struct Prescribing {
             entry = known
         } else {
             // It ended before anybody asked for its token.
-            let quantity = source.order.quantity?["value"]?.numberText.flatMap(Amount.init(text:))
+            let quantity = source.order.quantity?.digits.flatMap(Amount.init(text:))
             entry.terms.quantity = quantity?.thousandths ?? 0
             entry.cancelledMs = UInt64(clamping: source.stored.row.lastUpdatedMs)
         }
         let (row, author) = (source.stored.row, source.stored.sidecar.author)
         let signed = try ledger.signature(
             on: row.record, version: row.version, in: try records.index.transaction(of: row))
-        let person = try JSONDocument(parsing: try patient.served()).root
+        let person = try patient.parsed()
         let referred = try await issuer.medicine(of: source)
         let view = PrescriptionView(
             id: source.id, order: source.order,
@@ -101,7 +97,7 @@ struct Prescribing {
                 ?? source.order.concept,
             issuer: caller.member, issuerName: try ledger.name(of: caller.member),
             signature: .init(
-                person: author, name: await records.practitionerName(author),
+                person: author, name: try await records.practitionerName(author),
                 isVerified: signed != nil, isOwnKey: signed?.isOwnKey ?? false),
             patientName: person["name"]?.humanName, birthDate: person["birthDate"]?.string,
             entry: entry, nowMs: ledger.nowMs)
@@ -121,7 +117,7 @@ struct Prescribing {
                 .conflict, "the prescription is fully dispensed, so nothing is left to cancel",
                 hint: "to stop the medicine, set the MedicationRequest's status to stopped")
         }
-        let patch = try JSONDocument(parsing: JSONObject(["status": "cancelled"]).bytes).root
+        let patch = try JSONObject(["status": "cancelled"]).parsed()
         _ = try await records.update(
             type: stored.row.type, id: stored.row.fhirID,
             body: JSONMergePatch.apply(patch, to: order.json), ifMatch: stored.row.etag,
@@ -133,7 +129,7 @@ struct Prescribing {
     func open(_ query: IndexQuery) async throws -> [(stored: StoredVersion, json: JSONView)] {
         var opened = [(stored: StoredVersion, json: JSONView)]()
         try await reader.scan(try records.index.rows(query, in: reader.scope)) { stored in
-            opened.append((stored, try JSONDocument(parsing: try stored.served()).root))
+            opened.append((stored, try stored.parsed()))
             return true
         }
         return opened
