@@ -23,6 +23,7 @@ import HL7v2
 import HTTPKit
 import HTTPTypes
 import Imaging
+import Inbox
 import Insurance
 import Intake
 import KeyEscrow
@@ -31,7 +32,6 @@ import MemberCalls
 import Models
 import NetworkStatus
 import NodeSupport
-import Notifications
 import Orders
 import PatientIdentity
 import PeerSupport
@@ -108,7 +108,7 @@ struct Participant: Sendable {
         .init(PeerSupportFeature.self) { try await $0.writeToPeer() },
         .init(BreakGlassFeature.self) { try await $0.breakGlass() },
         .init(ReleasesFeature.self) { try await $0.askForRelease() },
-        .init(NotificationsFeature.self, stores: ["notices", "notice-mail", "notice-progress"]) {
+        .init(InboxFeature.self, stores: ["notices", "notice-mail", "notice-progress"]) {
             try await $0.subscribe()
         },
 

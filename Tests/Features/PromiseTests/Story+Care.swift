@@ -1,7 +1,7 @@
-import ChainStore
 import AccessAudit
 import AccessPolicy
 import CairnClient
+import ChainStore
 import Contracts
 import FHIR
 import FHIRAPI
@@ -11,11 +11,12 @@ import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
-@testable import NodeTestSupport
-@testable import Notifications
 import RecordStore
 import SearchIndex
 import Testing
+
+@testable import Inbox
+@testable import NodeTestSupport
 
 /// What Ada is given in the course of her care.
 extension Story {
