@@ -40,7 +40,7 @@ import Testing
         let result = try await stage.load(Misfiling.results("ACC-0").utf8).records.first(
             "Observation")
         let (id, path) = (String(result.dropFirst("Observation/".count)), "/fhir/\(result)")
-        let plain = try await doctor.get(path).json.dropping("meta")
+        let plain = try await doctor.get(path).json.setting(["meta": nil])
         _ = try await access.relabel(
             type: "Observation", id: id, as: Choice(names: ["r"]), by: doctor.caller)
         func body(_ meta: String) -> String {
@@ -110,8 +110,9 @@ import Testing
                 let refused = try await stage.doctor.put(path, json: bens)
                 #expect(refused.status == 422, "\(refused.text)")
                 #expect(refused.shows("identifier", "encounter", "note", "/api/v1/corrections"))
-                var clean = try JSONDocument(parsing: Array(bens.utf8)).root
-                    .dropping("identifier", "encounter", "note", "basedOn", "specimen")
+                var clean = JSONObject(
+                    copying: try JSONDocument(parsing: Array(bens.utf8)).root,
+                    without: ["identifier", "encounter", "note", "basedOn", "specimen"])
                 // A number that Ada's version did not have is Ben's.
                 let type = JSONObject.concept(
                     "http://terminology.hl7.org/CodeSystem/v2-0203", "ACSN")
