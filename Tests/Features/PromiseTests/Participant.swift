@@ -25,7 +25,7 @@ import HTTPTypes
 import Imaging
 import Inbox
 import Insurance
-import Intake
+import IntakeQueue
 import KeyEscrow
 import LedgerAPI
 import MemberCalls
@@ -112,7 +112,9 @@ struct Participant: Sendable {
             try await $0.subscribe()
         },
 
-        .init(IntakeFeature.self, stores: ["intake-candidates"]) { try await $0.queueImports() },
+        .init(IntakeQueueFeature.self, stores: ["intake-candidates"]) {
+            try await $0.queueImports()
+        },
         .init(SpreadsheetsFeature.self) { try await $0.importRows() },
         .init(HL7v2Feature.self) { try await $0.importMessages() },
         .init(ImagingFeature.self) { try await $0.storeImages() },
