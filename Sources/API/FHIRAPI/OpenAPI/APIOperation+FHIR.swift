@@ -7,9 +7,7 @@ extension APIOperation {
 
     private static let format = Parameter(
         name: "_format", summary: "json, or an equivalent media type.",
-        schema: .object([
-            ("type", .text("string")), ("enum", .list([.text("json"), .text("application/json")])),
-        ]))
+        schema: APISchema.words(["json", "application/json"]))
 
     private static func read(
         _ summary: String, query: [Parameter] = [], problems: [Int] = [404, 406, 410]
@@ -66,7 +64,7 @@ extension APIOperation {
                     schema: APISchema.number(1, Int(Int32.max))),
                 Parameter(
                     name: "_since", summary: "Only versions written at or after this instant.",
-                    schema: .object([("type", .text("string")), ("format", .text("date-time"))])),
+                    schema: APISchema.dateTime),
             ])
     }
 

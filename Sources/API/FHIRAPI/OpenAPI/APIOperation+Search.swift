@@ -34,6 +34,6 @@ extension APIOperation.Parameter {
     private static func choice(_ name: String, _ summary: String, _ values: [String]) -> Self {
         Self(
             name: name, summary: summary,
-            schema: .object([("type", .text("string")), ("enum", .list(values.map { .text($0) }))]))
+            schema: APISchema.words(values))
     }
 }

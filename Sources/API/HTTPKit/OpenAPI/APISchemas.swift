@@ -18,6 +18,7 @@ package enum APISchema {
     package static let string = JSONSchema(["type": "string"])
     package static let flag = JSONSchema(["type": "boolean"])
     package static let binary = JSONSchema(["type": "string", "format": "binary"])
+    package static let dateTime = JSONSchema(["type": "string", "format": "date-time"])
     /// A file, of which nothing is known.
     package static let anything = JSONSchema([:])
     /// Any object. A JSON response must describe its fields instead.
