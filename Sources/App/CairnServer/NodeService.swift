@@ -37,8 +37,7 @@ struct NodeService: Service {
                 "records are lost and missing from searches; cairn verify lists them",
                 metadata: ["versions": "\(node.lostVersions)"])
         }
-        var unreadable = Set<String>()
-        reading("the search index", &unreadable) {
+        FailureLog.attempt("reading the status of the search index") {
             guard try !node.records.index.hasAllMarks else { return }
             logger.warning(
                 """
@@ -104,7 +103,6 @@ struct NodeService: Service {
         var keysDue = ContinuousClock.now
         var unshared: String?
         var waited = false
-        var unreadable = Set<String>()
         var telling = OutsideStatusLogger(logger: logger)
         var machine = MachineStatusLogger(logger: logger)
         var providers = BackendStatusLogger(logger: logger)
@@ -132,13 +130,16 @@ struct NodeService: Service {
                     logger.warning("record sharing is delayed", metadata: ["why": "\(unshared)"])
                 }
             }
-            reading("timestamps", &unreadable) { try telling.tell(node) }
-            reading("the ledger's time", &unreadable) { try machine.tell(node) }
+            FailureLog.attempt("reading the status of timestamps") { try telling.tell(node) }
+            FailureLog.attempt("reading the status of the ledger's time") { try machine.tell(node) }
             providers.tell(node)
             scrub.tell(node)
             mail.tell(node)
-            reading("reindexing", &unreadable) { try reindex.tell(node) }
+            FailureLog.attempt("reading the status of reindexing") { try reindex.tell(node) }
             retries.tell()
+            for entry in FailureLog.take() {
+                logger.warning("\(entry.what) failed", metadata: ["why": "\(entry.why)"])
+            }
             if !isHalted, let halted = node.engine.halted, halted.code == .halted {
                 isHalted = true
                 logger.critical(
@@ -148,15 +149,6 @@ struct NodeService: Service {
             try? await Task.sleep(for: .milliseconds(200))
         }
         tellOrphans(&collected, &problem)
-    }
-
-    /// Runs a status check. Its failure does not stop the node, and is logged once.
-    private func reading(_ what: String, _ logged: inout Set<String>, _ check: () throws -> Void) {
-        do { try check() } catch {
-            guard logged.insert(what).inserted else { return }
-            let why = (error as? any LoggableError)?.message ?? "\(type(of: error))"
-            logger.warning("cannot read the status of \(what)", metadata: ["why": "\(why)"])
-        }
     }
 
     private func logKeyProblem(_ before: inout String?) {

@@ -27,3 +27,5 @@ package struct ErasurePending: Error, CustomStringConvertible {
 
     package init(_ description: String) { self.description = description }
 }
+
+extension ErasurePending: LoggableError {}

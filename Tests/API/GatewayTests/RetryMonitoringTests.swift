@@ -55,6 +55,18 @@ import Testing
         }
     }
 
+    @Test func aFailureWithAFallbackIsLoggedOnceWithoutPatientData() {
+        for _ in 0..<2 {
+            let value: Int? = FailureLog.attempt("reading a letter") {
+                throw NodeError(.damaged, "Patient/secret cannot be opened")
+            }
+            #expect(value == nil)
+        }
+        #expect(FailureLog.attempt("reading a letter") { 7 } == 7)
+        let entries = FailureLog.take().filter { $0.what == "reading a letter" }
+        #expect(entries.map(\.why) == ["Patient/… cannot be opened"])
+    }
+
     @Test func aReasonNamesTheCauseAndNoContent() async {
         struct Unknown: Error { let content = ["secret"] }
         let queue = RetryQueue<Int>("letters", FeatureServices())

@@ -1,4 +1,4 @@
-import FeatureKit
+package import NodeSupport
 import HL7v2Parser
 import NIOCore
 import NIOPosix

@@ -1,12 +1,9 @@
-package import ChainStore
 package import KeyValue
 package import LedgerCore
-package import NodeSupport
 package import Ordering
-package import SearchIndex
 package import Vault
 
-/// An error whose text holds no content of a record, so that a `RetryQueue` may log it.
+/// An error whose text holds no content of a record, so that it may be logged.
 package protocol LoggableError: Error {
     /// The cause, in one line.
     var message: String { get }
@@ -17,12 +14,7 @@ extension LoggableError where Self: CustomStringConvertible {
     package var message: String { description }
 }
 
-extension ChainLogError: LoggableError {}
-extension DiskError: LoggableError {}
-extension ErasurePending: LoggableError {}
-extension IndexError: LoggableError {}
 extension KeyValueError: LoggableError {}
-extension LedgerStoreError: LoggableError {}
 extension MalformedBytes: LoggableError {}
 extension NodeError: LoggableError {}
 extension OrderingError: LoggableError {}
@@ -34,7 +26,7 @@ extension Error {
     ///
     /// Most errors give only their type and case, since a decoder's may repeat its input. Those of
     /// SwiftNIO describe sockets and TLS.
-    var loggedReason: String {
+    package var loggedReason: String {
         let isOfNIO = String(reflecting: type(of: self)).hasPrefix("NIO")
         guard let text = (self as? any LoggableError)?.message ?? (isOfNIO ? "\(self)" : nil) else {
             let mirror = Mirror(reflecting: self)

@@ -1,0 +1,8 @@
+package import ChainStore
+package import NodeSupport
+package import SearchIndex
+
+extension ChainLogError: LoggableError {}
+extension DiskError: LoggableError {}
+extension IndexError: LoggableError {}
+extension LedgerStoreError: LoggableError {}
