@@ -52,7 +52,7 @@ struct Speaking: Sendable {
     }
 
     /// Stamps an act, also by a witness, and hands it in; gives the transaction's id.
-    func give(_ act: ConsentAct, witness: Speaking? = nil) async throws -> Digest {
+    func give(_ act: ConsentContractCommand, witness: Speaking? = nil) async throws -> Digest {
         try await stamp("basis", act.bytes, witness: witness)
     }
 

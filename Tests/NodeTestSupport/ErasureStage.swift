@@ -67,7 +67,7 @@ struct ErasureStage: Sendable {
     }
 
     /// Gives a command of the contract erasure: its id, and why it was refused, if it was.
-    func give(_ act: ErasureAct) async throws -> (id: Digest, refusal: String?) {
+    func give(_ act: ErasureContractCommand) async throws -> (id: Digest, refusal: String?) {
         let intent = authoring.intent("erasure", act.bytes).bytes
         let id = Intent.id(of: intent)
         let stamp = try EStamp(

@@ -195,7 +195,8 @@ final class EscrowStage: Sendable {
             person: wallet.person, role: Role.privacyOfficer.rawValue)
         _ = try await EscrowStage.give("people", officer.bytes, version: 1, at: owner)
         let records = try await owner.records.erasureScope(.record("Patient/\(id)")).map(\.record)
-        let act = ErasureAct.request(records: records, ground: "unlawful", reason: "checked")
+        let act = ErasureContractCommand.request(
+            records: records, ground: "unlawful", reason: "checked")
         let erasure = try await EscrowStage.give("erasure", act.bytes, version: 1, at: owner)
         try await TwoNodes.eventually("it is erased") {
             try self.owner.engine.state.erasure(erasure)?.standing == .done

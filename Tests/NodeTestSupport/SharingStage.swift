@@ -106,7 +106,7 @@ struct SharingParty: Sendable {
     }
 
     func end(_ share: Digest) async throws {
-        _ = try await stamp("sharing", SharingAct.end(share, reason: "withdrawn").bytes)
+        _ = try await stamp("sharing", SharingContractCommand.end(share, reason: "withdrawn").bytes)
     }
 
     /// The resource as it is served; `nil` where there is none to read.
@@ -169,7 +169,8 @@ extension SharingParty {
         let officer = PeopleCommand.grantRole(
             person: wallet.person, role: Role.privacyOfficer.rawValue)
         _ = try await stamp("people", officer.bytes)
-        let act = ErasureAct.request(records: [record], ground: "unlawful", reason: "checked")
+        let act = ErasureContractCommand.request(
+            records: [record], ground: "unlawful", reason: "checked")
         let id = try await stamp("erasure", act.bytes)
         let state = node.engine.state
         try await TwoNodes.eventually("it is erased") {

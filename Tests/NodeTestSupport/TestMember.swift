@@ -106,7 +106,8 @@ final class TestMember: Sendable {
     func erase(patient: String) async throws {
         let officer = try await enrol(.privacyOfficer)
         let records = try await node.records.erasureScope(.subject(patient)).map(\.record)
-        let act = ErasureAct.request(records: records, ground: "unlawful", reason: "checked")
+        let act = ErasureContractCommand.request(
+            records: records, ground: "unlawful", reason: "checked")
         let erasure = try await officer.stamp("erasure", act.bytes)
         _ = try await TestNetwork.value("Patient/\(patient) is erased") {
             try node.engine.state.erasure(erasure)?.standing == .done ? true : nil

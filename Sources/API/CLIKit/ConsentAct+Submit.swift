@@ -3,7 +3,7 @@ package import CairnClient
 package import Identity
 package import LedgerCore
 
-extension ConsentAct {
+extension ConsentContractCommand {
     /// Signs it, with the witness's wallet too if given, and submits it. Returns the transaction
     /// id.
     package func submit(

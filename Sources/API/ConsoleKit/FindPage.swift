@@ -21,7 +21,7 @@ extension Handlers {
         var (found, withheld, isAll) = try await found(words, try reader(call))
         // If auditing fails, show no patients but still render the page, for break-glass access.
         var problem: NodeError?
-        do { try await call.sight.settle() } catch let error as NodeError {
+        do { try await call.accessContext.settle() } catch let error as NodeError {
             (found, withheld, isAll, problem) = ([], nil, true, error)
         }
         let page = await page(

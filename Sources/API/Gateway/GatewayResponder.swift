@@ -148,12 +148,12 @@ package struct GatewayResponder: HTTPResponder {
                 budget: budget, transfers: handlers.lifecycle.transfers, channel: channel,
                 clock: clock)
             body = incoming
-            let sight = RequestAccessContext(
+            let accessContext = RequestAccessContext(
                 trail(), address: address, lease: outcome.map { handlers.lease(for: $0.caller) })
             let call = Call(
                 endpoint: route, arguments: arguments, head: request.head,
                 path: target.path, query: target.query, caller: outcome?.caller,
-                session: outcome?.session, body: incoming, sight: sight,
+                session: outcome?.session, body: incoming, accessContext: accessContext,
                 address: authenticator.address)
             if origin == nil, let answer = try await forwarder?.forward(call, from: address) {
                 return answer
@@ -177,7 +177,7 @@ package struct GatewayResponder: HTTPResponder {
         let response = if let replicated { replicated } else { try await settled(call) }
         let isRead = call.head.method == .get || call.head.method == .head
         return try await ResponseEncoding(call.head, target, format: call.requestedFormat.value)
-            .encode(response, lease: isRead ? call.sight.lease : nil)
+            .encode(response, lease: isRead ? call.accessContext.lease : nil)
     }
 
     /// Responds once the audit events are durable, refusals included, or fails if they cannot be
@@ -187,13 +187,13 @@ package struct GatewayResponder: HTTPResponder {
         do {
             response = try await handlers.answer(call)
         } catch {
-            try await call.sight.settle()
-            await call.sight.waitForStep(since: call.body.arrived)
+            try await call.accessContext.settle()
+            await call.accessContext.waitForStep(since: call.body.arrived)
             throw error
         }
-        try await call.sight.settle()
+        try await call.accessContext.settle()
         if !call.endpoint.traits.contains(.onOneRecord) {
-            await call.sight.waitForStep(since: call.body.arrived)
+            await call.accessContext.waitForStep(since: call.body.arrived)
         }
         return response
     }

@@ -79,7 +79,7 @@ enum CohortBench {
         let wallet = try server.administrator()
         try await CairnHTTPClient.with(server: try server.address(), credentials: .wallet(wallet)) {
             client in
-            func submit(_ act: StudyAct) async throws -> Digest {
+            func submit(_ act: StudyContractCommand) async throws -> Digest {
                 try await client.submit(act.bytes, to: "studies", wallet, channel: "main")
             }
             let grant = PeopleCommand.grantRole(

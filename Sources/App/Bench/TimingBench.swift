@@ -104,7 +104,8 @@ enum TimingBench {
         var policy = WireAccessPolicy()
         policy.needsRelationship = true
         policy.relationshipDays = 30
-        _ = try await ConsentAct.policy(policy).submit(client, wallet, witness: nil, "main")
+        _ = try await ConsentContractCommand.policy(policy).submit(
+            client, wallet, witness: nil, "main")
     }
 
     // MARK: Asking

@@ -247,7 +247,7 @@ import Testing
             let record = try await server.node.records.read(type: "Observation", id: "bob-1").row
             let key = WalletKey.generate()
             let officer = try await server.enrol(key, roles: [.privacyOfficer])
-            let act = ErasureAct.request(
+            let act = ErasureContractCommand.request(
                 records: [record.record], ground: "unlawful", reason: "checked")
             let item = try server.stamped(act.bytes, of: "erasure", by: officer, key)
             let result = try await server.submit(item, as: .wallet(key))

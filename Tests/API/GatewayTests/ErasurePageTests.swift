@@ -29,7 +29,7 @@ import Testing
             #expect(try await ada.post(form, [:]).status == 422)
             let record = try #require(
                 try server.node.records.index.current(type: "Binary", fhirID: "scan"))
-            let alone = ErasureAct.request(
+            let alone = ErasureContractCommand.request(
                 records: [record.record], ground: "unlawful", reason: nil)
             #expect(try await stage.ben.submit(alone.bytes).problem.contains("their own records"))
             let asked = try await ada.post("/corrections/Patient/ada/request", ["text": "My name"])
@@ -77,7 +77,8 @@ import Testing
             let path = "/erasures/\(try await stage.ada.sign(form, understood))"
             let row = try #require(
                 try stage.server.node.records.index.current(type: "Condition", fhirID: "c"))
-            let hold = ErasureAct.hold(records: [row.record], patients: false, reason: "lawsuit")
+            let hold = ErasureContractCommand.hold(
+                records: [row.record], patients: false, reason: "lawsuit")
             #expect(try await officer.submit(hold.bytes).problem == "")
             let page = try await officer.get(path).text
             #expect(

@@ -8,7 +8,7 @@ import Testing
 /// Erasing over HTTP: asking, deciding, and what every path says afterwards.
 @Suite(.serialized, .sharedServer) struct ErasureRouteTests {
     private func give(
-        _ act: ErasureAct, _ server: TestServer, stamped: Bool = true
+        _ act: ErasureContractCommand, _ server: TestServer, stamped: Bool = true
     ) async throws -> (id: Digest, result: WireSubmitResult) {
         let intent = StampedIntent.intent(
             contract: "erasure", command: act.bytes, channel: CairnNode.channel,
@@ -93,7 +93,7 @@ import Testing
         let key = WalletKey.generate()
         let nurse = try await server.enrol(key, roles: [.nurse])
         let id = try await patient(server)
-        let act = ErasureAct.request(
+        let act = ErasureContractCommand.request(
             records: [try #require(Identifier(hex: id))], ground: "patient-authored",
             reason: "checked")
         for author in [nurse, server.wallet.person] {

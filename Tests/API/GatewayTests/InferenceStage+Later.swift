@@ -25,7 +25,7 @@ extension InferenceStage {
         let own = #"{"system":"urn:cairn:person","value":"\#(person)"},"#
         try await change("Patient/parent", list, to: list + own)
         let untilMs = full.server.clock() + 3_600_000
-        let policy = ReleaseAct.policy(.role(.patient), openMs: 0)
+        let policy = ReleaseContractCommand.policy(.role(.patient), openMs: 0)
         for side in [full, bare] {
             let administrator = side.server.wallet
             try await side.stamp(

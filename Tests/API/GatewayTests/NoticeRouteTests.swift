@@ -77,7 +77,8 @@ extension AccessRouteTests {
             return try #require(made.json["id"] as? String, "\(made.text)")
         }
         func give(
-            _ act: ErasureAct, _ author: Identifier, _ key: WalletKey, isTaken: Bool = true
+            _ act: ErasureContractCommand, _ author: Identifier, _ key: WalletKey,
+            isTaken: Bool = true
         ) async throws -> Digest {
             let item = try server.stamped(act.bytes, of: "erasure", by: author, key)
             let id = Intent.id(of: [UInt8](item.intent))
@@ -102,7 +103,7 @@ extension AccessRouteTests {
                 reason: nil), person, own)
         #expect(try await inbox(officer).contains("erasure-awaits"))
         // Nothing is gone where somebody decides who may not.
-        let decision = ErasureAct.decide(id, approved: true, reason: "checked")
+        let decision = ErasureContractCommand.decide(id, approved: true, reason: "checked")
         _ = try await give(decision, person, own, isTaken: false)
         #expect(try await !inbox(own).contains("erased"))
         _ = try await give(decision, decider, officer)

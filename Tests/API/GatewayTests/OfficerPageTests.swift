@@ -112,7 +112,8 @@ import Testing
 
             let stored = try await server.send("GET", "/fhir/Patient/41")
             let record = try #require(stored.headers["cairn-record"].flatMap(Identifier.init(hex:)))
-            let act = ErasureAct.request(records: [record], ground: "unlawful", reason: "checked")
+            let act = ErasureContractCommand.request(
+                records: [record], ground: "unlawful", reason: "checked")
             let item = try server.stamped(act.bytes, of: "erasure", by: officer.person, officer.key)
             let result = try await server.submit(item, as: .wallet(officer.key))
             try #require(result.error + result.receipt.refused == "")

@@ -10,13 +10,16 @@ import Testing
     }
 
     @Test func aRefusalNamesTheRoleOfItsCommand() {
-        let erase = ErasureAct.request(records: [], ground: "unlawful", reason: "unlawful")
+        let erase = ErasureContractCommand.request(
+            records: [], ground: "unlawful", reason: "unlawful")
         #expect(roles("erasure", erase.bytes) == ["privacy-officer"])
         #expect(
-            roles("erasure", ErasureAct.lift(.sha256([1]), reason: "over").bytes) == [
+            roles("erasure", ErasureContractCommand.lift(.sha256([1]), reason: "over").bytes) == [
                 "privacy-officer"
             ])
-        #expect(roles("erasure", ErasureAct.appeal(.sha256([1]), reason: "again").bytes).isEmpty)
+        #expect(
+            roles("erasure", ErasureContractCommand.appeal(.sha256([1]), reason: "again").bytes)
+                .isEmpty)
         #expect(roles("settings", LedgerSetting.leastPrivilege(true).bytes) == ["privacy-officer"])
         #expect(roles("settings", LedgerSetting.yearlyResearchBudget(1).bytes) == ["administrator"])
         #expect(roles("sharing", []) == ["privacy-officer", "practitioner"])

@@ -269,7 +269,7 @@ import Testing
         var note = AccessNote(.export, of: try test.node.subject(ofPatient: "41"), nil)
         note.step = .share
         // From the second one on a policy is asked about as files are.
-        let policy = ReleaseAct.policy(.role(.administrator), openMs: 0).bytes
+        let policy = ReleaseContractCommand.policy(.role(.administrator), openMs: 0).bytes
         for _ in 0..<2 { note.source = try await hospital.stamp("release", policy) }
         let nurse = try await Speaking(.nurse, at: hospital)
         try await test.node.access.log.keep(

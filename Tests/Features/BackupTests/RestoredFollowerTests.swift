@@ -118,7 +118,8 @@ struct RestoredFollowerTests {
         grant.grantRole.person = clinic.wallet.person.bytes.field
         grant.grantRole.role = Role.privacyOfficer.rawValue
         _ = try await clinic.stamp("people", Wire.encode(grant))
-        let act = ErasureAct.request(records: [patient], ground: "unlawful", reason: "checked")
+        let act = ErasureContractCommand.request(
+            records: [patient], ground: "unlawful", reason: "checked")
         let id = try await clinic.stamp("erasure", act.bytes)
         let state = nodes.first.node.engine.state
         try await TwoNodes.eventually("it is erased") { try state.erasure(id)?.standing == .done }

@@ -106,7 +106,7 @@ struct StudyPopulation {
         terms.types = ["Condition", "Observation", "Patient"]
         (terms.untilMs, terms.budget) = (network.nowMs + 86_400_000, 1_000 * budget)
         terms.members = network.members.map(\.id).sorted().map { $0.bytes.field }
-        return try await approve(StudyAct.propose(terms).bytes)
+        return try await approve(StudyContractCommand.propose(terms).bytes)
     }
 
     /// Signs a proposal, and has every member approve it.
@@ -116,7 +116,7 @@ struct StudyPopulation {
         try await network.agree()
         for member in network.members {
             try await member.administrator.stamp(
-                "studies", StudyAct.decide(id, approves: true).bytes)
+                "studies", StudyContractCommand.decide(id, approves: true).bytes)
         }
         try await network.agree()
         return id

@@ -128,7 +128,7 @@ struct ConsentTests {
         let prepared = try await consents.prepare(draft, of: "41", by: ada.person)
         // The terms are for her stamp alone.
         await #expect(throws: NodeError.self) {
-            try await hospital.stamp("basis", ConsentAct.open(prepared.command).bytes)
+            try await hospital.stamp("basis", ConsentContractCommand.open(prepared.command).bytes)
         }
         let id = try await ada.give(.open(prepared.command))
 
@@ -300,7 +300,7 @@ struct ConsentTests {
             var command = prepared.command
             command.kind = kind.rawValue
             command.capacity = Capacity.staff.rawValue
-            let act = ConsentAct.open(command)
+            let act = ConsentContractCommand.open(command)
             await #expect(throws: NodeError.self) { try await doctor.give(act) }
         }
     }

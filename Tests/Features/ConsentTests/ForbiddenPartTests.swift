@@ -52,7 +52,7 @@ struct ForbiddenPartTests {
         objections[0].provision.purposes = ["treat"]
         objections[1].provision.dataUntilMs = 1_577_836_799_999
         objections[2].provision.purposes = ["hresch"]
-        var said: [ConsentAct] = []
+        var said: [ConsentContractCommand] = []
         for var objection in objections {
             objection.forbids = true
             objection.grantee = clinic.member

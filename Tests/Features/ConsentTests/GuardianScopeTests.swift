@@ -253,7 +253,8 @@ struct GuardianScopeTests {
     private static func agreesAndErases(_ stage: Stage) async throws {
         let (hospital, mother) = (stage.hospital, stage.mother)
         let policy = SignaturePolicy.and([.role(.guardian), .role(.administrator)])
-        _ = try await hospital.stamp("release", ReleaseAct.policy(policy, openMs: 0).bytes)
+        _ = try await hospital.stamp(
+            "release", ReleaseContractCommand.policy(policy, openMs: 0).bytes)
         for record in [stage.plain, stage.hidden] {
             var command = WireReleaseCommand()
             command.ask.holder = hospital.member.bytes.field
@@ -270,7 +271,7 @@ struct GuardianScopeTests {
 
         func erase(_ record: Identifier) async throws {
             let ground = ErasureGround.patientRequest.rawValue
-            let act = ErasureAct.request(records: [record], ground: ground, reason: nil)
+            let act = ErasureContractCommand.request(records: [record], ground: ground, reason: nil)
             try await mother.stamp("erasure", act.bytes)
         }
         await #expect(throws: NodeError.self) { try await erase(stage.hidden) }

@@ -98,7 +98,8 @@ struct ErasureCertificateTests {
             let reader = try hospital.node.access.reader(
                 hospital.reader.request, lost, hospital.records)
             let record = try #require(Identifier(hex: observations[0]))
-            let act = ErasureAct.request(records: [record], ground: "unlawful", reason: "checked")
+            let act = ErasureContractCommand.request(
+                records: [record], ground: "unlawful", reason: "checked")
             await #expect(throws: NodeError.self) {
                 try await hospital.stamp("erasure", act.bytes, reader: reader)
             }

@@ -128,7 +128,8 @@ struct ErasureTests {
             let record = try #require(Identifier(hex: document))
             let asked = try await stage.give(
                 .request(records: [record], ground: "unlawful", reason: nil))
-            let decision = ErasureAct.decide(asked.id, approved: true, reason: "checked")
+            let decision = ErasureContractCommand.decide(
+                asked.id, approved: true, reason: "checked")
             #expect(try await stage.give(decision).refusal?.contains("Binary/\(file)") == true)
 
             _ = try await stage.create("DocumentReference", about)

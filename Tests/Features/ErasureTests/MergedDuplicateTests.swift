@@ -25,7 +25,8 @@ import Testing
             try await hospital.put(
                 "Condition", "c", #","subject":{"reference":"Patient/ada-older"}"#)
             let held = try await hospital.put("Patient", "ben-old", Self.merged("Mos", into: "ben"))
-            let hold = ErasureAct.hold(records: [held], patients: true, reason: "lawsuit")
+            let hold = ErasureContractCommand.hold(
+                records: [held], patients: true, reason: "lawsuit")
             try await officer.stamp("erasure", hold.bytes)
 
             for (patient, id, words, commands) in [

@@ -118,7 +118,7 @@ struct WholePatientStage {
         var draft = ConsentDraft()
         draft.forbids = true
         let prepared = try await hospital.node.access.consents.prepare(draft, of: "ada", by: ada.id)
-        return try await ada.stamp("basis", ConsentAct.open(prepared.command).bytes)
+        return try await ada.stamp("basis", ConsentContractCommand.open(prepared.command).bytes)
     }
 
     /// Subscribes somebody by mail, which this network cannot send.

@@ -39,12 +39,13 @@ struct WholePatientTests {
             try stage.subscribe(clinic.administrator, to: "\(patient)")
             let objection = try await stage.objectAndBreakGlass()
 
-            let request = ErasureAct.request(
+            let request = ErasureContractCommand.request(
                 records: try await scope().map(\.record), ground: "patient-request", reason: nil)
             let id = try await stage.ada.stamp("erasure", request.bytes)
             #expect(try await stage.officer.get("/api/v1/erasures/\(id)/outcome").status == 409)
             try await stage.officer.stamp(
-                "erasure", ErasureAct.decide(id, approved: true, reason: "checked").bytes)
+                "erasure",
+                ErasureContractCommand.decide(id, approved: true, reason: "checked").bytes)
 
             try await expectReceipts(id, stage)
             try await expectRemainders(id, objection, stage)
@@ -59,7 +60,7 @@ struct WholePatientTests {
             try await expectAGuardianSeesNoList(id, stage)
 
             try await stage.pharmacyOfficer.stamp(
-                "erasure", ErasureAct.lift(hold, reason: "settled").bytes)
+                "erasure", ErasureContractCommand.lift(hold, reason: "settled").bytes)
             try await clinic.erase(patient: "reed")
             let later = try await outcome(id, stage)
             #expect(later.count { $0.hasPrefix("receipt  Linden: destroyed 1 dispense") } == 2)
@@ -76,7 +77,7 @@ struct WholePatientTests {
     }
 
     private static func hold(_ record: Identifier) -> [UInt8] {
-        ErasureAct.hold(records: [record], patients: false, reason: "lawsuit").bytes
+        ErasureContractCommand.hold(records: [record], patients: false, reason: "lawsuit").bytes
     }
 
     private func settled(_ id: Digest, _ stage: Stage) async throws -> ErasureOutcome {

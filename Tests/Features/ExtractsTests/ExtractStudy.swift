@@ -47,13 +47,14 @@ struct ExtractStudy {
         terms.types = ["Condition", "MedicationRequest", "Observation", "Patient"]
         (terms.untilMs, terms.budget) = (network.nowMs + 86_400_000, 1_000)
         terms.members = network.members.map(\.id).sorted().map { $0.bytes.field }
-        let proposal = try await researcher.stamp("studies", StudyAct.propose(terms).bytes)
+        let proposal = try await researcher.stamp(
+            "studies", StudyContractCommand.propose(terms).bytes)
         id = try #require(StudyContract.id(proposedIn: proposal))
         try await network.agree()
         let homes = [["secret-home"], ["secret-a", "secret-b", "secret-out"]]
         for (member, patients) in zip(network.members, homes) {
             try await member.administrator.stamp(
-                "studies", StudyAct.decide(id, approves: true).bytes)
+                "studies", StudyContractCommand.decide(id, approves: true).bytes)
             let entries = patients.flatMap(Self.resources).map { type, id, members in
                 #"{"resource":{"resourceType":"\#(type)","id":"\#(id)",\#(members)},"#
                     + #""request":{"method":"PUT","url":"\#(type)/\#(id)"}}"#

@@ -113,6 +113,6 @@ extension TestPerson {
     @discardableResult
     func say(_ draft: ConsentDraft, of patient: String) async throws -> LedgerCore.Digest {
         let prepared = try await member.node.access.consents.prepare(draft, of: patient, by: id)
-        return try await stamp("basis", ConsentAct.open(prepared.command).bytes)
+        return try await stamp("basis", ConsentContractCommand.open(prepared.command).bytes)
     }
 }

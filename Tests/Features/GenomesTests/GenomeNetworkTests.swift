@@ -175,7 +175,7 @@ extension JSONView {
         (consent.grantee, consent.provision.sensitivity) = (member.id, ["gdis"])
         let prepared = try await network[0].node.access.consents.prepare(
             consent, of: "p0", by: patient.id)
-        try await patient.stamp("basis", ConsentAct.open(prepared.command).bytes)
+        try await patient.stamp("basis", ConsentContractCommand.open(prepared.command).bytes)
         let id = try await network.value("the copy arrives") {
             let copies = try await doctor.find("DocumentReference").filter {
                 $0.at("meta.source") != nil
@@ -206,12 +206,13 @@ extension JSONView {
         (terms.title, terms.purpose, terms.classes) = (title, "To count", classes)
         (terms.untilMs, terms.budget) = (network.nowMs + 86_400_000, 20_000)
         terms.members = network.members.map(\.id).sorted().map { $0.bytes.field }
-        let proposal = try await researcher.stamp("studies", StudyAct.propose(terms).bytes)
+        let proposal = try await researcher.stamp(
+            "studies", StudyContractCommand.propose(terms).bytes)
         let id = try #require(StudyContract.id(proposedIn: proposal))
         try await network.agree()
         for member in network.members {
             try await member.administrator.stamp(
-                "studies", StudyAct.decide(id, approves: true).bytes)
+                "studies", StudyContractCommand.decide(id, approves: true).bytes)
         }
         try await network.agree()
     }

@@ -95,7 +95,7 @@ import Testing
         let officer = try await network[0].enrol(.privacyOfficer)
         var policy = WireAccessPolicy()
         policy.writeTier = UInt32(Tier.ownKey.rawValue)
-        _ = try await officer.stamp("basis", ConsentAct.policy(policy).bytes)
+        _ = try await officer.stamp("basis", ConsentContractCommand.policy(policy).bytes)
         let path = "/fhir/ImagingStudy/\(study.at("id") ?? "")"
         let text = String(decoding: study.rawBytes, as: UTF8.self)
         let bens = text.replacing("Patient/ada", with: "Patient/ben")
@@ -106,7 +106,8 @@ import Testing
             WriteRequest(caller: doctor.caller))
         #expect(try await doctor.get("/dicomweb/studies/2.25.2/metadata").status == 404)
         try await network.restart(network[0])
-        _ = try await officer.stamp("basis", ConsentAct.policy(WireAccessPolicy()).bytes)
+        _ = try await officer.stamp(
+            "basis", ConsentContractCommand.policy(WireAccessPolicy()).bytes)
         try await doctor.wait(path, for: "B-2")
     }
 

@@ -107,7 +107,8 @@ struct ArrivalTests {
         #expect(try subscriptions.mayHear(event, WireSubscription(), listener))
         let found = try #require(try hospital.records.index.found(record: report))
         _ = try await hospital.stamp(
-            "sharing", SharingAct.end(try #require(found.data.share), reason: "withdrawn").bytes,
+            "sharing",
+            SharingContractCommand.end(try #require(found.data.share), reason: "withdrawn").bytes,
             nowMs: nodes.clocks.first())
         try await TwoNodes.eventually("nothing is told of what is gone") {
             try !subscriptions.mayHear(event, WireSubscription(), listener)

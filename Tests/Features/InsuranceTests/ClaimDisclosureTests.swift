@@ -151,7 +151,8 @@ struct ClaimDisclosureTests {
         try await expectWithdrawn(billed, "biopsy", stage)
 
         let record = try stage.record("Condition", "erased")
-        let act = ErasureAct.request(records: [record], ground: "unlawful", reason: "checked")
+        let act = ErasureContractCommand.request(
+            records: [record], ground: "unlawful", reason: "checked")
         let erasure = try await hospital.enrol(.privacyOfficer).stamp("erasure", act.bytes)
         _ = try await hospital.node.certificates.certificate(erasure)
         let receipt = try hospital.node.services[Eraser.self].receipts.read(

@@ -296,7 +296,7 @@ private struct Confidential: Importer {
         #expect(try await Self.stored([row], at: member) == [row])
         let scope = try await member.node.records.erasureScope(
             .record(try item.json.at("record") ?? ""))
-        let act = ErasureAct.request(
+        let act = ErasureContractCommand.request(
             records: scope.map(\.record), ground: "unlawful", reason: "checked")
         let erasure = try await member.enrol(.privacyOfficer).stamp("erasure", act.bytes)
         _ = try await TestNetwork.value("the item is erased") {
@@ -338,14 +338,14 @@ private struct Confidential: Importer {
         let officer = try await member.enrol(.privacyOfficer)
         var policy = WireAccessPolicy()
         policy.needsRelationship = true
-        _ = try await officer.stamp("basis", ConsentAct.policy(policy).bytes)
+        _ = try await officer.stamp("basis", ConsentContractCommand.policy(policy).bytes)
         let hidden = try await nurse.queue("C-3,,,2024-03-18,x").id
         #expect(try await !nurse.waiting().contains(hidden))
         let resent = try await nurse.weigh("C-3,,,2024-03-18,x", query: "&option=decimal%3Dcomma")
         #expect(resent[0].at("queue_id") == hidden)
 
         (policy.needsRelationship, policy.restricted) = (false, Sensitivity.restricted.bit)
-        _ = try await officer.stamp("basis", ConsentAct.policy(policy).bytes)
+        _ = try await officer.stamp("basis", ConsentContractCommand.policy(policy).bytes)
         let visible = try await nurse.queue("C-3,,,2024-03-19,x").id
         #expect(try await nurse.waiting().contains(visible))
         #expect(try await nurse.get("/api/v1/intake/\(visible)").json.at("patient") == "c")

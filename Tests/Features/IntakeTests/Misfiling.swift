@@ -90,7 +90,7 @@ struct Misfiling {
         let officer = try await member.enrol(.privacyOfficer)
         let scope = try await officer.get("/api/v1/erasures/scope?\(query)").json
             .items("records").filter { isMeant($0.at("reference")) }
-        let act = ErasureAct.request(
+        let act = ErasureContractCommand.request(
             records: scope.compactMap { Identifier(hex: $0.at("record") ?? "") },
             ground: "unlawful", reason: "checked")
         let erasure = try await officer.stamp("erasure", act.bytes)

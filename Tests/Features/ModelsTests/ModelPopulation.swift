@@ -103,12 +103,13 @@ struct ModelPopulation {
         terms.types = ["Condition", "MedicationRequest", "MedicationStatement", "Observation"]
         (terms.untilMs, terms.budget) = (network.nowMs + 86_400_000, 1_000 * budget)
         terms.members = network.members.map(\.id).sorted().map { $0.bytes.field }
-        let proposal = try await researcher.stamp("studies", StudyAct.propose(terms).bytes)
+        let proposal = try await researcher.stamp(
+            "studies", StudyContractCommand.propose(terms).bytes)
         let id = try #require(StudyContract.id(proposedIn: proposal))
         try await network.agree()
         for member in network.members {
             try await member.administrator.stamp(
-                "studies", StudyAct.decide(id, approves: true).bytes)
+                "studies", StudyContractCommand.decide(id, approves: true).bytes)
         }
         try await network.agree()
     }

@@ -219,14 +219,16 @@ private struct PeerStage {
             try network[0].node.records.index.current(type: "Condition", fhirID: "patient-cy-1"))
         let hold = try await officer.stamp(
             "erasure",
-            ErasureAct.hold(records: [condition.record], patients: true, reason: "court").bytes)
+            ErasureContractCommand.hold(
+                records: [condition.record], patients: true, reason: "court"
+            ).bytes)
         try await cy.person.save(cy.page, ["leave": "1"])
         #expect(try await ann.peers() == [bob.pseudonym])
         let held = try records(of: cy).filter {
             try network[0].node.records.state.erasure(of: $0.row.record) == nil
         }
         #expect(held.count == 2)
-        try await officer.stamp("erasure", ErasureAct.lift(hold, reason: "over").bytes)
+        try await officer.stamp("erasure", ErasureContractCommand.lift(hold, reason: "over").bytes)
         try await network.eventually("what Cy sent is destroyed") { try records(of: cy).isEmpty }
         try await cy.join("illness 44054006")
         #expect(cy.pseudonym != former.pseudonym)

@@ -74,7 +74,7 @@ private struct RequestStage {
     {
         let prepared = try await person.member.node.access.consents.prepare(
             draft, of: patient, by: person.id)
-        try await person.stamp("basis", ConsentAct.open(prepared.command).bytes)
+        try await person.stamp("basis", ConsentContractCommand.open(prepared.command).bytes)
     }
 
     /// A request for the clinic's Patient of this id.

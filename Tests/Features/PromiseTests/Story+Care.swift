@@ -220,7 +220,7 @@ extension Story {
 
     /// The file itself is fetched by POST, once. The request waits in the approver's inbox.
     func askForRelease() async throws {
-        let policy = ReleaseAct.policy(.role(.privacyOfficer), openMs: 0)
+        let policy = ReleaseContractCommand.policy(.role(.privacyOfficer), openMs: 0)
         try await hospital.administrator.stamp("release", policy.bytes)
         let card = String(decoding: try SealingCard(doctor.wallet).bytes, as: UTF8.self)
         let body = JSONObject(["record": try await newest("CarePlan"), "card": card])

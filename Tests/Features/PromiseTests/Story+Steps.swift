@@ -111,7 +111,7 @@ extension Story {
             atPath: folder + "/fragments", toPath: folder + "/fragments-old")
         let officer = self[.privacyOfficer]
         let scope = try await officer.get("/api/v1/erasures/scope?subject=\(ada)").json
-        let act = ErasureAct.request(
+        let act = ErasureContractCommand.request(
             records: scope.items("records").compactMap { Identifier(hex: $0.at("record") ?? "") },
             ground: "unlawful", reason: "checked")
         let id = try await officer.stamp("erasure", act.bytes)

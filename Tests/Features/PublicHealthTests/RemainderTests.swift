@@ -27,7 +27,8 @@ import Testing
                 FiledReport(
                     authority: "\(member.id)", source: "\(source)", version: 1, duty: "",
                     report: report))
-            let act = ErasureAct.request(records: [source], ground: "unlawful", reason: "checked")
+            let act = ErasureContractCommand.request(
+                records: [source], ground: "unlawful", reason: "checked")
             let erasure = try await privacy.stamp("erasure", act.bytes)
             let (outcome, page) = ("/api/v1/erasures/\(erasure)/outcome", "/erasures/\(erasure)")
             for path in [outcome, page] {

@@ -157,7 +157,7 @@ extension ReportingStory {
         for id in ["old", "moved"] {
             let scope = try await hospital.node.records.erasureScope(.record("Condition/\(id)"))
             let report = try required(scope.first(where: \.isPrivate)).record
-            let act = ErasureAct.request(
+            let act = ErasureContractCommand.request(
                 records: scope.map(\.record), ground: "unlawful", reason: "checked")
             let erasure = try await privacy.stamp("erasure", act.bytes)
             let certificate = try await network.value("there is a certificate") {

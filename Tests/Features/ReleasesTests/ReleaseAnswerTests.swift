@@ -24,7 +24,7 @@ struct ReleaseAnswerTests {
     /// A policy that asks so many administrators.
     private static func administrators(_ count: Int) -> [UInt8] {
         let parts = Array(repeating: SignaturePolicy.role(.administrator), count: count)
-        return ReleaseAct.policy(.outOf(count, parts), openMs: 0).bytes
+        return ReleaseContractCommand.policy(.outOf(count, parts), openMs: 0).bytes
     }
 
     /// Each hears once that they are asked, and is asked again where their key was removed.
@@ -67,7 +67,7 @@ struct ReleaseAnswerTests {
         let id = try await ReleaseTests.ask("Basic/\(record)", at: hospital)
         try await ReleaseTests.agree(id, bea)
         let access = hospital.node.access
-        let answer = ReleaseAct.answer(id, agrees: true, reason: "agreed")
+        let answer = ReleaseContractCommand.answer(id, agrees: true, reason: "agreed")
         try await access.releases.requireAsked(
             Intent(
                 network: hospital.node.identity.genesis.digest, channel: CairnNode.channel,
@@ -93,7 +93,7 @@ struct ReleaseAnswerTests {
         let hospital = try SharingParty(test.node, test.caller)
         let bea = try await Speaking(.administrator, at: hospital)
         for count in [2, 3] { _ = try await hospital.stamp("release", Self.administrators(count)) }
-        let policy = ReleaseAct.policy(.role(.administrator), openMs: 0)
+        let policy = ReleaseContractCommand.policy(.role(.administrator), openMs: 0)
         let next = try await hospital.stamp("release", policy.bytes)
         let releases = hospital.node.access.releases
         #expect(try await releases.all(for: bea.person).filter(\.awaitsYou).count == 2)

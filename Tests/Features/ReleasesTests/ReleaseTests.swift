@@ -38,7 +38,7 @@ struct ReleaseTests {
     }
 
     static func agree(_ id: Digest, _ person: Speaking) async throws {
-        let answer = ReleaseAct.answer(id, agrees: true, reason: "agreed")
+        let answer = ReleaseContractCommand.answer(id, agrees: true, reason: "agreed")
         try await person.stamp("release", answer.bytes)
     }
 
@@ -119,7 +119,8 @@ struct ReleaseTests {
             "Observation",
             #","status":"final","code":{"text":"x"},"subject":{"reference":"Patient/41"}"#)
         let policy = SignaturePolicy.and([.role(.patient), .role(.administrator)])
-        _ = try await hospital.stamp("release", ReleaseAct.policy(policy, openMs: 0).bytes)
+        _ = try await hospital.stamp(
+            "release", ReleaseContractCommand.policy(policy, openMs: 0).bytes)
 
         var id = try await Self.ask("Observation/\(record)", at: hospital)
         let asked = try await hospital.node.access.releases.all(for: ada.person)
@@ -135,7 +136,7 @@ struct ReleaseTests {
         // The ledger knows that he is a patient, and not that he is another one: he neither agrees
         // for her nor ends it.
         for agrees in [true, false] {
-            let answer = ReleaseAct.answer(id, agrees: agrees, reason: "other")
+            let answer = ReleaseContractCommand.answer(id, agrees: agrees, reason: "other")
             await #expect(throws: NodeError.self) {
                 try await bob.stamp("release", answer.bytes)
             }
@@ -189,7 +190,8 @@ struct ReleaseTests {
             person: hospital.wallet.person, role: Role.patient.rawValue)
         _ = try await hospital.stamp("people", grant.bytes)
         let policy = SignaturePolicy.and([.role(.patient), .role(.administrator)])
-        _ = try await hospital.stamp("release", ReleaseAct.policy(policy, openMs: 0).bytes)
+        _ = try await hospital.stamp(
+            "release", ReleaseContractCommand.policy(policy, openMs: 0).bytes)
         let dayMs: UInt64 = 86_400_000
         let id = try await Self.ask("Patient/41", at: hospital, lastsMs: 4 * dayMs)
         #expect(try await Self.refusal(id, at: hospital) == .forbidden)
@@ -245,7 +247,7 @@ struct ReleaseTests {
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
         let other = try await Speaking(.administrator, at: hospital)
-        let policy = ReleaseAct.policy(.person(other.person), openMs: 0)
+        let policy = ReleaseContractCommand.policy(.person(other.person), openMs: 0)
         _ = try await hospital.stamp("release", policy.bytes)
         let record = try await hospital.create("Basic", #","code":{"text":"x"}"#)
         let id = try await Self.ask("Basic/\(record)", at: hospital)
@@ -265,7 +267,7 @@ struct ReleaseTests {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
-        let policy = ReleaseAct.policy(.role(.administrator), openMs: 1)
+        let policy = ReleaseContractCommand.policy(.role(.administrator), openMs: 1)
         _ = try await hospital.stamp("release", policy.bytes)
         let record = try await hospital.create("Basic", #","code":{"text":"x"}"#)
         let id = try await Self.ask("Basic/\(record)", at: hospital)
@@ -281,7 +283,7 @@ struct ReleaseTests {
         let folder = try TestFolder()
         let test = try await TestNode(folder.path)
         let hospital = try SharingParty(test.node, test.caller)
-        let policy = ReleaseAct.policy(.role(.administrator), openMs: 0)
+        let policy = ReleaseContractCommand.policy(.role(.administrator), openMs: 0)
         _ = try await hospital.stamp("release", policy.bytes)
         try await hospital.put("Patient", "41")
         var asked = [Digest]()
@@ -309,13 +311,13 @@ struct ReleaseTests {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         let state = hospital.node.engine.state
-        let policy = ReleaseAct.policy(.role(.administrator), openMs: 0)
+        let policy = ReleaseContractCommand.policy(.role(.administrator), openMs: 0)
         _ = try await hospital.stamp("release", policy.bytes)
         let record = try await hospital.create("Basic", #","code":{"text":"x"}"#)
         func agreed() async throws -> Digest {
             let id = try await Self.ask("Basic/\(record)", at: hospital, by: clinic)
             try await TwoNodes.eventually("the hospital is asked") { try state.release(id) != nil }
-            let answer = ReleaseAct.answer(id, agrees: true, reason: "agreed")
+            let answer = ReleaseContractCommand.answer(id, agrees: true, reason: "agreed")
             _ = try await hospital.stamp("release", answer.bytes)
             return id
         }
@@ -339,7 +341,7 @@ struct ReleaseTests {
         command.ask.purpose = "treat"
         command.ask.untilMs = TestNode.clock() + 3_600_000
         let id = try await hospital.stamp("release", Wire.encode(command))
-        let withdrawal = ReleaseAct.answer(id, agrees: false, reason: "withdrawn")
+        let withdrawal = ReleaseContractCommand.answer(id, agrees: false, reason: "withdrawn")
         _ = try await hospital.stamp("release", withdrawal.bytes)
         let access = hospital.node.access
         // Everybody still reads what they are asked.
@@ -365,7 +367,7 @@ struct ReleaseTests {
         let asker = hospital.wallet.person
         let grant = PeopleCommand.grantRole(person: asker, role: Role.patient.rawValue)
         _ = try await hospital.stamp("people", grant.bytes)
-        let policy = ReleaseAct.policy(.role(.patient), openMs: 0)
+        let policy = ReleaseContractCommand.policy(.role(.patient), openMs: 0)
         _ = try await hospital.stamp("release", policy.bytes)
         for record in ["unknown", "tested"] {
             let id = try await ask("Observation/\(record)", at: hospital)

@@ -57,7 +57,7 @@ extension SharedFilesTests {
         // One at a time, or a partner could take all memory.
         #expect(receiver.arriving[all] == nil)
 
-        let act = ErasureAct.request(
+        let act = ErasureContractCommand.request(
             records: [document, file], ground: "unlawful", reason: "checked")
         let id = try await hospital.stamp("erasure", act.bytes)
         let state = hospital.node.engine.state

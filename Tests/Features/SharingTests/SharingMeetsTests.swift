@@ -162,7 +162,8 @@ struct SharingMeetsTests {
         grant.grantRole.role = Role.privacyOfficer.rawValue
         _ = try await clinic.stamp("people", Wire.encode(grant))
         let own = try await clinic.create("Patient")
-        let act = ErasureAct.request(records: [own], ground: "unlawful", reason: "checked")
+        let act = ErasureContractCommand.request(
+            records: [own], ground: "unlawful", reason: "checked")
         let erasure = try await clinic.stamp("erasure", act.bytes)
         let state = clinic.node.engine.state
         try await TwoNodes.eventually("both are reported") {

@@ -283,9 +283,10 @@ struct SharingTests {
         grant.grantRole.role = Role.privacyOfficer.rawValue
         _ = try await hospital.stamp("people", Wire.encode(grant))
         let finding = try await hospital.create("Observation", Self.about(patient))
-        let act = ErasureAct.request(records: [finding], ground: "unlawful", reason: nil)
+        let act = ErasureContractCommand.request(
+            records: [finding], ground: "unlawful", reason: nil)
         let id = try await hospital.stamp("erasure", act.bytes)
-        let decision = ErasureAct.decide(id, approved: true, reason: "checked")
+        let decision = ErasureContractCommand.decide(id, approved: true, reason: "checked")
         _ = try await hospital.stamp("erasure", decision.bytes)
         let trust = ProofTrust.genesis(hospital.node.identity.genesis.bytes)
         let certificate = try await hospital.node.certificates.certificate(id)
@@ -308,14 +309,15 @@ struct SharingTests {
         _ = try await hospital.share("\(patient)", with: clinic.member)
         _ = try await clinic.wait(for: "Observation", finding)
         // Asking alone destroys nothing anywhere.
-        let act = ErasureAct.request(records: [finding], ground: "unlawful", reason: nil)
+        let act = ErasureContractCommand.request(
+            records: [finding], ground: "unlawful", reason: nil)
         let id = try await hospital.stamp("erasure", act.bytes)
         let height = hospital.node.engine.head.tip.height
         try await TwoNodes.eventually("the clinic has seen it") {
             clinic.node.eraser.isDone(through: height)
         }
         #expect(try await clinic.served("Observation", "\(finding)") != nil)
-        let decision = ErasureAct.decide(id, approved: true, reason: "checked")
+        let decision = ErasureContractCommand.decide(id, approved: true, reason: "checked")
         _ = try await hospital.stamp("erasure", decision.bytes)
         let certificate = try await hospital.node.certificates.certificate(id)
         let proven = try await ErasureVerifier(

@@ -53,7 +53,8 @@ struct StudyContractTests {
             return terms
         }
 
-        mutating func refusal(_ act: StudyAct, by party: Party) throws -> RefusalReason? {
+        mutating func refusal(_ act: StudyContractCommand, by party: Party) throws -> RefusalReason?
+        {
             nowMs += 1
             let authority = Authority(
                 author: party.person, member: party.member,
@@ -103,7 +104,7 @@ struct StudyContractTests {
                     role: roles[.random(in: roles.indices, using: &random)])
                 let isOfficer = [.administrator, .privacyOfficer].contains(party.role)
                 let isOpen = !model.isClosed && ledger.nowMs + 1 < terms.untilMs
-                var (act, isAllowed, next) = (StudyAct.close(study), false, model)
+                var (act, isAllowed, next) = (StudyContractCommand.close(study), false, model)
                 if roll < 2 {
                     isAllowed =
                         !model.isClosed && (party == researcher || isOfficer && party.place == 1)
@@ -180,7 +181,7 @@ struct StudyContractTests {
     @Test func aStudyThatNobodyProposedIsUnknown() throws {
         var ledger = Ledger()
         let study = id(9, 9)
-        let acts: [(StudyAct, Party)] = [
+        let acts: [(StudyContractCommand, Party)] = [
             (.decide(study, approves: true), Party(place: 2, role: .privacyOfficer)),
             (.spend(study, query: .zero, epsilon: 1), Party(place: 1, role: nil)),
             (.close(study), researcher),
@@ -248,7 +249,7 @@ struct StudyContractTests {
         let (study, node) = (ledger.studies[0], Party(place: 1, role: nil))
         _ = try ledger.refusal(
             .decide(study, approves: true), by: Party(place: 2, role: .administrator))
-        let spend = StudyAct.spend(study, query: .zero, epsilon: 1)
+        let spend = StudyContractCommand.spend(study, query: .zero, epsilon: 1)
         #expect(try ledger.refusal(spend, by: node) == nil)
         ledger.grant([], to: researcher)
         #expect(try ledger.refusal(spend, by: node) == .policyNotMet)

@@ -152,7 +152,7 @@ struct StudyFlowTests {
             (draft.forbids, draft.provision.purposes) = (true, ["hresch"])
             let objection = try await stage.ann.stamp(
                 "basis",
-                ConsentAct.open(
+                ConsentContractCommand.open(
                     try await hospital.node.access.consents
                         .prepare(draft, of: "ann", by: stage.ann.id).command
                 ).bytes)
@@ -160,7 +160,8 @@ struct StudyFlowTests {
             #expect(try stage.patients(study) == ["di"])
             try await stage.network.restart(hospital)
             #expect(try stage.participants(study).version == version)
-            try await stage.ann.stamp("basis", ConsentAct.end(objection, reason: "withdrawn").bytes)
+            try await stage.ann.stamp(
+                "basis", ConsentContractCommand.end(objection, reason: "withdrawn").bytes)
             #expect(try stage.patients(study) == ["ann", "di"])
 
             let bob = try hospital.node.subject(ofPatient: "bob")

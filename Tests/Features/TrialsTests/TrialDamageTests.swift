@@ -15,7 +15,8 @@ import Testing
             (terms.untilMs, terms.budget) = (network.nowMs + 86_400_000, 1_000)
             terms.members = [network[0].id.bytes.field]
             terms.protocolDigest = Digest.sha256(file).bytes.field
-            let proposal = try await researcher.stamp("studies", StudyAct.propose(terms).bytes)
+            let proposal = try await researcher.stamp(
+                "studies", StudyContractCommand.propose(terms).bytes)
             let study = try required(StudyContract.id(proposedIn: proposal))
             let published = try await researcher.post(
                 "/api/v1/trials",

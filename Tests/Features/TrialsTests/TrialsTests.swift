@@ -70,7 +70,8 @@ private struct TrialStage {
         terms.protocolDigest = Digest.sha256(Self.file).bytes.field
         study = try required(
             StudyContract.id(
-                proposedIn: try await researcher.stamp("studies", StudyAct.propose(terms).bytes)))
+                proposedIn: try await researcher.stamp(
+                    "studies", StudyContractCommand.propose(terms).bytes)))
         var (research, record) = (ConsentDraft(), ConsentDraft())
         research.provision.purposes = ["hresch"]
         (record.provision.person, record.records) = (
@@ -85,7 +86,7 @@ private struct TrialStage {
         var draft = draft
         draft.forbids = true
         let prepared = try await hospital.node.access.consents.prepare(draft, of: id, by: person.id)
-        try await person.stamp("basis", ConsentAct.open(prepared.command).bytes)
+        try await person.stamp("basis", ConsentContractCommand.open(prepared.command).bytes)
     }
 
     private func candidates(_ person: TestPerson) async throws -> [String] {
@@ -126,7 +127,7 @@ private struct TrialStage {
         #expect(try await doctor.get(api + "/candidates").shows("not open at your member"))
         for member in network.members {
             try await member.administrator.stamp(
-                "studies", StudyAct.decide(study, approves: true).bytes)
+                "studies", StudyContractCommand.decide(study, approves: true).bytes)
         }
         try await network.agree()
     }

@@ -139,7 +139,7 @@ struct SnapshotTests {
         let officer = PeopleCommand.grantRole(
             person: try node.wallet().person, role: Role.privacyOfficer.rawValue)
         _ = try await EscrowStage.give("people", officer.bytes, version: 1, at: node.node)
-        let hold = ErasureAct.hold(
+        let hold = ErasureContractCommand.hold(
             records: [try #require(held.row).record], patients: false, reason: "lawsuit")
         _ = try await EscrowStage.give("erasure", hold.bytes, version: 1, at: node.node)
         var version = WireContractVersion()

@@ -101,7 +101,7 @@ struct PersonPolicyCommand: AsyncParsableCommand {
                     wallet, channel: channel)
             }
             if asked.leastPrivilege == nil || policy != before {
-                id = try await ConsentAct.policy(policy).submit(
+                id = try await ConsentContractCommand.policy(policy).submit(
                     client, wallet, witness: nil, channel)
             }
             output.tell("done, transaction \(id)", [("transaction", "\(id)")])

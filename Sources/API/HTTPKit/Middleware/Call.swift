@@ -20,7 +20,7 @@ package struct Call: Sendable {
     /// The browser session by which the caller came, where it was one.
     package let session: Session?
     package internal(set) var body: IncomingBody
-    package let sight: RequestAccessContext
+    package let accessContext: RequestAccessContext
     /// The node's public address.
     package let address: PublicURL
     /// Set by content negotiation, and read when the response is encoded.
@@ -29,7 +29,7 @@ package struct Call: Sendable {
     package init(
         endpoint: Endpoint, arguments: [String], head: HTTPRequest, path: String,
         query: String? = nil, caller: Caller?, session: Session?, body: IncomingBody,
-        sight: RequestAccessContext, address: PublicURL
+        accessContext: RequestAccessContext, address: PublicURL
     ) {
         self.endpoint = endpoint
         self.arguments = arguments
@@ -39,7 +39,7 @@ package struct Call: Sendable {
         self.caller = caller
         self.session = session
         self.body = body
-        self.sight = sight
+        self.accessContext = accessContext
         self.address = address
     }
 

@@ -46,13 +46,13 @@ package final class RequestAccessContext: Sendable {
 extension Handlers {
     /// The caller's view of the records, from which responses are built.
     package func reader(_ call: Call) throws -> RecordReader {
-        try call.sight.reader { trail in
+        try call.accessContext.reader { trail in
             let caller = try call.requireCaller()
             let request = AccessRequest(
                 caller, purpose: try caller.purpose(call.head),
-                workstation: try call.workstation() ?? call.sight.address)
+                workstation: try call.workstation() ?? call.accessContext.address)
             var reader = try node.access.reader(request, trail, records)
-            if let lease = call.sight.lease {
+            if let lease = call.accessContext.lease {
                 reader.room = ResponseMemoryBudget { try await lease.reserve($0) }
             }
             return reader

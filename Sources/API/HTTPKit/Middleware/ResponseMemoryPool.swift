@@ -144,7 +144,7 @@ extension Handlers {
             response.body = transfer(response.body, call)
             return response
         }
-        guard let lease = call.sight.lease, size > ResponseMemoryBudget.smallBytes else {
+        guard let lease = call.accessContext.lease, size > ResponseMemoryBudget.smallBytes else {
             return response
         }
         let body = transfer(response.body, call)

@@ -55,7 +55,8 @@ extension LedgerHandler {
             },
             keys: person.keys.map {
                 .init(
-                    id: $0.id, scheme: Wording.scheme($0.scheme), did: $0.did, revoked: $0.revoked,
+                    id: $0.id, scheme: APIEnumNames.scheme($0.scheme), did: $0.did,
+                    revoked: $0.revoked,
                     goodFromMs: $0.fromMs > 0 ? Int(clamping: $0.fromMs) : nil)
             },
             recovery: entry.recovery(atMs: nowMs).map { PersonReport.Recovery($0) },

@@ -56,7 +56,7 @@ package struct TransactionReport: Codable, APIDescribed {
         (index, leaf, node) = (found.index, found.leaf, found.node)
         stamps = transaction.stamps.map {
             Signature(
-                scheme: Wording.scheme($0.scheme), purpose: Wording.purpose($0.purpose),
+                scheme: APIEnumNames.scheme($0.scheme), purpose: APIEnumNames.purpose($0.purpose),
                 key: $0.key, receiver: $0.receiver)
         }
         let chain = intent.contractVersion > 1 ? try? HandOverChain(transaction.stamps) : nil

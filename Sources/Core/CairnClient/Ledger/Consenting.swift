@@ -2,7 +2,7 @@ import FHIR
 package import LedgerCore
 
 /// Commands of the `basis` contract: patients' consent rules and members' staff access policies.
-package enum ConsentAct: Sendable {
+package enum ConsentContractCommand: Sendable {
     /// Opens a basis that a node has prepared and whose terms it stores.
     case open(WireOpenBasis)
     case end(Digest, reason: String)

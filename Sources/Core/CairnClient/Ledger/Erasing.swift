@@ -2,7 +2,7 @@ import FHIR
 package import LedgerCore
 
 /// Commands of the `erasure` contract.
-package enum ErasureAct: Sendable {
+package enum ErasureContractCommand: Sendable {
     /// Requests erasure; a privacy officer who gives a reason approves it at the same time.
     case request(records: [Identifier], ground: String, reason: String?)
     case decide(Digest, approved: Bool, reason: String)

@@ -5,7 +5,7 @@ package import LedgerCore
 import NIOCore
 
 /// Commands of the `release` contract, for files whose release needs several approvals.
-package enum ReleaseAct: Sendable {
+package enum ReleaseContractCommand: Sendable {
     /// Requests a prepared release, to be answered by `untilMs` (ms since 1970).
     case ask(PreparedRelease, purpose: String, untilMs: UInt64)
     /// Approves or refuses; `reason` is a code that is recorded on the ledger.

@@ -2,7 +2,7 @@ import FHIR
 package import LedgerCore
 
 /// Commands of the `sharing` contract.
-package enum SharingAct: Sendable {
+package enum SharingContractCommand: Sendable {
     /// Lets another member read what was prepared, until a time or until it is ended.
     case share(PreparedShare, with: Identifier, purpose: String, untilMs: UInt64?)
     case end(Digest, reason: String)

@@ -120,10 +120,10 @@ struct ConsentEndCommand: AsyncParsableCommand {
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
 
-    func validate() throws { _ = try ConsentAct.ending(id, reason) }
+    func validate() throws { _ = try ConsentContractCommand.ending(id, reason) }
 
     func run() async throws {
-        let ((id, act), witness) = (try ConsentAct.ending(id, reason), witness)
+        let ((id, act), witness) = (try ConsentContractCommand.ending(id, reason), witness)
         let (channel, output) = (channel.channel, output)
         try await server.withClient { client, wallet in
             _ = try await act.submit(client, wallet, witness: witness, channel)
@@ -138,9 +138,11 @@ struct WitnessOptions: ParsableArguments {
     var witness: String?
 }
 
-extension ConsentAct {
+extension ConsentContractCommand {
     /// Ends what an id names that somebody typed in.
-    static func ending(_ text: String, _ reason: String) throws -> (id: Digest, act: ConsentAct) {
+    static func ending(_ text: String, _ reason: String) throws -> (
+        id: Digest, act: ConsentContractCommand
+    ) {
         guard let id = Digest(hex: text) else {
             throw ValidationError("the id must be 64 lower-case hexadecimal digits")
         }

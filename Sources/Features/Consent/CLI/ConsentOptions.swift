@@ -194,7 +194,7 @@ struct ConsentOptions: ParsableArguments {
             }
             let verb = kind == .objection ? "forbidding" : "permitting"
             Output.error(TerminalText.escaped("\(verb) access to \(patient)") + "\n")
-            let id = try await ConsentAct.open(command).submit(
+            let id = try await ConsentContractCommand.open(command).submit(
                 client, wallet, witness: witness, channel)
             let what = kind == .duty ? "duty" : "consent"
             output.tell("\(what) \(id)", [(what, "\(id)")])

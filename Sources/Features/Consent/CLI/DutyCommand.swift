@@ -86,10 +86,10 @@ struct DutyEndCommand: AsyncParsableCommand {
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
 
-    func validate() throws { _ = try ConsentAct.ending(id, reason) }
+    func validate() throws { _ = try ConsentContractCommand.ending(id, reason) }
 
     func run() async throws {
-        let ((id, act), channel) = (try ConsentAct.ending(id, reason), channel.channel)
+        let ((id, act), channel) = (try ConsentContractCommand.ending(id, reason), channel.channel)
         let output = output
         try await server.withClient { client, wallet in
             _ = try await act.submit(client, wallet, witness: nil, channel)

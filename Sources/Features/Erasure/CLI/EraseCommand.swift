@@ -70,8 +70,8 @@ struct EraseCommand: AsyncParsableCommand {
                 what: reason == nil ? "requesting erasure of" : "erasing")
             if reason != nil { try Self.confirm() }
             var erased: [(id: Digest, out: String)] = []
-            for start in stride(from: 0, to: records.count, by: ErasureAct.recordsMax) {
-                let part = Array(records.dropFirst(start).prefix(ErasureAct.recordsMax))
+            for start in stride(from: 0, to: records.count, by: ErasureContractCommand.recordsMax) {
+                let part = Array(records.dropFirst(start).prefix(ErasureContractCommand.recordsMax))
                 let id = try await erasing.submit(
                     .request(records: part, ground: ground, reason: reason), client, wallet)
                 guard let out else {
@@ -79,7 +79,8 @@ struct EraseCommand: AsyncParsableCommand {
                     continue
                 }
                 Output.error("erasure \(id)\n")
-                let name = start == 0 ? out : "\(out).\(start / ErasureAct.recordsMax + 1)"
+                let name =
+                    start == 0 ? out : "\(out).\(start / ErasureContractCommand.recordsMax + 1)"
                 erased.append((id, name))
             }
             // Only now: one that is late must not keep the other records from going.

@@ -12,13 +12,13 @@ struct Erasing: ParsableArguments {
 
     /// Stamps a command of the contract erasure and hands it in; gives the transaction's id.
     func submit(
-        _ act: ErasureAct, _ client: CairnHTTPClient, _ wallet: Wallet
+        _ act: ErasureContractCommand, _ client: CairnHTTPClient, _ wallet: Wallet
     ) async throws -> Digest {
         try await client.submit(act.bytes, to: "erasure", wallet, channel: channel.channel)
     }
 
     /// The same, as all that a command does.
-    func submit(_ act: ErasureAct, done: String) async throws {
+    func submit(_ act: ErasureContractCommand, done: String) async throws {
         try await server.withClient { client, wallet in
             let id = try await submit(act, client, wallet)
             output.tell("\(done), transaction \(id)", [("transaction", "\(id)")])

@@ -28,7 +28,8 @@ struct ErasureHoldCommand: AsyncParsableCommand {
         try await erasing.server.withClient { client, wallet in
             // The last one is the patient, and with that one all others are held.
             let records = Array(
-                try await choice.records(client, what: "holding").suffix(ErasureAct.recordsMax))
+                try await choice.records(client, what: "holding").suffix(
+                    ErasureContractCommand.recordsMax))
             let id = try await erasing.submit(
                 .hold(records: records, patients: choice.subject != nil, reason: reason), client,
                 wallet)

@@ -166,7 +166,8 @@ struct PortalConnectCommand: AsyncParsableCommand {
             else { throw ClientError.unexpected(what: "the consent is not for the patient alone") }
             var act = CollectedAct(
                 StampedIntent.intent(
-                    contract: Contracts.Name.basis.rawValue, command: ConsentAct.open(basis).bytes,
+                    contract: Contracts.Name.basis.rawValue,
+                    command: ConsentContractCommand.open(basis).bytes,
                     channel: channel.channel, wallet: derived,
                     nowMs: await client.stampClock(channel.channel)(), nonce: Fresh.identifier()))
             try act.stamp(with: derived)

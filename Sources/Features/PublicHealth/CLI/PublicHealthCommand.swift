@@ -79,7 +79,7 @@ struct PublicHealthCommand: ParsableCommand {
                 let id = try await ReportingDuty.opening(to: member.id, statute: statute, list)
                     .submit(client, wallet, witness: nil, channel.channel)
                 for duty in earlier {
-                    _ = try await ConsentAct.end(duty, reason: "replaced")
+                    _ = try await ConsentContractCommand.end(duty, reason: "replaced")
                         .submit(client, wallet, witness: nil, channel.channel)
                 }
                 output.tell(
@@ -110,7 +110,7 @@ struct PublicHealthCommand: ParsableCommand {
                         hint: "see cairn public-health status")
                 }
                 for duty in duties {
-                    _ = try await ConsentAct.end(duty, reason: "stopped")
+                    _ = try await ConsentContractCommand.end(duty, reason: "stopped")
                         .submit(client, wallet, witness: nil, channel.channel)
                 }
                 output.tell("stopped reporting to \(member.name)", [("authority", "\(member.id)")])

@@ -49,7 +49,7 @@ struct ReportingDuty: Sendable {
 
     /// The command that opens one.
     static func opening(to authority: Identifier, statute: String, _ conditions: CodeList) throws
-        -> ConsentAct
+        -> ConsentContractCommand
     {
         var open = WireOpenBasis()
         (open.kind, open.capacity) = (AccessRule.Kind.duty.rawValue, Capacity.officer.rawValue)
@@ -146,7 +146,7 @@ final class ReportingDuties: Sendable {
 
     /// Keeps a list, and gives the commands that start reporting in place of earlier settings.
     func prepare(to authority: Identifier, statute: String, _ conditions: CodeList) throws
-        -> [ConsentAct]
+        -> [ConsentContractCommand]
     {
         guard Name.isValid(statute) else {
             throw NodeError(

@@ -48,7 +48,7 @@ struct ApproveCommand: AsyncParsableCommand {
             let verb = refusal == nil ? "approving" : "refusing"
             Output.error(
                 TerminalText.escaped("\(verb): \(known.text)") + "\n")
-            _ = try await ReleaseAct.answer(
+            _ = try await ReleaseContractCommand.answer(
                 id, agrees: refusal == nil, reason: refusal ?? "agreed"
             ).submit(client, wallet, channel.channel)
             let standing = try await ApproveCommand.find(id, client).standing.rawValue

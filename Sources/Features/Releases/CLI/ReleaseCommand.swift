@@ -71,8 +71,10 @@ struct ReleaseAskCommand: AsyncParsableCommand {
             let prepared = try await holder.with(client, wallet) {
                 try await $0.prepareRelease(record, for: card)
             }
-            let id = try await ReleaseAct.ask(prepared, purpose: purpose, untilMs: untilMs)
-                .submit(client, wallet, channel.channel)
+            let id = try await ReleaseContractCommand.ask(
+                prepared, purpose: purpose, untilMs: untilMs
+            )
+            .submit(client, wallet, channel.channel)
             output.tell("release \(id)", [("release", "\(id)")])
         }
     }
@@ -178,7 +180,7 @@ struct ReleasePolicyCommand: AsyncParsableCommand {
                 let policy = try PolicyOption.read(
                     text, status, sinceMs: now, nowMs: now, as: "the policy")
             else { return }
-            let id = try await ReleaseAct.policy(policy, openMs: openMs)
+            let id = try await ReleaseContractCommand.policy(policy, openMs: openMs)
                 .submit(client, wallet, channel.channel)
             let isWaiting = try await ReleaseID.find(id, client)?.standing == .pending
             output.tell(
@@ -225,7 +227,7 @@ enum ReleaseID {
     }
 }
 
-extension ReleaseAct {
+extension ReleaseContractCommand {
     /// Stamps it and hands it in; gives the transaction's id.
     func submit(
         _ client: CairnHTTPClient, _ wallet: Wallet, _ channel: String

@@ -87,7 +87,7 @@ struct ShareOpenCommand: AsyncParsableCommand {
                 TerminalText.escaped(
                     "sharing \(Counted.text(prepared.count, "record")) of \(prepared.subject) "
                         + "with \(grantee.name)") + "\n")
-            let id = try await SharingAct.share(
+            let id = try await SharingContractCommand.share(
                 prepared, with: grantee.id, purpose: purpose, untilMs: untilMs
             ).submit(client, wallet, channel)
             output.tell("share \(id)", [("share", "\(id)")])
@@ -144,13 +144,14 @@ struct ShareEndCommand: AsyncParsableCommand {
         let (reason, channel, output) = (reason, channel.channel, output)
         guard let share = Digest(hex: id) else { return }
         try await server.withClient { client, wallet in
-            _ = try await SharingAct.end(share, reason: reason).submit(client, wallet, channel)
+            _ = try await SharingContractCommand.end(share, reason: reason).submit(
+                client, wallet, channel)
             output.tell("ended \(share)", [("share", "\(share)")])
         }
     }
 }
 
-extension SharingAct {
+extension SharingContractCommand {
     /// Stamps it and hands it in; gives the transaction's id.
     fileprivate func submit(
         _ client: CairnHTTPClient, _ wallet: Wallet, _ channel: String

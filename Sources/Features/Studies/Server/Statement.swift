@@ -16,7 +16,7 @@ struct Statement {
 }
 
 extension Statement {
-    init(act: StudyAct, sentence: String, detail: String) {
+    init(act: StudyContractCommand, sentence: String, detail: String) {
         self.init(contract: .studies, command: act.bytes, sentence: sentence, detail: detail)
     }
 }

@@ -127,7 +127,7 @@ package struct StudyProposal: Sendable {
 }
 
 extension StudyService {
-    /// The terms that a researcher signs with `StudyAct.propose`.
+    /// The terms that a researcher signs with `StudyContractCommand.propose`.
     package func terms(of proposal: StudyProposal) throws -> WireStudyTerms {
         do { return try terms(ofForm: proposal) } catch let problem as StudyProposal.Problem {
             throw NodeError(.unprocessable, problem.message)

@@ -53,7 +53,7 @@ extension StudyService {
     ///
     /// - Parameter study: `nil` for all research.
     package func command(_ answer: ResearchAnswer, subjects: [Identifier], study: Study?) throws
-        -> StudyAct
+        -> StudyContractCommand
     {
         let tokens = try tokens(answer, subjects, study)
         return answer.isAboutTrial ? .enrol(tokens, answer.wire) : .choose(tokens, answer.wire)

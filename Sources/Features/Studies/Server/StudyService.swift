@@ -251,7 +251,7 @@ package final class StudyService: Sendable {
     }
 
     /// Submits a command under the node's signature, and returns the reason of a refusal.
-    func submit(_ act: StudyAct) async throws -> RefusalReason? {
+    func submit(_ act: StudyContractCommand) async throws -> RefusalReason? {
         try await engine.act(.studies, act.bytes, nowMs: access.clock()).refusal
     }
 }

@@ -12,7 +12,7 @@ package struct NodeIdentity: Sendable {
     package let membership: Membership?
     /// The node with which the member began: this one, unless it was added later.
     package private(set) var firstNode: Identifier
-    private let held: HeldKeys
+    private let held: CurrentKeys
     /// The certificate of the authority with which the member began.
     private let firstAuthority: [UInt8]
 
@@ -25,7 +25,7 @@ package struct NodeIdentity: Sendable {
         firstNode = node
         self.member = member
         self.membership = membership
-        held = HeldKeys(NodeKeysFile.Opened(keys: keys, root: root))
+        held = CurrentKeys(NodeKeysFile.Opened(keys: keys, root: root))
         firstAuthority = authority
     }
 
@@ -124,7 +124,7 @@ package struct NodeIdentity: Sendable {
 }
 
 /// The keys that all parts of a node share.
-private final class HeldKeys: Sendable {
+private final class CurrentKeys: Sendable {
     let opened: Mutex<NodeKeysFile.Opened>
 
     init(_ opened: NodeKeysFile.Opened) { self.opened = Mutex(opened) }

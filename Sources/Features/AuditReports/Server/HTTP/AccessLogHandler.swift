@@ -115,7 +115,7 @@ struct AccessLogHandler: RouteHandler {
         try requireNoQuery()
         let trace = try await trace(of: try call.resourceID(0), .export)
         let count = try node.access.log.receipts(of: trace.subject, newest: 0).total
-        try await call.sight.lease?.reserve(Int(count) * GatewayLimits.listedReadBytes)
+        try await call.accessContext.lease?.reserve(Int(count) * GatewayLimits.listedReadBytes)
         return Response.bytes(
             try await node.accessList(
                 of: trace.subject, isTheirs: trace.isOwn, hiding: trace.unseen,

@@ -67,7 +67,7 @@ struct EmergencyHandler: RouteHandler {
         // Nothing about the place stands before an emergency.
         let request = AccessRequest(
             caller, purpose: .etreat,
-            workstation: (try? call.workstation()) ?? call.sight.address)
+            workstation: (try? call.workstation()) ?? call.accessContext.address)
         let opened = try await node.access.emergencies.breakGlass(
             question.wanted, reason: question.reason, at: question.custodian, by: request)
         // That somebody is a patient here is something to know, too, and that nobody is.

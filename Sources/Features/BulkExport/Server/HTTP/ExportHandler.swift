@@ -67,7 +67,7 @@ struct ExportHandler: RouteHandler {
         try node.access.exportReader(
             AccessRequest(
                 try caller, purpose: job.requester.purpose,
-                workstation: try call.workstation() ?? call.sight.address))
+                workstation: try call.workstation() ?? call.accessContext.address))
     }
 
     private func manifest(_ job: ExportJob, _ files: [ExportFile]) -> [UInt8] {

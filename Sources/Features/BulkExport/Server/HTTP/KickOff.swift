@@ -27,7 +27,7 @@ extension ExportHandler {
         }
         // An export that finds nothing is audited too.
         reader.trail.add(AccessNote(.listing, of: nil, nil))
-        try await call.sight.settle()
+        try await call.accessContext.settle()
         let url = call.origin + call.path + (call.query.map { "?" + $0 } ?? "")
         let job = try node.exports.start(request, by: reader.request, url: url)
         return Response.empty(.accepted, headers: [.contentLocation: call.statusURL(of: job)])

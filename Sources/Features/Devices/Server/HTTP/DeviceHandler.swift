@@ -56,7 +56,7 @@ struct DeviceHandler: RouteHandler {
         let outcome = try await call.body.collect(limitBytes: DeviceLimits.messageBytesMax) {
             do {
                 return try await node.devices.take(
-                    $0, from: call.argument(0), via: call.sight.address)
+                    $0, from: call.argument(0), via: call.accessContext.address)
             } catch let refusal as PackRefusal { throw refusal.error }
         }
         return try .json(encoding: outcome)

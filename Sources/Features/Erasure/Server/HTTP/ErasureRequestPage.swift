@@ -89,7 +89,8 @@ extension ErasureHandler {
                 .reference(parameter: link, anyOf: named), .subject(anyOf: subjects),
                 .token(parameter: mark, anyOf: [.system("urn:cairn:correction")]), CopyMark.absent,
             ]
-            let query = IndexQuery(type: type, clauses: clauses, limit: ErasureAct.recordsMax)
+            let query = IndexQuery(
+                type: type, clauses: clauses, limit: ErasureContractCommand.recordsMax)
             found += try records.index.rows(query, in: reader.scope).map(\.row)
         }
         return found
@@ -110,7 +111,7 @@ extension ErasureHandler {
 }
 
 extension SignatureRequest.Command {
-    static func erasure(_ act: ErasureAct) -> Self {
+    static func erasure(_ act: ErasureContractCommand) -> Self {
         Self(Contracts.Name.erasure.rawValue, act.bytes)
     }
 
@@ -123,9 +124,11 @@ extension SignatureRequest.Command {
         let last: Set = ["Binary", "DiagnosticReport", "DocumentReference", "Media", "Patient"]
         let ordered =
             rows.filter { last.contains($0.type) } + rows.filter { !last.contains($0.type) }
-        return stride(from: 0, to: ordered.count, by: ErasureAct.recordsMax).reversed().map {
-            let part = ordered.dropFirst($0).prefix(ErasureAct.recordsMax).map(\.record)
-            return .erasure(.request(records: part, ground: ground, reason: reason))
-        }
+        return stride(from: 0, to: ordered.count, by: ErasureContractCommand.recordsMax).reversed()
+            .map {
+                let part = ordered.dropFirst($0).prefix(ErasureContractCommand.recordsMax).map(
+                    \.record)
+                return .erasure(.request(records: part, ground: ground, reason: reason))
+            }
     }
 }

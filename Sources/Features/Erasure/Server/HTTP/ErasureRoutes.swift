@@ -49,7 +49,7 @@ struct ListedErasure: Codable, APIDescribed {
     var decidedMs: UInt64?
 
     init(_ id: Digest, _ erasure: WireErasureState) {
-        (self.id, standing) = ("\(id)", Wording.standing(erasure.standing))
+        (self.id, standing) = ("\(id)", APIEnumNames.standing(erasure.standing))
         (member, ground) = (Hex.encode(erasure.member), erasure.ground)
         (asker, askedMs) = (Hex.encode(erasure.asker), erasure.askedMs)
         records = erasure.records.map { Hex.encode($0) }

@@ -51,7 +51,7 @@ extension DICOMwebExchange {
             return respond([bytes], type, sent)
         }
         let largest = parts.filter(\.choice.isConverted).map(\.stored.sizeBytes).max() ?? 0
-        try await call.sight.lease?.reserve(2 * largest)
+        try await call.accessContext.lease?.reserve(2 * largest)
         let multipart = Self.multipart()
         let body = ResponseBody { [parts] writer in
             for (choice, stored) in parts {
@@ -81,7 +81,7 @@ extension DICOMwebExchange {
         let (study, instances) = try await instances()
         var output = Array("[".utf8)
         // A slice has some 10 KB. Whoever holds memory already does not wait for more.
-        try await call.sight.lease?.reserve(instances.count << 14)
+        try await call.accessContext.lease?.reserve(instances.count << 14)
         try await forEachMetadata(instances, of: study) { _, json in
             if output.count > 1 { output += ",".utf8 }
             output += json
@@ -161,7 +161,7 @@ extension DICOMwebExchange {
         guard choice.isConverted else { return (bytes, choice) }
         do {
             let converted = try await PixelTools.uncompressed(bytes, from: choice.file.syntax)
-            try await call.sight.lease?.reserve(2 * converted.count)
+            try await call.accessContext.lease?.reserve(2 * converted.count)
             return (converted, choice)
         } catch is NodeError where choice.isDefault {
             var unconverted = choice
@@ -209,7 +209,8 @@ extension DICOMwebExchange {
             .frames(of: choice.file, sizeBytes: stored.sizeBytes)
         if let numbers, !isDecoded, numbers.allSatisfy({ $0 <= ranges.count }) {
             let pieces = numbers.map { ranges[$0 - 1] }
-            try await call.sight.lease?.reserve(2 * pieces.joined().reduce(0) { $0 + $1.count })
+            try await call.accessContext.lease?.reserve(
+                2 * pieces.joined().reduce(0) { $0 + $1.count })
             var frames: [[UInt8]] = []
             for frame in pieces {
                 var bytes: [UInt8] = []

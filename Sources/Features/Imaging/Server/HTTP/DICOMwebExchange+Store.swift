@@ -53,7 +53,7 @@ extension DICOMwebExchange {
                     .tooLarge, "the request exceeds \(DICOMLimits.instanceBytesMax >> 20) MiB",
                     hint: "send a larger study as multipart/related with a bearer token")
             }
-            try await call.sight.lease?.reserve(bytes)
+            try await call.accessContext.lease?.reserve(bytes)
         }
         do {
             var multipart = try multipartReader()

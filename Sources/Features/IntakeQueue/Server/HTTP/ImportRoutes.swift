@@ -46,7 +46,7 @@ extension IntakeHandler {
         if importer.format.readsRanges {
             input.large = file
         } else {
-            try await call.sight.lease?.reserve(size)
+            try await call.accessContext.lease?.reserve(size)
             input.bytes = try await file.read(0..<size)
         }
         return try await take(importer)

@@ -44,7 +44,7 @@ extension PortalHandler {
                     .tooLarge, "the record exceeds \(Self.downloadBytesMax >> 20) MiB",
                     hint: "fetch it in pages with $everything, or ask your provider for an export")
             }
-            try await call.sight.lease?.reserve(writer.bytes.count)
+            try await call.accessContext.lease?.reserve(writer.bytes.count)
             let next = bundle.items("link").first { $0["relation"]?.string == "next" }
             page.query = next?["url"]?.string?.split(separator: "?", maxSplits: 1).last
                 .map(String.init)

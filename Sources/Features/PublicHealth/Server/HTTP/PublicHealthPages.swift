@@ -117,7 +117,9 @@ extension PublicHealthHandler {
             detail: "The authority keeps the reports that it has.")
     }
 
-    private func sign(_ acts: [ConsentAct], _ title: String, _ sentence: String, detail: String)
+    private func sign(
+        _ acts: [ConsentContractCommand], _ title: String, _ sentence: String, detail: String
+    )
         async throws -> Response
     {
         try await signaturePage(

@@ -1,7 +1,7 @@
 package import LedgerCore
 
 /// The commands of the contract, as clients and nodes write them.
-package enum StudyAct: Sendable {
+package enum StudyContractCommand: Sendable {
     case propose(WireStudyTerms)
     case decide(Identifier, approves: Bool)
     case close(Identifier)

@@ -1,7 +1,7 @@
 package import LedgerCore
 
 /// Coded values as the API's JSON writes them.
-package enum Wording {
+package enum APIEnumNames {
     package static func scheme(_ scheme: StampScheme) -> String {
         switch scheme {
         case .ed25519: "ed25519"
