@@ -81,8 +81,20 @@ func tests(_ folder: String, _ name: String, _ dependencies: [Target.Dependency]
 /// A separate job for the module would expand every `@Test` twice.
 let unoptimised = strict + [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
 
-/// A folder under Sources/Features.
+/// A folder under Sources/Features/AREA.
 struct Feature {
+    /// The part of the product that it belongs to.
+    enum Area: String {
+        case privacy = "Privacy"
+        case care = "Care"
+        case pharmacy = "Pharmacy"
+        case insurance = "Insurance"
+        case research = "Research"
+        case connectors = "Connectors"
+        case fhir = "FHIR"
+        case operations = "Operations"
+    }
+
     /// What it may have beside its code.
     enum Part {
         /// `Contract`: a pure target of its own, which offline verifiers link.
@@ -91,10 +103,11 @@ struct Feature {
         case parser
         /// `Assets`: scripts and styles, embedded in the program.
         case assets
-        /// `Tests/Features/NAMETests`.
+        /// `Tests/Features/AREA/NAMETests`.
         case tests
     }
 
+    let area: Area
     let name: String
     /// The features that it imports. Its contract and its parser may import those of their kind.
     let uses: [String]
@@ -103,19 +116,21 @@ struct Feature {
     let settings: [SwiftSetting]
 
     init(
-        _ name: String, uses: [String] = [], _ parts: Set<Part> = [],
+        _ area: Area, _ name: String, uses: [String] = [], _ parts: Set<Part> = [],
         settings: [SwiftSetting] = strict
     ) {
-        (self.name, self.uses, self.parts, self.settings) = (name, uses, parts, settings)
+        (self.area, self.name) = (area, name)
+        (self.uses, self.parts, self.settings) = (uses, parts, settings)
     }
 
     var contract: String? { parts.contains(.contract) ? name + "Contract" : nil }
     var parser: String? { parts.contains(.parser) ? name + "Parser" : nil }
 
     var targets: [Target] {
-        let path = "Sources/Features/\(name)"
-        let imports =
-            ["SignIn", "LedgerAPI", "PeerAPI", "CLIKit"] + uses + [parser].compactMap { $0 }
+        let folder = "Features/\(area.rawValue)"
+        let path = "Sources/\(folder)/\(name)"
+        let shared = ["CLIKit", "Intake", "LedgerAPI", "Notifications", "PeerAPI", "SignIn"]
+        let imports = shared + uses + [parser].compactMap { $0 }
         var targets: [Target] = [
             .target(
                 name: name, dependencies: imports.map { .target(name: $0) }, path: path,
@@ -138,77 +153,58 @@ struct Feature {
                     path: path + "/Parser", swiftSettings: strict))
         }
         if parts.contains(.tests) {
-            targets.append(tests("Features", name + "Tests", ["NodeTestSupport", "LocalEtcd"]))
+            targets.append(tests(folder, name + "Tests", ["NodeTestSupport", "LocalEtcd"]))
         }
         return targets
     }
 }
 
 let features = [
-    Feature("Backup", [.tests]),
-    Feature("BulkExport"),
-    Feature("Directory", [.tests], settings: unoptimised),
-    Feature("EPCIS", [.tests]),
-    Feature("Erasure", uses: ["MemberCalls"], [.tests]),
-    Feature("FHIROperations", uses: ["FHIRPath"], [.tests]),
-    Feature("NetworkStatus", [.tests], settings: unoptimised),
-    Feature("Governance", [.assets], settings: unoptimised),
-    Feature("MemberCalls"),
-    Feature("Reindexing", settings: unoptimised),
-    Feature("Releases", [.contract, .assets, .tests]),
-    Feature("Replicas", uses: ["Erasure"]),
-    Feature("Terminology"),
-    Feature("SampleLogin", [.assets], settings: unoptimised),
-    Feature("BreakGlass", [.assets, .tests]),
-    Feature("Consent", uses: ["Directory"], [.assets, .tests]),
-    Feature("AuditReports", uses: ["Consent", "Directory"], [.tests]),
-    Feature("Notifications", uses: ["BreakGlass", "Consent", "Erasure"], [.tests]),
-    Feature("PatientIdentity", uses: ["Consent", "MemberCalls"], [.assets, .tests]),
-    Feature(
-        "Orders", uses: ["Directory", "Notifications"], [.assets, .tests], settings: unoptimised),
-    Feature("Corrections", uses: ["MemberCalls", "Orders", "Sharing"]),
-    Feature("Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
-    Feature(
-        "Portal",
-        uses: ["AuditReports", "FHIROperations", "MemberCalls", "Notifications", "Sharing"],
-        [.assets]),
-    Feature(
-        "KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests], settings: unoptimised),
-    Feature(
-        "Care", uses: ["Directory", "PatientIdentity"], [.assets, .tests], settings: unoptimised),
-    Feature("SupplyChain", uses: ["EPCIS", "MemberCalls"], [.contract, .assets, .tests]),
-    Feature(
-        "Prescriptions",
-        uses: [
-            "CQREncode", "Erasure", "MemberCalls", "Notifications", "Sharing",
-            "SupplyChainContract",
-        ],
-        [.contract, .assets, .tests]),
-    Feature("Views", uses: ["FHIRPath"], [.tests]),
-    Feature(
-        "Insurance", uses: ["Erasure", "MemberCalls", "Sharing"], [.contract, .assets, .tests]),
-    Feature("Studies", uses: ["AuditReports"], [.contract, .assets, .tests]),
-    Feature("Cohorts", uses: ["MemberCalls", "Studies"], [.assets, .tests]),
-    Feature("Models", uses: ["Cohorts"], [.assets, .tests]),
-    Feature("Extracts", uses: ["MemberCalls", "Studies", "Views"], [.tests]),
-    Feature(
-        "Trials", uses: ["Cohorts", "Notifications"], [.assets, .tests], settings: unoptimised),
-    Feature(
-        "PeerSupport", uses: ["AuditReports", "MemberCalls", "Notifications"], [.assets, .tests],
+    Feature(.privacy, "AuditReports", uses: ["Consent", "Directory"], [.tests]),
+    Feature(.privacy, "BreakGlass", [.assets, .tests]),
+    Feature(.privacy, "Consent", uses: ["Directory"], [.assets, .tests]),
+    Feature(.privacy, "Erasure", [.tests]),
+    Feature(.privacy, "Portal", uses: ["AuditReports", "Consent", "Directory", "FHIROperations", "Sharing"], [.assets]),
+    Feature(.privacy, "Releases", [.contract, .assets, .tests]),
+    Feature(.privacy, "Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
+    Feature(.care, "Care", uses: ["Directory", "PatientIdentity"], [.assets, .tests], settings: unoptimised),
+    Feature(.care, "Corrections", uses: ["Consent", "Erasure", "Orders", "Sharing"]),
+    Feature(.care, "Directory", [.tests], settings: unoptimised),
+    Feature(.care, "Inbox", uses: ["BreakGlass", "Consent", "Erasure"], [.tests]),
+    Feature(.care, "Orders", uses: ["Directory"], [.assets, .tests], settings: unoptimised),
+    Feature(.care, "PatientIdentity", uses: ["Consent"], [.assets, .tests]),
+    Feature(.pharmacy, "EPCIS", [.tests]),
+    Feature(.pharmacy, "Prescriptions", uses: ["CQREncode", "Erasure", "Sharing", "SupplyChainContract"], [.contract, .assets, .tests]),
+    Feature(.pharmacy, "SupplyChain", uses: ["EPCIS"], [.contract, .assets, .tests]),
+    Feature(.insurance, "Insurance", uses: ["Erasure", "Sharing"], [.contract, .assets, .tests]),
+    Feature(.research, "Cohorts", uses: ["Studies"], [.assets, .tests]),
+    Feature(.research, "Extracts", uses: ["Studies", "Views"], [.tests]),
+    Feature(.research, "Genomes", uses: ["ChildProcess", "Cohorts", "Studies"], [.assets, .tests]),
+    Feature(.research, "Models", uses: ["Cohorts", "Studies"], [.assets, .tests]),
+    Feature(.research, "PeerSupport", uses: ["AuditReports"], [.assets, .tests],
         settings: unoptimised),
-    Feature("Genomes", uses: ["ChildProcess", "Cohorts", "Intake"], [.assets, .tests]),
-    Feature("PublicHealth", uses: ["MemberCalls", "Notifications", "Sharing"], [.assets, .tests]),
-    Feature("Intake", uses: ["Erasure", "PatientIdentity"], [.tests]),
-    Feature("Spreadsheets", uses: ["Intake"], [.parser, .tests]),
-    Feature("HL7v2", uses: ["Intake", "Orders"], [.parser, .tests]),
-    Feature("Imaging", uses: ["ChildProcess", "Intake"], [.parser, .assets, .tests]),
-    Feature("ClinicalDocuments", uses: ["Intake"], [.parser, .assets, .tests]),
-    Feature(
-        "DocumentExchange",
-        uses: ["ClinicalDocuments", "ClinicalDocumentsParser", "ImagingParser", "Intake"],
-        [.parser, .tests], settings: unoptimised),
-    Feature("Signals", uses: ["Intake"], [.parser, .assets, .tests]),
-    Feature("Devices", uses: ["Notifications"], [.parser, .assets, .tests]),
+    Feature(.research, "PublicHealth", uses: ["Sharing"], [.assets, .tests]),
+    Feature(.research, "Studies", uses: ["AuditReports", "Consent", "Directory"], [.contract, .assets, .tests]),
+    Feature(.research, "Trials", uses: ["Cohorts", "Studies"], [.assets, .tests], settings: unoptimised),
+    Feature(.connectors, "ClinicalDocuments", [.parser, .assets, .tests]),
+    Feature(.connectors, "Devices", [.parser, .assets, .tests]),
+    Feature(.connectors, "DocumentExchange", uses: ["ClinicalDocuments", "ClinicalDocumentsParser", "ImagingParser", "PatientIdentity"], [.parser, .tests], settings: unoptimised),
+    Feature(.connectors, "HL7v2", uses: ["PatientIdentity"], [.parser, .tests]),
+    Feature(.connectors, "Imaging", uses: ["ChildProcess"], [.parser, .assets, .tests]),
+    Feature(.connectors, "IntakeQueue", uses: ["Erasure", "PatientIdentity"], [.tests]),
+    Feature(.connectors, "Signals", [.parser, .assets, .tests]),
+    Feature(.connectors, "Spreadsheets", [.parser, .tests]),
+    Feature(.fhir, "BulkExport"),
+    Feature(.fhir, "FHIROperations", [.tests]),
+    Feature(.fhir, "Reindexing", settings: unoptimised),
+    Feature(.fhir, "Terminology"),
+    Feature(.fhir, "Views", [.tests]),
+    Feature(.operations, "Backup", [.tests]),
+    Feature(.operations, "Governance", [.assets], settings: unoptimised),
+    Feature(.operations, "KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests], settings: unoptimised),
+    Feature(.operations, "NetworkStatus", [.tests], settings: unoptimised),
+    Feature(.operations, "Replicas", uses: ["Erasure"]),
+    Feature(.operations, "SampleLogin", [.assets], settings: unoptimised),
 ]
 
 let system: [Target] = [
@@ -229,7 +225,8 @@ let system: [Target] = [
 ]
 
 let core: [Target] = [
-    target(.core, "FHIR", [], settings: alwaysOptimised),
+    target(.core, "CivilTime", [], settings: alwaysOptimised),
+    target(.core, "FHIR", ["CivilTime"], settings: alwaysOptimised),
     target(.core, "FHIRXML", ["CLibXML2", "FHIR"], settings: alwaysOptimised),
     target(.core, "FHIRPath", ["FHIR"]),
     target(.core, "Compression", ["CZstd"]),
@@ -238,17 +235,16 @@ let core: [Target] = [
     target(.core, "KeyValue", ["CRocksDB"]),
     target(.core, "LedgerCore", [crypto, protobuf], settings: alwaysOptimised),
     target(.core, "Ordering", []),
-    target(.core, "Etcd", ["Ordering", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
+    target(.core, "Etcd", ["CivilTime", "Ordering", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
     target(.core, "EtcdOrdering", ["Etcd", "LedgerCore"]),
-    target(.core, "SampleData", [], settings: alwaysOptimised),
+    target(.core, "SampleData", ["FHIR"], settings: alwaysOptimised),
     target(.core, "ChainStore", ["KeyValue", "LedgerCore"]),
-    target(.core, "Contracts", ["LedgerCore"]),
-    target(.core, "Identity", ["CPKCS11", "LedgerCore", asn1, cryptoExtras, httpTypes, jwt, x509]),
+    target(.core, "Contracts", ["CivilTime", "LedgerCore"]),
+    target(.core, "Identity", ["CPKCS11", "CivilTime", "LedgerCore", asn1, cryptoExtras, httpTypes, jwt, x509]),
     target(
-        .core, "Vault", ["CISAL", "Compression", "KeyValue", "LedgerCore", "Threads"],
-        settings: alwaysOptimised),
-    target(.core, "S3Backend", ["Vault", httpClient, nioHTTP1]),
-    target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", grdb, sqlite]),
+        .core, "Vault", ["CISAL", "CivilTime", "Compression", "KeyValue", "LedgerCore", "Threads"], settings: alwaysOptimised),
+    target(.core, "S3Backend", ["FHIRXML", "Vault", httpClient, nioHTTP1]),
+    target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", "CivilTime", grdb, sqlite]),
     target(.core, "FHIRSearch", ["FHIRPath", "SearchIndex"]),
     target(.core, "VaultSharing", ["CGFShare", "Vault"]),
     target(
@@ -270,6 +266,9 @@ let services: [Target] = [
     target(.services, "AccessPolicy", ["AccessAudit"]),
     target(.services, "Proofs", ["AccessAudit"]),
     target(.services, "FeatureKit", ["AccessPolicy", "Proofs"]),
+    target(.services, "MemberCalls", ["FeatureKit"]),
+    target(.services, "Notifications", ["FeatureKit"]),
+    target(.services, "Intake", ["FeatureKit"]),
 ]
 
 let api: [Target] = [
@@ -283,7 +282,7 @@ let api: [Target] = [
     target(.api, "ConsoleKit", ["ConsoleAssets", "FHIRAPI"]),
     target(.api, "FHIRAPI", ["HTTPKit"]),
     target(.api, "LedgerAPI", ["HTTPKit"]),
-    target(.api, "PeerAPI", ["HTTPKit", hummingbirdTLS, lifecycle, nioSSL]),
+    target(.api, "PeerAPI", ["HTTPKit", "MemberCalls", hummingbirdTLS, lifecycle, nioSSL]),
     target(.api, "RecordsCLI", ["CLIKit", "FHIRPath", "FHIRXML"]),
     target(.api, "AdminCLI", ["CQREncode", "RecordsCLI"], settings: unoptimised),
     target(.api, "SignIn", ["ConsoleKit"], settings: unoptimised),
@@ -327,6 +326,7 @@ let testing: [Target] = [
 
     tests("Core", "CairnClientTests", ["TestSupport", "cairn"]),
     tests("Core", "ChildProcessTests", ["ChildProcess"]),
+    tests("Core", "CivilTimeTests", ["CivilTime"]),
     tests("Core", "ContractsTests", ["StandardContracts", "TestSupport"]),
     tests("Core", "FHIRTests", ["FHIRSearch", "TestSupport"]),
     tests("Core", "FHIRXMLTests", ["FHIRXML", "TestSupport"]),
@@ -340,7 +340,7 @@ let testing: [Target] = [
     tests("Core", "StorageTests", ["SearchIndex", "TestSupport"]),
     tests("Core", "VaultTests", ["S3Backend", "TestSupport", "VaultSharing", cryptoExtras]),
     tests("Services", "NodeTests", ["LocalEtcd", "NodeTestSupport"]),
-    tests("Features", "PromiseTests", ["LocalEtcd", "NodeTestSupport"]),
+    tests("Features/Privacy", "PromiseTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
     tests("API", "GatewayTests", ["CairnServer", "TestSupport"]),
     tests("App", "SystemTests", ["CairnServer", "LocalEtcd", "TestSupport"]),
     // Run cairn-sim, which lies beside them.

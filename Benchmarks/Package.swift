@@ -52,12 +52,17 @@ let package = Package(
             name: "CMalloc", path: sources + "System/CMalloc",
             linkerSettings: [.linkedLibrary("jemalloc")]),
         shared("LedgerCore", [crypto, protobuf]),
-        shared("Contracts", ["LedgerCore", protobuf]),
+        shared("CivilTime", []),
+        shared("Contracts", ["CivilTime", "LedgerCore", protobuf]),
         shared(
             "ReleasesContract", ["LedgerCore", "Contracts", protobuf],
-            path: "Features/Releases/Contract"),
-        shared("StandardContracts", ["LedgerCore", "Contracts", "ReleasesContract", protobuf]),
-        shared("FHIR", []),
+            path: "Features/Privacy/Releases/Contract"),
+        shared("SupplyChainContract", ["Contracts"], path: "Features/Pharmacy/SupplyChain/Contract"),
+        shared("PrescriptionsContract", ["SupplyChainContract"], path: "Features/Pharmacy/Prescriptions/Contract"),
+        shared("InsuranceContract", ["Contracts"], path: "Features/Insurance/Insurance/Contract"),
+        shared("StudiesContract", ["Contracts"], path: "Features/Research/Studies/Contract"),
+        shared("StandardContracts", ["InsuranceContract", "PrescriptionsContract", "ReleasesContract", "StudiesContract"]),
+        shared("FHIR", ["CivilTime"]),
         shared("FHIRPath", ["FHIR"]),
         shared("Compression", ["CZstd"]),
         shared("Threads", [nioCore, nioPosix]),
@@ -68,17 +73,17 @@ let package = Package(
             linkerSettings: [.linkedLibrary("sqlite3")]),
         shared(
             "SearchIndex",
-            ["CSealedVFS", "ChainStore", .product(name: "GRDB", package: "GRDB.swift")]),
+            ["CSealedVFS", "ChainStore", "CivilTime", .product(name: "GRDB", package: "GRDB.swift")]),
         shared("FHIRSearch", ["FHIRPath", "SearchIndex"]),
         shared(
             "Vault",
             [
-                "LedgerCore", "KeyValue", "Compression", "CISAL", "Threads", crypto, protobuf,
+                "LedgerCore", "KeyValue", "Compression", "CISAL", "CivilTime", "Threads", crypto, protobuf,
             ]),
         .target(name: "CPKCS11", path: sources + "System/CPKCS11"),
         shared(
             "Identity",
-            ["LedgerCore", "CPKCS11", crypto, cryptoExtras, x509, asn1, jwt, httpTypes]),
+            ["CivilTime", "LedgerCore", "CPKCS11", crypto, cryptoExtras, x509, asn1, jwt, httpTypes]),
         // The verifier of proofs alone: the rest of that target speaks HTTP.
         shared(
             "CairnClient",

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Regenerates the Generated folders from proto/: vault.proto goes to Vault, sidecar.proto, notice.proto and
-# directory.proto to NodeSupport, the schemas of features to their contracts, the rest to LedgerCore.
+# Regenerates the Generated folders from proto/. A schema goes to the target that `homes` names, or
+# else to LedgerCore.
 # Needs protoc (Debian: protobuf-compiler); protoc-gen-swift is built from the swift-protobuf
 # checkout of this package.
 set -euo pipefail
@@ -12,27 +12,36 @@ if [ -z "$plugin" ]; then
     plugin=$(find .build-protoc -name protoc-gen-swift -type f -perm -u+x | head -n 1)
 fi
 
-# generate FOLDER SCHEMA...
-generate() {
-    local out=$1
-    shift
-    rm -f "$out"/*.pb.swift
+declare -A homes=(
+    [vault]=Core/Vault
+    [sidecar]=Services/NodeSupport [notice]=Services/NodeSupport [directory]=Services/NodeSupport
+    [backup]=Features/Operations/Backup [escrow]=Features/Operations/Backup
+    [claims]=Features/Insurance/Insurance/Contract
+    [packs]=Features/Pharmacy/SupplyChain/Contract
+    [prescriptions]=Features/Pharmacy/Prescriptions/Contract
+    [release]=Features/Privacy/Releases/Contract
+    [studies]=Features/Research/Studies/Contract
+)
+home() { echo "Sources/${homes[$(basename "$1" .proto)]:-Core/LedgerCore}"; }
+
+# Tells the generator which module to import for a schema of another target.
+modules=$(mktemp)
+trap 'rm -f "$modules"' EXIT
+for schema in proto/cairn/v1/*.proto; do
+    module=$(basename "$(home "$schema" | sed 's|/Contract$|Contract|')")
+    echo "mapping { module_name: \"$module\" proto_file_path: \"${schema#proto/}\" }"
+done >"$modules"
+
+find Sources -name '*.pb.swift' -delete
+for schema in proto/cairn/v1/*.proto; do
+    out=$(home "$schema")/Generated
+    mkdir -p "$out"
     protoc --plugin=protoc-gen-swift="$plugin" --proto_path=proto \
         --swift_out="$out" --swift_opt=Visibility=Package --swift_opt=FileNaming=DropPath \
-        --swift_opt=UseAccessLevelOnImports=true "$@"
-}
-
-elsewhere='vault|sidecar|notice|directory'
-for pair in Prescriptions:prescriptions SupplyChain:packs Insurance:claims Studies:studies; do
-    generate "Sources/Features/${pair%:*}/Contract/Generated" "proto/cairn/v1/${pair#*:}.proto"
-    elsewhere+="|${pair#*:}"
+        --swift_opt=UseAccessLevelOnImports=true --swift_opt=ProtoPathModuleMappings="$modules" \
+        "$schema"
 done
-mapfile -t ledger < <(ls proto/cairn/v1/*.proto | grep -vE "/($elsewhere)\.proto$")
-generate Sources/Core/LedgerCore/Generated "${ledger[@]}"
-generate Sources/Core/Vault/Generated proto/cairn/v1/vault.proto
-generate Sources/Services/NodeSupport/Generated proto/cairn/v1/sidecar.proto proto/cairn/v1/notice.proto \
-    proto/cairn/v1/directory.proto
 
 # The tests compare schemas and generated files with this, so that neither changes alone.
-cksum proto/cairn/v1/*.proto Sources/*/*/Generated/*.pb.swift \
-    Sources/Features/*/Contract/Generated/*.pb.swift >Scripts/generated-proto.cksum
+find proto Sources -name '*.proto' -o -name '*.pb.swift' | LC_ALL=C sort | xargs cksum \
+    >Scripts/generated-proto.cksum

@@ -110,7 +110,7 @@ run_timed_tests() {
 # named as its file; Tests/TidyTests sees to that.
 divided() {
     grep -rlE '\bSoak\.(cases|takes)\(' "$1" --include='*Tests.swift' --exclude-dir=TidyTests |
-        sed -E 's|^Tests/([^/]+/)?([^/]+Tests)/(.*/)?([^/]+)\.swift$|\2\\.\4|' | paste -sd '|'
+        sed -E 's|^Tests/([^/]+/){0,2}([^/]+Tests)/(.*/)?([^/]+)\.swift$|\2\\.\4|' | paste -sd '|'
 }
 
 # Builds the fuzzers behind the calculations, and fuzzes for ten minutes behind the tests with
@@ -135,7 +135,7 @@ end_fuzzing() {
 }
 
 # Tests with nodes in this process, or with providers or servers that must answer in time.
-features=$(ls Tests/Features | paste -sd '|')
+features=$(basename -a Tests/Features/*/* | paste -sd '|')
 timed="^(NodeTests|GatewayTests|$features)\.(?!OrphanModel)|VaultTests\.|CairnHTTPClientTests"
 
 step "test"

@@ -58,19 +58,19 @@ let package = Package(
         shared("Contracts", ["LedgerCore", protobuf]),
         shared(
             "ReleasesContract", ["LedgerCore", "Contracts", protobuf],
-            path: "Features/Releases/Contract"),
+            path: "Features/Privacy/Releases/Contract"),
         shared(
             "SupplyChainContract", ["LedgerCore", "Contracts", protobuf],
-            path: "Features/SupplyChain/Contract"),
+            path: "Features/Pharmacy/SupplyChain/Contract"),
         shared(
             "PrescriptionsContract", ["LedgerCore", "Contracts", "SupplyChainContract", protobuf],
-            path: "Features/Prescriptions/Contract"),
+            path: "Features/Pharmacy/Prescriptions/Contract"),
         shared(
             "InsuranceContract", ["LedgerCore", "Contracts", protobuf],
-            path: "Features/Insurance/Contract"),
+            path: "Features/Insurance/Insurance/Contract"),
         shared(
             "StudiesContract", ["LedgerCore", "Contracts", protobuf],
-            path: "Features/Studies/Contract"),
+            path: "Features/Research/Studies/Contract"),
         shared(
             "StandardContracts",
             [
@@ -83,16 +83,16 @@ let package = Package(
         shared("FHIRXML", ["CLibXML2", "FHIR"]),
         shared(
             "ClinicalDocumentsParser", ["FHIR", "FHIRXML"],
-            path: "Features/ClinicalDocuments/Parser"),
-        shared("DevicesParser", ["FHIR"], path: "Features/Devices/Parser"),
+            path: "Features/Connectors/ClinicalDocuments/Parser"),
+        shared("DevicesParser", ["FHIR"], path: "Features/Connectors/Devices/Parser"),
         shared(
             "DocumentExchangeParser",
             ["ClinicalDocumentsParser", "FHIR", "ImagingParser", "LedgerCore"],
-            path: "Features/DocumentExchange/Parser"),
-        shared("HL7v2Parser", ["FHIR"], path: "Features/HL7v2/Parser"),
-        shared("ImagingParser", ["FHIR"], path: "Features/Imaging/Parser"),
-        shared("SignalsParser", ["FHIR"], path: "Features/Signals/Parser"),
-        shared("SpreadsheetsParser", ["FHIR"], path: "Features/Spreadsheets/Parser"),
+            path: "Features/Connectors/DocumentExchange/Parser"),
+        shared("HL7v2Parser", ["FHIR"], path: "Features/Connectors/HL7v2/Parser"),
+        shared("ImagingParser", ["FHIR"], path: "Features/Connectors/Imaging/Parser"),
+        shared("SignalsParser", ["FHIR"], path: "Features/Connectors/Signals/Parser"),
+        shared("SpreadsheetsParser", ["FHIR"], path: "Features/Connectors/Spreadsheets/Parser"),
         .target(name: "CPKCS11", path: sources + "System/CPKCS11"),
         shared(
             "Identity",

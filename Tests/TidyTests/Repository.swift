@@ -37,15 +37,19 @@ struct SourceFile: Sendable {
         return isFeatureContract ? "Core" : String(parts[1])
     }
 
+    /// The path from its target's folder on. A feature lies in the folder of its area.
+    private var inTarget: ArraySlice<Substring> {
+        path.split(separator: "/").dropFirst(path.hasPrefix("Sources/Features/") ? 3 : 2)
+    }
+
     private var isFeatureContract: Bool {
-        path.hasPrefix("Sources/Features/")
-            && path.split(separator: "/").dropFirst(3).first == "Contract"
+        path.hasPrefix("Sources/Features/") && inTarget.dropFirst().first == "Contract"
     }
 
     /// The target of a file under Sources; empty for a file elsewhere.
     var target: String {
         guard layer != nil else { return "" }
-        return path.split(separator: "/")[2] + (isFeatureContract ? "Contract" : "")
+        return (inTarget.first ?? "") + (isFeatureContract ? "Contract" : "")
     }
 
     var lines: [Substring] { text.split(separator: "\n", omittingEmptySubsequences: false) }

@@ -26,7 +26,7 @@ enum Tools {
         if: SharedData.isPresent, "\(SharedData.absence)")
 
     static func path(_ name: String) -> String {
-        URL(filePath: #filePath).appending(path: "../../../../\(name)").standardized.path
+        URL(filePath: #filePath).appending(path: "../../../../../\(name)").standardized.path
     }
 
     static func run(_ program: String, _ arguments: [String]) throws -> (

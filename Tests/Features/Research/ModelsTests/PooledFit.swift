@@ -20,7 +20,7 @@ struct PooledFit: Decodable {
         let (process, input, output) = (Process(), Pipe(), Pipe())
         process.executableURL = URL(filePath: "/usr/bin/python3")
         let folder = URL(filePath: #filePath).deletingLastPathComponent()
-        process.arguments = [folder.path + "/../../Interop/regression.py"]
+        process.arguments = [folder.path + "/../../../Interop/regression.py"]
         process.environment = ["OPENBLAS_NUM_THREADS": "1"]
         (process.standardInput, process.standardOutput) = (input, output)
         try process.run()

@@ -89,7 +89,7 @@ import Threads
     }
 
     private static func client(_ arguments: [String]) throws -> String {
-        let script = URL(filePath: #filePath).appending(path: "../../../Interop/ihe.py")
+        let script = URL(filePath: #filePath).appending(path: "../../../../Interop/ihe.py")
         let (process, pipe) = (Process(), Pipe())
         process.executableURL = URL(filePath: "/usr/bin/python3")
         process.arguments = ["-B", script.standardized.path] + arguments

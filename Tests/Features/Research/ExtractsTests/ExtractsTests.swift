@@ -84,7 +84,7 @@ import Testing
         defer { withExtendedLifetime(folder) {} }
         let process = Process()
         process.executableURL = URL(filePath: #filePath).deletingLastPathComponent()
-            .appending(path: "../../../Scripts/check-extract.sh")
+            .appending(path: "../../../../Scripts/check-extract.sh")
         process.arguments = try archives.enumerated().map { place, bytes in
             try FileWriting.write(bytes, to: "\(folder.path)/\(place).zip")
             return "\(folder.path)/\(place).zip"
