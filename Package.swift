@@ -35,6 +35,8 @@ let nioPosix: Target.Dependency = .product(name: "NIOPosix", package: "swift-nio
 let nioHTTP1: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio")
 let httpTypes: Target.Dependency = .product(name: "HTTPTypes", package: "swift-http-types")
 let hummingbird: Target.Dependency = .product(name: "Hummingbird", package: "hummingbird")
+let hummingbirdCore: Target.Dependency = .product(name: "HummingbirdCore", package: "hummingbird")
+let nioTLS: Target.Dependency = .product(name: "NIOTLS", package: "swift-nio")
 let hummingbirdTLS: Target.Dependency = .product(name: "HummingbirdTLS", package: "hummingbird")
 let nioSSL: Target.Dependency = .product(name: "NIOSSL", package: "swift-nio-ssl")
 let httpClient: Target.Dependency = .product(name: "AsyncHTTPClient", package: "async-http-client")
@@ -164,31 +166,47 @@ let features = [
     Feature(.privacy, "BreakGlass", [.assets, .tests]),
     Feature(.privacy, "Consent", uses: ["Directory"], [.assets, .tests]),
     Feature(.privacy, "Erasure", [.tests]),
-    Feature(.privacy, "Portal", uses: ["AuditReports", "Consent", "Directory", "FHIROperations", "Sharing"], [.assets]),
+    Feature(
+        .privacy, "Portal",
+        uses: ["AuditReports", "Consent", "Directory", "FHIROperations", "Sharing"], [.assets]),
     Feature(.privacy, "Releases", [.contract, .assets, .tests]),
-    Feature(.privacy, "Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
-    Feature(.care, "Care", uses: ["Directory", "PatientIdentity"], [.assets, .tests], settings: unoptimised),
+    Feature(
+        .privacy, "Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
+    Feature(
+        .care, "Care", uses: ["Directory", "PatientIdentity"], [.assets, .tests],
+        settings: unoptimised),
     Feature(.care, "Corrections", uses: ["Consent", "Erasure", "Orders", "Sharing"]),
     Feature(.care, "Directory", [.tests], settings: unoptimised),
     Feature(.care, "Inbox", uses: ["BreakGlass", "Consent", "Erasure"], [.tests]),
     Feature(.care, "Orders", uses: ["Directory"], [.assets, .tests], settings: unoptimised),
     Feature(.care, "PatientIdentity", uses: ["Consent"], [.assets, .tests]),
     Feature(.pharmacy, "EPCIS", [.tests]),
-    Feature(.pharmacy, "Prescriptions", uses: ["CQREncode", "Erasure", "Sharing", "SupplyChainContract"], [.contract, .assets, .tests]),
+    Feature(
+        .pharmacy, "Prescriptions",
+        uses: ["CQREncode", "Erasure", "Sharing", "SupplyChainContract"],
+        [.contract, .assets, .tests]),
     Feature(.pharmacy, "SupplyChain", uses: ["EPCIS"], [.contract, .assets, .tests]),
     Feature(.insurance, "Insurance", uses: ["Erasure", "Sharing"], [.contract, .assets, .tests]),
     Feature(.research, "Cohorts", uses: ["Studies"], [.assets, .tests]),
     Feature(.research, "Extracts", uses: ["Studies", "Views"], [.tests]),
-    Feature(.research, "Genomes", uses: ["ChildProcess", "Cohorts", "Studies"], [.assets, .tests]),
+    Feature(
+        .research, "Genomes", uses: ["ChildProcess", "Cohorts", "Studies"], [.assets, .tests]),
     Feature(.research, "Models", uses: ["Cohorts", "Studies"], [.assets, .tests]),
-    Feature(.research, "PeerSupport", uses: ["AuditReports"], [.assets, .tests],
+    Feature(
+        .research, "PeerSupport", uses: ["AuditReports"], [.assets, .tests],
         settings: unoptimised),
     Feature(.research, "PublicHealth", uses: ["Sharing"], [.assets, .tests]),
-    Feature(.research, "Studies", uses: ["AuditReports", "Consent", "Directory"], [.contract, .assets, .tests]),
-    Feature(.research, "Trials", uses: ["Cohorts", "Studies"], [.assets, .tests], settings: unoptimised),
+    Feature(
+        .research, "Studies", uses: ["AuditReports", "Consent", "Directory"],
+        [.contract, .assets, .tests]),
+    Feature(
+        .research, "Trials", uses: ["Cohorts", "Studies"], [.assets, .tests], settings: unoptimised),
     Feature(.connectors, "ClinicalDocuments", [.parser, .assets, .tests]),
     Feature(.connectors, "Devices", [.parser, .assets, .tests]),
-    Feature(.connectors, "DocumentExchange", uses: ["ClinicalDocuments", "ClinicalDocumentsParser", "ImagingParser", "PatientIdentity"], [.parser, .tests], settings: unoptimised),
+    Feature(
+        .connectors, "DocumentExchange",
+        uses: ["ClinicalDocuments", "ClinicalDocumentsParser", "ImagingParser", "PatientIdentity"],
+        [.parser, .tests], settings: unoptimised),
     Feature(.connectors, "HL7v2", uses: ["PatientIdentity"], [.parser, .tests]),
     Feature(.connectors, "Imaging", uses: ["ChildProcess"], [.parser, .assets, .tests]),
     Feature(.connectors, "IntakeQueue", uses: ["Erasure", "PatientIdentity"], [.tests]),
@@ -201,7 +219,9 @@ let features = [
     Feature(.fhir, "Views", [.tests]),
     Feature(.operations, "Backup", [.tests]),
     Feature(.operations, "Governance", [.assets], settings: unoptimised),
-    Feature(.operations, "KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests], settings: unoptimised),
+    Feature(
+        .operations, "KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests],
+        settings: unoptimised),
     Feature(.operations, "NetworkStatus", [.tests], settings: unoptimised),
     Feature(.operations, "Replicas", uses: ["Erasure"]),
     Feature(.operations, "SampleLogin", [.assets], settings: unoptimised),
@@ -235,14 +255,18 @@ let core: [Target] = [
     target(.core, "KeyValue", ["CRocksDB"]),
     target(.core, "LedgerCore", [crypto, protobuf], settings: alwaysOptimised),
     target(.core, "Ordering", []),
-    target(.core, "Etcd", ["CivilTime", "Ordering", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
+    target(
+        .core, "Etcd", ["CivilTime", "Ordering", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
     target(.core, "EtcdOrdering", ["Etcd", "LedgerCore"]),
     target(.core, "SampleData", ["FHIR"], settings: alwaysOptimised),
     target(.core, "ChainStore", ["KeyValue", "LedgerCore"]),
     target(.core, "Contracts", ["CivilTime", "LedgerCore"]),
-    target(.core, "Identity", ["CPKCS11", "CivilTime", "LedgerCore", asn1, cryptoExtras, httpTypes, jwt, x509]),
     target(
-        .core, "Vault", ["CISAL", "CivilTime", "Compression", "KeyValue", "LedgerCore", "Threads"], settings: alwaysOptimised),
+        .core, "Identity",
+        ["CPKCS11", "CivilTime", "LedgerCore", asn1, cryptoExtras, httpTypes, jwt, x509]),
+    target(
+        .core, "Vault", ["CISAL", "CivilTime", "Compression", "KeyValue", "LedgerCore", "Threads"],
+        settings: alwaysOptimised),
     target(.core, "S3Backend", ["FHIRXML", "Vault", httpClient, nioHTTP1]),
     target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", "CivilTime", grdb, sqlite]),
     target(.core, "FHIRSearch", ["FHIRPath", "SearchIndex"]),
@@ -278,11 +302,14 @@ let api: [Target] = [
     target(.api, "CLIKit", ["CairnClient", "FeatureKit", arguments]),
     target(
         .api, "HTTPKit",
-        ["CZlib", "FHIRXML", "FeatureKit", coreMetrics, hummingbird, logging, nioHTTPTypes]),
+        [
+            "CZlib", "FHIRXML", "FeatureKit", coreMetrics, hummingbird, hummingbirdCore, logging,
+            nioHTTPTypes,
+        ]),
     target(.api, "ConsoleKit", ["ConsoleAssets", "FHIRAPI"]),
     target(.api, "FHIRAPI", ["HTTPKit"]),
     target(.api, "LedgerAPI", ["HTTPKit"]),
-    target(.api, "PeerAPI", ["HTTPKit", "MemberCalls", hummingbirdTLS, lifecycle, nioSSL]),
+    target(.api, "PeerAPI", ["HTTPKit", "MemberCalls", hummingbirdTLS, lifecycle, nioSSL, nioTLS]),
     target(.api, "RecordsCLI", ["CLIKit", "FHIRPath", "FHIRXML"]),
     target(.api, "AdminCLI", ["CQREncode", "RecordsCLI"], settings: unoptimised),
     target(.api, "SignIn", ["ConsoleKit"], settings: unoptimised),

@@ -57,11 +57,16 @@ let package = Package(
         shared(
             "ReleasesContract", ["LedgerCore", "Contracts", protobuf],
             path: "Features/Privacy/Releases/Contract"),
-        shared("SupplyChainContract", ["Contracts"], path: "Features/Pharmacy/SupplyChain/Contract"),
-        shared("PrescriptionsContract", ["SupplyChainContract"], path: "Features/Pharmacy/Prescriptions/Contract"),
+        shared(
+            "SupplyChainContract", ["Contracts"], path: "Features/Pharmacy/SupplyChain/Contract"),
+        shared(
+            "PrescriptionsContract", ["SupplyChainContract"],
+            path: "Features/Pharmacy/Prescriptions/Contract"),
         shared("InsuranceContract", ["Contracts"], path: "Features/Insurance/Insurance/Contract"),
         shared("StudiesContract", ["Contracts"], path: "Features/Research/Studies/Contract"),
-        shared("StandardContracts", ["InsuranceContract", "PrescriptionsContract", "ReleasesContract", "StudiesContract"]),
+        shared(
+            "StandardContracts",
+            ["InsuranceContract", "PrescriptionsContract", "ReleasesContract", "StudiesContract"]),
         shared("FHIR", ["CivilTime"]),
         shared("FHIRPath", ["FHIR"]),
         shared("Compression", ["CZstd"]),
@@ -73,17 +78,24 @@ let package = Package(
             linkerSettings: [.linkedLibrary("sqlite3")]),
         shared(
             "SearchIndex",
-            ["CSealedVFS", "ChainStore", "CivilTime", .product(name: "GRDB", package: "GRDB.swift")]),
+            [
+                "CSealedVFS", "ChainStore", "CivilTime",
+                .product(name: "GRDB", package: "GRDB.swift"),
+            ]),
         shared("FHIRSearch", ["FHIRPath", "SearchIndex"]),
         shared(
             "Vault",
             [
-                "LedgerCore", "KeyValue", "Compression", "CISAL", "CivilTime", "Threads", crypto, protobuf,
+                "LedgerCore", "KeyValue", "Compression", "CISAL", "CivilTime", "Threads", crypto,
+                protobuf,
             ]),
         .target(name: "CPKCS11", path: sources + "System/CPKCS11"),
         shared(
             "Identity",
-            ["CivilTime", "LedgerCore", "CPKCS11", crypto, cryptoExtras, x509, asn1, jwt, httpTypes]),
+            [
+                "CivilTime", "LedgerCore", "CPKCS11", crypto, cryptoExtras, x509, asn1, jwt,
+                httpTypes,
+            ]),
         // The verifier of proofs alone: the rest of that target speaks HTTP.
         shared(
             "CairnClient",

@@ -54,22 +54,24 @@ let package = Package(
         .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.0"),
     ],
     targets: [
+        shared("CivilTime", []),
         shared("LedgerCore", [crypto, protobuf]),
-        shared("Contracts", ["LedgerCore", protobuf]),
+        shared("Contracts", ["CivilTime", "LedgerCore", protobuf]),
         shared(
-            "ReleasesContract", ["LedgerCore", "Contracts", protobuf],
+            "ReleasesContract", ["CivilTime", "LedgerCore", "Contracts", protobuf],
             path: "Features/Privacy/Releases/Contract"),
         shared(
-            "SupplyChainContract", ["LedgerCore", "Contracts", protobuf],
+            "SupplyChainContract", ["CivilTime", "LedgerCore", "Contracts", protobuf],
             path: "Features/Pharmacy/SupplyChain/Contract"),
         shared(
-            "PrescriptionsContract", ["LedgerCore", "Contracts", "SupplyChainContract", protobuf],
+            "PrescriptionsContract",
+            ["CivilTime", "LedgerCore", "Contracts", "SupplyChainContract", protobuf],
             path: "Features/Pharmacy/Prescriptions/Contract"),
         shared(
             "InsuranceContract", ["LedgerCore", "Contracts", protobuf],
             path: "Features/Insurance/Insurance/Contract"),
         shared(
-            "StudiesContract", ["LedgerCore", "Contracts", protobuf],
+            "StudiesContract", ["CivilTime", "LedgerCore", "Contracts", protobuf],
             path: "Features/Research/Studies/Contract"),
         shared(
             "StandardContracts",
@@ -77,26 +79,31 @@ let package = Package(
                 "LedgerCore", "Contracts", "ReleasesContract", "SupplyChainContract",
                 "PrescriptionsContract", "InsuranceContract", "StudiesContract", protobuf,
             ]),
-        shared("FHIR", []),
+        shared("FHIR", ["CivilTime"]),
         .systemLibrary(
             name: "CLibXML2", path: sources + "System/CLibXML2", pkgConfig: "libxml-2.0"),
         shared("FHIRXML", ["CLibXML2", "FHIR"]),
         shared(
             "ClinicalDocumentsParser", ["FHIR", "FHIRXML"],
             path: "Features/Connectors/ClinicalDocuments/Parser"),
-        shared("DevicesParser", ["FHIR"], path: "Features/Connectors/Devices/Parser"),
+        shared("DevicesParser", ["CivilTime", "FHIR"], path: "Features/Connectors/Devices/Parser"),
         shared(
             "DocumentExchangeParser",
-            ["ClinicalDocumentsParser", "FHIR", "ImagingParser", "LedgerCore"],
+            ["FHIRXML", "ClinicalDocumentsParser", "FHIR", "ImagingParser", "LedgerCore"],
             path: "Features/Connectors/DocumentExchange/Parser"),
-        shared("HL7v2Parser", ["FHIR"], path: "Features/Connectors/HL7v2/Parser"),
+        shared("HL7v2Parser", ["CivilTime", "FHIR"], path: "Features/Connectors/HL7v2/Parser"),
         shared("ImagingParser", ["FHIR"], path: "Features/Connectors/Imaging/Parser"),
         shared("SignalsParser", ["FHIR"], path: "Features/Connectors/Signals/Parser"),
-        shared("SpreadsheetsParser", ["FHIR"], path: "Features/Connectors/Spreadsheets/Parser"),
+        shared(
+            "SpreadsheetsParser", ["CivilTime", "FHIR"],
+            path: "Features/Connectors/Spreadsheets/Parser"),
         .target(name: "CPKCS11", path: sources + "System/CPKCS11"),
         shared(
             "Identity",
-            ["LedgerCore", "CPKCS11", crypto, cryptoExtras, x509, asn1, jwt, httpTypes]),
+            [
+                "CivilTime", "LedgerCore", "CPKCS11", crypto, cryptoExtras, x509, asn1, jwt,
+                httpTypes,
+            ]),
         // The verifier of proofs alone: the rest of that target speaks HTTP.
         shared(
             "CairnClient",
@@ -106,6 +113,7 @@ let package = Package(
             name: "FuzzEntries",
             dependencies: [
                 "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
+                "FHIRXML",
                 "ClinicalDocumentsParser", "DevicesParser", "DocumentExchangeParser", "HL7v2Parser",
                 "ImagingParser", "SignalsParser", "SpreadsheetsParser", protobuf,
             ],

@@ -7,7 +7,9 @@ struct BannedConstruct: Sendable {
     var except: Set<String> = []
 
     /// Targets whose results reach a hash or must be the same everywhere.
-    static let pure: Set<String> = ["LedgerCore", "Contracts", "FHIR", "FHIRPath", "SampleData"]
+    static let pure: Set<String> = [
+        "CivilTime", "LedgerCore", "Contracts", "FHIR", "FHIRPath", "SampleData",
+    ]
 
     static let all: [BannedConstruct] =
         everywhere + clocks + randomness + undecided + unreceipted

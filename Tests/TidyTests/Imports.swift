@@ -11,10 +11,11 @@ enum Imports {
         }
     ) { first, _ in first }
 
-    /// All that a target of the core may import from this package.
+    /// All that a target of the core may import from this package, besides CivilTime.
     static let arrows: [String: Set<String>] = [
-        "LedgerCore": [], "FHIR": [], "Ordering": [], "Threads": [], "SampleData": [],
-        "ChildProcess": [],
+        "LedgerCore": [], "FHIR": [], "Ordering": [], "Threads": [], "ChildProcess": [],
+        "CivilTime": [],
+        "SampleData": ["FHIR"],
         "Contracts": ["LedgerCore"],
         "Etcd": ["Ordering"],
         "EtcdOrdering": ["Etcd", "LedgerCore", "Ordering"],
@@ -24,12 +25,14 @@ enum Imports {
         "KeyValue": ["CRocksDB"],
         "Compression": ["CZstd"],
         "Vault": ["Threads", "LedgerCore", "KeyValue", "Compression", "CISAL"],
-        "S3Backend": ["LedgerCore", "Vault"],
+        "S3Backend": ["FHIR", "FHIRXML", "LedgerCore", "Vault"],
         "VaultSharing": ["LedgerCore", "KeyValue", "Vault", "CGFShare"],
         "Identity": ["LedgerCore", "CPKCS11"],
         "ChainStore": ["LedgerCore", "KeyValue"],
         "SearchIndex": ["LedgerCore", "ChainStore", "CSealedVFS"],
-        "CairnClient": ["LedgerCore", "Contracts", "StandardContracts", "Identity", "FHIR"],
+        "CairnClient": [
+            "LedgerCore", "Contracts", "ReleasesContract", "StandardContracts", "Identity", "FHIR",
+        ],
     ]
 
     /// Whether a target is a feature's contract, or the list of all contracts.
@@ -41,6 +44,7 @@ enum Imports {
     static let purelyExternal: [String: Set<String>] = [
         "LedgerCore": ["Crypto", "SwiftProtobuf", "FoundationEssentials"],
         "Contracts": ["SwiftProtobuf"],
+        "CivilTime": [],
         "FHIR": [],
         "FHIRPath": [],
         "SampleData": [],
@@ -114,7 +118,9 @@ enum Imports {
                 isContract(target)
                 ? ["LedgerCore", "Contracts"].contains(module) || isContract(module)
                 : arrows[target]?.contains(module) ?? pointsDown
-            guard isAllowed else { return "\(target) must not import \(module)" }
+            guard isAllowed || module == "CivilTime" else {
+                return "\(target) must not import \(module)"
+            }
         } else if let external = purelyExternal[isContract(target) ? "Contracts" : target] {
             return external.contains(module)
                 ? nil : "\(target) is pure and must not import \(module)"

@@ -1,3 +1,4 @@
+import ReleasesContract
 package import Contracts
 package import LedgerCore
 import LedgerRuntime

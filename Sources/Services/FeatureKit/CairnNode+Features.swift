@@ -38,6 +38,7 @@ extension NodeContext {
         services.add(access.shares)
         services.add(OrphanObserver(collector: orphans, node: identity.node))
         for feature in features.all((any NodeFeature.Type).self) { try await feature.open(self) }
+        try services.requireAll(for: features)
         let sources = services.all((any AccessRuleSource).self)
         access.ruleSources.withLock { $0 = sources }
         let all = services.all((any BlockObserver).self)

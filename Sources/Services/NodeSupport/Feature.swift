@@ -4,7 +4,14 @@ import Synchronization
 ///
 /// It takes part in an extension point by conforming to that point's protocol, such as
 /// `NodeFeature`, `EndpointProvider` or `CommandProvider`.
-package protocol Feature: Sendable {}
+package protocol Feature: Sendable {
+    /// The services of other features that it uses. A node without one of them does not open.
+    static var requiredServices: [any Sendable.Type] { get }
+}
+
+extension Feature {
+    package static var requiredServices: [any Sendable.Type] { [] }
+}
 
 /// The services that features have opened at one node, in the order of their registration.
 package final class FeatureServices: Sendable {
@@ -15,7 +22,18 @@ package final class FeatureServices: Sendable {
     /// Adds a service, which takes part in each extension point whose protocol it conforms to.
     package func add(_ service: some Sendable) { services.withLock { $0.append(service) } }
 
-    /// The service of this type. Its feature must be registered before the caller's.
+    /// Refuses features that use a service which none of them has opened.
+    package func requireAll(for features: [any Feature.Type]) throws {
+        let open = services.withLock { $0 }.map { type(of: $0) }
+        for feature in features {
+            for wanted in feature.requiredServices where !open.contains(where: { $0 == wanted }) {
+                throw NodeError(.unavailable, "\(feature) needs \(wanted), which no feature opens")
+            }
+        }
+    }
+
+    /// The service of this type: the caller's own, or one of its `requiredServices`. While features
+    /// open, only those of earlier ones are there.
     package subscript<Service: Sendable>(type: Service.Type) -> Service {
         let found = services.withLock { $0 }.first { Swift.type(of: $0) == type }
         guard let service = found as? Service else {

@@ -1,3 +1,4 @@
+import ReleasesContract
 import CairnClient
 import Contracts
 import FeatureKit

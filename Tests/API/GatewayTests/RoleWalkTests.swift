@@ -1,3 +1,4 @@
+import ReleasesContract
 import AccessPolicy
 import Contracts
 import FeatureKit

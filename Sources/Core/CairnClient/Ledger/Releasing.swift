@@ -1,3 +1,4 @@
+import ReleasesContract
 package import Contracts
 import FHIR
 package import Identity

@@ -1,9 +1,16 @@
+import Sharing
+import MemberCalls
+import Erasure
 import AccessPolicy
 package import FeatureKit
 import NodeSupport
 
 /// Corrections of records, notices to those who read them, and patients' requests for them.
 package enum CorrectionsFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [
+        Eraser.self, MemberCalls.self, ShareExchange.self,
+    ]
+
     package static func open(_ context: NodeContext) throws {
         context.services.add(MovedRecords(access: context.access))
         context.services.add(CorrectionLog(context))

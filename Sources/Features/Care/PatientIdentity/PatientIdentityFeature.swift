@@ -7,6 +7,8 @@ package import SearchIndex
 
 /// Finds the Patients that are one person, at this member and across the network, and links them.
 package enum PatientIdentityFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [MemberCalls.self]
+
     package static func open(_ context: NodeContext) {
         let locator = PatientLocator(context.access, context.services[MemberCalls.self])
         let links = PatientLinks(context.access, locator)

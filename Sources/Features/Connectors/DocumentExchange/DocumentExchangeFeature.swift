@@ -1,9 +1,12 @@
+import Intake
 package import FeatureKit
 import Identity
 import NodeSupport
 
 /// IHE MHD and XDS.b over the node's DocumentReference, List and Binary resources.
 package enum DocumentExchangeFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [IntakeService.self]
+
     package static func open(_ context: NodeContext) {
         for profile in SubmissionImporter.Profile.allCases {
             context.services.add(

@@ -1,3 +1,4 @@
+import Intake
 package import FeatureKit
 import HL7v2Parser
 import LedgerRuntime
@@ -5,6 +6,8 @@ import NodeSupport
 
 /// HL7 version 2 messages: from files and over MLLP into the records, and results out as ORU.
 package enum HL7v2Feature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [IntakeService.self]
+
     /// Room for a laboratory's whole catalogue of codes.
     private static let mappingBytesMax = 4 << 20
 

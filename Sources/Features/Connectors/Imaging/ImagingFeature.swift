@@ -1,3 +1,4 @@
+import Intake
 package import FHIR
 package import FeatureKit
 import NodeSupport
@@ -7,6 +8,8 @@ package import SearchIndex
 /// DICOMweb and the console's image viewer. Its state is in ordinary records: an ImagingStudy names
 /// the Binary of each instance, and so decides who reads it and when it is erased.
 package enum ImagingFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [IntakeService.self]
+
     package static func open(_ context: NodeContext) async throws {
         context.services.add(DICOMImporter(records: context.records))
     }

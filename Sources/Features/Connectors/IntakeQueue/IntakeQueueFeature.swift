@@ -11,6 +11,8 @@ import RecordStore
 /// Opens the intake service, and gives it the routes, pages and commands for imports and their
 /// queue.
 package enum IntakeQueueFeature: NodeFeature, StoreOwner {
+    package static let requiredServices: [any Sendable.Type] = [IntakeService.self]
+
     package static let stores = [QueueRemainders.declaration]
 
     package static func open(_ context: NodeContext) throws {

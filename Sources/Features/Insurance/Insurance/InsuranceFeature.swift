@@ -1,3 +1,6 @@
+import Sharing
+import MemberCalls
+import Erasure
 package import FHIR
 package import FeatureKit
 import NodeSupport
@@ -6,6 +9,10 @@ package import SearchIndex
 
 /// Policies, claims and payments between providers, patients and insurers.
 package enum InsuranceFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [
+        Eraser.self, MemberCalls.self, ShareExchange.self,
+    ]
+
     package static func open(_ context: NodeContext) {
         let service = InsuranceService(context)
         context.services.add(service)

@@ -1,3 +1,4 @@
+import Erasure
 import Ordering
 package import FeatureKit
 package import HTTPKit
@@ -9,6 +10,8 @@ import Synchronization
 
 /// Several nodes for one member: a primary that writes, and replicas that read and take over.
 package enum ReplicasFeature: RoleProvider {
+    package static let requiredServices: [any Sendable.Type] = [Eraser.self]
+
     package static func join(
         _ configuration: NodeConfiguration, _ identity: NodeIdentity, _ state: LedgerState,
         _ indexer: Indexer, _ stores: FeatureStores, height: UInt64

@@ -1,3 +1,4 @@
+import MemberCalls
 import AccessPolicy
 import Erasure
 package import FeatureKit
@@ -7,6 +8,10 @@ import Synchronization
 
 /// Electronic prescriptions that any pharmacy of the network can redeem with the patient's token.
 package enum PrescriptionsFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [
+        Eraser.self, MemberCalls.self, ShareExchange.self,
+    ]
+
     package static func open(_ context: NodeContext) throws {
         let issuer = Issuer(
             PrescriptionLedger(access: context.access),

@@ -1,9 +1,15 @@
+import MemberCalls
+import EPCIS
 package import FeatureKit
 package import LedgerCore
 import NodeSupport
 
 /// Serialised packs of medicines, from the manufacturer to the pharmacy's counter.
 package enum SupplyChainFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [
+        EventRepository.self, MemberCalls.self,
+    ]
+
     /// The roles that register products, commission packs and recall lots.
     static let owners: Set<Role> = [.supplyChainOfficer, .administrator]
     /// The roles that dispense packs.

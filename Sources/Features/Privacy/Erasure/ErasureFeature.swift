@@ -1,3 +1,4 @@
+import MemberCalls
 import AccessPolicy
 package import FeatureKit
 package import FoundationEssentials
@@ -8,6 +9,10 @@ import RecordStore
 
 /// Destroys records for good and certifies it.
 package enum ErasureFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [
+        MemberCalls.self, PrivateRecordEraser.self,
+    ]
+
     package static func open(_ context: NodeContext) throws {
         let records = context.records
         let eraser = try Eraser(

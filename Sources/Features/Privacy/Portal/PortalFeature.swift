@@ -1,8 +1,14 @@
+import Sharing
+import MemberCalls
 package import FeatureKit
 import NodeSupport
 
 /// A patient's one account for all members, and clinicians' requests for access.
 package enum PortalFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [
+        MemberCalls.self, ShareExchange.self,
+    ]
+
     package static func open(_ context: NodeContext) throws {
         context.services.add(CustodianService())
         context.services.add(try RecordsRequests(context))

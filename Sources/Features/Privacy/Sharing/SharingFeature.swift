@@ -1,3 +1,4 @@
+import Erasure
 package import AccessPolicy
 import Contracts
 package import FHIR
@@ -12,6 +13,8 @@ import Vault
 
 /// Carries records between members, under shares, orders and treatment relationships.
 package enum SharingFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [Eraser.self]
+
     package static func open(_ context: NodeContext) async throws {
         let exchange = try ShareExchange(context)
         try await exchange.receiver.reindex()

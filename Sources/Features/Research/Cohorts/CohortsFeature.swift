@@ -1,3 +1,5 @@
+import Studies
+import MemberCalls
 package import FHIR
 package import FeatureKit
 import NodeSupport
@@ -6,6 +8,10 @@ package import SearchIndex
 
 /// Counts, means and histograms over the patients of a study, without moving their records.
 package enum CohortsFeature: NodeFeature, StoreOwner {
+    package static let requiredServices: [any Sendable.Type] = [
+        MemberCalls.self, StudyService.self,
+    ]
+
     package static let stores = [CohortService.declaration]
 
     package static func open(_ context: NodeContext) throws {

@@ -1,9 +1,15 @@
+import Studies
+import MemberCalls
 package import FeatureKit
 import NodeSupport
 
 /// De-identified tables for approved studies. Each member de-identifies its own records, and the
 /// researcher's node runs views on the result.
 package enum ExtractsFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [
+        MemberCalls.self, StudyService.self,
+    ]
+
     package static func open(_ context: NodeContext) throws {
         context.services.add(try ExtractSource(context))
         context.services.add(ExtractService(context))

@@ -1,8 +1,12 @@
+import Studies
+import Cohorts
 package import FeatureKit
 import NodeSupport
 
 /// Patients' variants from VCF files, and a GA4GH Beacon that counts their carriers.
 package enum GenomesFeature: NodeFeature, StoreOwner {
+    package static let requiredServices: [any Sendable.Type] = [SecureSums.self, StudyService.self]
+
     package static let stores = [BeaconService.declaration]
 
     package static func open(_ context: NodeContext) throws {

@@ -1,8 +1,15 @@
+import Studies
+import Cohorts
+import MemberCalls
 package import FeatureKit
 import NodeSupport
 
 /// Regression across members, and second opinions.
 package enum ModelsFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [
+        MemberCalls.self, SecureSums.self, StudyService.self,
+    ]
+
     package static func open(_ context: NodeContext) throws {
         let store = try ModelStore(context)
         context.services.add(store)

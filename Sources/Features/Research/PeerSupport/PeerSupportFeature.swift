@@ -1,8 +1,11 @@
+import MemberCalls
 package import FeatureKit
 import NodeSupport
 
 /// Patients with the same condition find and write to each other, under pseudonyms.
 package enum PeerSupportFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [MemberCalls.self]
+
     package static func open(_ context: NodeContext) throws {
         let store = try PeerStore(context)
         context.services.add(store)

@@ -1,8 +1,14 @@
+import Sharing
+import MemberCalls
 package import FeatureKit
 import NodeSupport
 
 /// Case reports and syndromic surveillance.
 package enum PublicHealthFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [
+        MemberCalls.self, ShareExchange.self,
+    ]
+
     package static func open(_ context: NodeContext) throws {
         let duties = try ReportingDuties(context)
         let register = try CaseRegister(context, duties)

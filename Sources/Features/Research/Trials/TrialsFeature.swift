@@ -1,8 +1,15 @@
+import Studies
+import MemberCalls
+import Replication
 package import FeatureKit
 import NodeSupport
 
 /// Members screen their own patients for a trial, and their clinicians invite them.
 package enum TrialsFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [
+        Invitations.self, MemberCalls.self, StudyService.self,
+    ]
+
     package static func open(_ context: NodeContext) throws {
         let (registry, invitations) = try (TrialRegistry(context), Invitations(context))
         context.services.add(registry)

@@ -44,6 +44,18 @@ import Vault
         directory = DataDirectory(folder.path + "/node")
     }
 
+    @Test func aNodeWithoutARequiredServiceDoesNotOpen() async throws {
+        enum Reader: Feature {
+            static let requiredServices: [any Sendable.Type] = [Notes.Opened.self]
+        }
+        let error = await #expect(throws: NodeError.self) {
+            try await CairnNode.open(
+                NodeConfiguration(directory: directory),
+                features: StandardFeatures.all + [Reader.self], clock: { TestNode.clock() })
+        }
+        #expect(error?.message == "Reader needs Opened, which no feature opens")
+    }
+
     private func withNode(_ body: (CairnNode, Notes.Opened) async throws -> Void) async throws {
         let node = try await CairnNode.open(
             NodeConfiguration(directory: directory), features: Self.features,

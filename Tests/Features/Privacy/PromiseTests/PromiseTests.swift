@@ -70,7 +70,8 @@ struct PromiseTests {
 
     /// Conformances cannot be listed at run time, so the kinds come from the sources.
     private func expectEveryKindOfPrivateRecord(_ story: Story) throws {
-        let root = URL(filePath: #filePath).appending(path: "../../../../../Sources").standardized.path
+        let root = URL(filePath: #filePath).appending(path: "../../../../../Sources").standardized
+            .path
         var kinds: [String] = []
         for name in try FileManager.default.subpathsOfDirectory(atPath: root + "/Features")
         where name.hasSuffix(".swift") {

@@ -1,3 +1,4 @@
+import ReleasesContract
 import AccessAudit
 import CairnClient
 import Consent

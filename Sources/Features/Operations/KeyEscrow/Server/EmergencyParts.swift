@@ -1,3 +1,4 @@
+import Backup
 package import BreakGlass
 package import FeatureKit
 import FoundationEssentials

@@ -1,3 +1,4 @@
+import Backup
 import BreakGlass
 import Crypto
 import FoundationEssentials

@@ -1,3 +1,4 @@
+import Backup
 import AccessPolicy
 import Crypto
 import FoundationEssentials

@@ -1,3 +1,4 @@
+import Backup
 import LedgerCore
 import RecordStore
 import SearchIndex

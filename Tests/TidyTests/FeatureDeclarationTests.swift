@@ -1,0 +1,53 @@
+import Testing
+
+@Suite("A feature declares what it uses")
+struct FeatureDeclarationTests {
+    private let features = Dictionary(
+        grouping: Repository.sources.filter { $0.layer == "Features" }, by: \.target)
+
+    /// SwiftPM would also accept what a declared feature imports in turn.
+    @Test func theManifestNamesEachImportedFeature() {
+        let manifest = Repository.text("Package.swift").filter { !$0.isWhitespace }
+        let declared = manifest.matches(of: /Feature\(\.\w+,"(\w+)"(?:,uses:\[([^\]]*)\])?/)
+        #expect(Set(declared.map { String($0.1) }) == Set(features.keys))
+        for match in declared {
+            let lines = features[String(match.1), default: []].flatMap { $0.lines.prefix(40) }
+            let imported = Set(lines.compactMap { Imports.module(String($0)) })
+            let uses = (match.2 ?? "").split { "\",".contains($0) }.map(String.init)
+            #expect(
+                imported.intersection(features.keys) == Set(uses).intersection(features.keys),
+                "\(match.1)")
+        }
+    }
+
+    @Test func requiredServicesAreComplete() {
+        let accessors = Self.lines(with: "services[", in: Repository.sources).compactMap {
+            $0.firstMatch(of: /package var (\w+): \w+ \{ services\[(\w+)/)
+        }
+        #expect(!accessors.isEmpty)
+        for (name, files) in features {
+            let code = files.map { SwiftCode(blanked: $0.code) }
+            var used = Self.lines(with: "services[", in: files)
+                .flatMap { $0.matches(of: /services\[(\w+)\.self/).map(\.1) }
+            let words = code.flatMap(\.words).map(\.text)
+            let pairs = Set(zip(words, words.dropFirst()).map { "\($0) \($1)" })
+            used += accessors.filter {
+                !pairs.isDisjoint(with: ["node \($0.1)", "context \($0.1)"])
+            }.map(\.2)
+            let declaring = files.first { $0.path.hasSuffix("/\(name)Feature.swift") }?.text ?? ""
+            let required = declaring.firstMatch(of: /requiredServices.*= \[([^\]]*)/)?.1 ?? ""
+            for service in Set(used) where service != "FeatureStores" {
+                let isOwn = ["class", "struct", "actor"].contains {
+                    pairs.contains("\($0) \(service)")
+                }
+                #expect(isOwn || required.contains("\(service).self"), "\(name) uses \(service)")
+            }
+        }
+    }
+
+    private static func lines(with token: String, in files: [SourceFile]) -> [Substring] {
+        let wanted = Array(token.utf8)
+        return files.filter { $0.code.firstRange(of: wanted) != nil }.flatMap(\.lines)
+            .filter { $0.utf8.firstRange(of: wanted) != nil }
+    }
+}
