@@ -1,3 +1,4 @@
+import NodeSupport
 package import ArgumentParser
 package import CLIKit
 

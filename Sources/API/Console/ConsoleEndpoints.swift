@@ -1,3 +1,4 @@
+import NodeSupport
 import ConsoleKit
 package import HTTPKit
 import HTTPTypes

@@ -1,7 +1,7 @@
 package import CairnClient
 import FeatureKit
 import Logging
-package import NodeSupport
+import NodeSupport
 
 /// Logs when the jobs of a retry queue fail, and when they succeed again.
 struct RetryStatusLogger {

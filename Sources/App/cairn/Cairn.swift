@@ -1,3 +1,4 @@
+import NodeSupport
 import AdminCLI
 import ArgumentParser
 import Bench

@@ -1,4 +1,5 @@
 package import LedgerCore
+import NodeSupport
 
 /// A service that holds data about records outside the vault and index, or announces their erasure.
 ///

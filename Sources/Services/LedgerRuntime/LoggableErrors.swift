@@ -1,5 +1,5 @@
 package import ChainStore
-package import NodeSupport
+import NodeSupport
 package import SearchIndex
 
 extension ChainLogError: LoggableError {}

@@ -1,3 +1,4 @@
+import NodeSupport
 package import ConsoleAssets
 package import ConsoleKit
 package import HTTPKit

@@ -1,3 +1,4 @@
+import NodeSupport
 import FHIRAPI
 package import HTTPKit
 import HTTPTypes

@@ -1,3 +1,4 @@
+import NodeSupport
 package import HTTPKit
 import HTTPTypes
 

@@ -2,7 +2,7 @@ import Contracts
 import FoundationEssentials
 package import LedgerCore
 package import LedgerRuntime
-import ReleasesContract
+package import ReleasesContract
 import Synchronization
 
 extension LedgerState {

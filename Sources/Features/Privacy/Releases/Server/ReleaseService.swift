@@ -6,7 +6,7 @@ package import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
-import ReleasesContract
+package import ReleasesContract
 import Synchronization
 import Vault
 import VaultSharing

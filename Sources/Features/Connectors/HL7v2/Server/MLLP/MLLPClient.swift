@@ -1,4 +1,4 @@
-package import NodeSupport
+import NodeSupport
 import HL7v2Parser
 import NIOCore
 import NIOPosix
