@@ -42,7 +42,7 @@ struct BannedConstruct: Sendable {
         "read", "search", "history", "file", "stream", "head", "ledgerHistory", "erasureScope",
     ].map {
         BannedConstruct(
-            token: "records.\($0)(", why: "read through `reader(call)`", targets: ["API"])
+            token: "records.\($0)(", why: "read through the handler's `reader`", targets: ["API"])
     }
 
     /// Reads that would leave no receipt (docs/design/architecture.md).

@@ -29,6 +29,9 @@ enum Exceptions {
         "RecordStore": 9, "SearchIndex": 11, "SignIn": 1, "Vault": 8,
     ]
 
+    /// How often the sources may use `try?`.
+    static let optionalTriesPer100000Lines = 330
+
     /// Files above `RepositoryTests.fileBytesMax`: test vectors and fixtures only.
     static let largeFiles: Set<String> = [
         "Tests/Fixtures/v0.4.0/release.tar.xz", "Tests/Fixtures/v0.5.0/release.tar.xz",
