@@ -66,8 +66,6 @@ struct ClientAddCommand: AsyncParsableCommand {
 
     @OptionGroup package var file: ClientFileOptions
 
-    init() {}
-
     func validate() throws {
         guard (1...64).contains(id.utf8.count), id.utf8.allSatisfy(Self.isPlain) else {
             throw ValidationError("a client_id must be 1 to 64 letters, digits, '-', '.' or '_'")
@@ -142,8 +140,6 @@ struct ClientListCommand: AsyncParsableCommand {
 
     @OptionGroup package var file: ClientFileOptions
 
-    init() {}
-
     func run() async throws {
         let registry = try file.read()
         guard !file.output.json else { return Output.json(try registry.json()) }
@@ -170,8 +166,6 @@ struct ClientRemoveCommand: AsyncParsableCommand {
     var id: String
 
     @OptionGroup package var file: ClientFileOptions
-
-    init() {}
 
     func run() async throws {
         try file.change { registry in

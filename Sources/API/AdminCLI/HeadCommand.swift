@@ -16,8 +16,6 @@ struct HeadCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         try await server.show(channel.target("head"), output)
     }

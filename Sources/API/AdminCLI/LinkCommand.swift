@@ -21,8 +21,6 @@ struct LinkCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         if let person { _ = try PeopleChange.person(person) }
     }

@@ -51,8 +51,6 @@ struct SnapshotExportCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         let file = try FileStreaming(out)
         if let data {
@@ -131,8 +129,6 @@ struct SnapshotVerifyCommand: AsyncParsableCommand {
     var checkpoint: String?
 
     @OptionGroup package var output: OutputOptions
-
-    init() {}
 
     func run() async throws {
         let report = try SnapshotChecking.check(

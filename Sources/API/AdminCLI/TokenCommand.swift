@@ -22,8 +22,6 @@ struct TokenCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         let asJSON = output.json
         try await server.withClient { client, _ in

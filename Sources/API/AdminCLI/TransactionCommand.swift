@@ -24,8 +24,6 @@ struct TransactionCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         guard Digest(hex: id) != nil else {
             throw ValidationError("a transaction id must be 64 lower-case hexadecimal digits")
@@ -33,14 +31,12 @@ struct TransactionCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (asJSON, out) = (output.json, out)
         let target = channel.target("transactions/\(id)")
+        guard let out else {
+            let request = ClientRequest(.get, target, headers: [("Accept", "application/json")])
+            return try await server.show(.untyped(request), output)
+        }
         try await server.withClient { client, _ in
-            guard let out else {
-                let answer = try await client.send(
-                    ClientRequest(.get, target, headers: [("Accept", "application/json")]))
-                return try AnswerPrinting.print(answer, asJSON: asJSON)
-            }
             let answer = try await client.send(
                 ClientRequest(.get, target, headers: [("Accept", "application/x-protobuf")]))
             try FileWriting.write(answer.body, to: out)

@@ -24,34 +24,28 @@ package enum ConsoleEndpoints: EndpointProvider {
             traits: [.page, .onRecords, .inEmergencies], documentation: .findPatients
         ) { try await $0.findPatients($1) },
         Endpoint(
-            .get, "/patients/{id}", name: "patientPage",
-            permission: .rolesOrOwnRecord(Permissions.authors),
+            .get, "/patients/{id}", name: "patientPage", permission: ofPatient,
             traits: [.page, .onRecords, .inEmergencies], documentation: .patientPage
         ) { try await ConsoleHandler($0).patientPage() },
         Endpoint(
-            .get, "/patients/{id}/timeline", name: "patientTimeline",
-            permission: .rolesOrOwnRecord(Permissions.authors),
+            .get, "/patients/{id}/timeline", name: "patientTimeline", permission: ofPatient,
             traits: [.onRecords, .inEmergencies], documentation: .patientTimeline
         ) { try await ConsoleHandler($0).patientTimeline() },
         Endpoint(
             .get, "/patients/{id}/records/{type}/{rid}", name: "patientRecord",
-            permission: .rolesOrOwnRecord(Permissions.authors),
-            traits: [.onRecords, .inEmergencies, .onOneRecord], documentation: .patientRecord
+            permission: ofPatient, traits: onOneRecord, documentation: .patientRecord
         ) { try await ConsoleHandler($0).patientRecord() },
         Endpoint(
             .get, "/patients/{id}/records/{type}/{rid}/proof", name: "patientProof",
-            permission: .rolesOrOwnRecord(Permissions.authors),
-            traits: [.onRecords, .inEmergencies, .onOneRecord], documentation: .patientProof
+            permission: ofPatient, traits: onOneRecord, documentation: .patientProof
         ) { try await ConsoleHandler($0).patientProof() },
         Endpoint(
             .get, "/patients/{id}/records/{type}/{rid}/files/{n}", name: "patientFile",
-            permission: .rolesOrOwnRecord(Permissions.authors),
-            traits: [.onRecords, .inEmergencies, .onOneRecord], documentation: .patientFile
+            permission: ofPatient, traits: onOneRecord, documentation: .patientFile
         ) { try await ConsoleHandler($0).patientFile() },
         Endpoint(
             .get, "/patients/{id}/records/{type}/{rid}/files/{n}/proof", name: "patientFileProof",
-            permission: .rolesOrOwnRecord(Permissions.authors),
-            traits: [.onRecords, .inEmergencies, .onOneRecord], documentation: .patientFileProof
+            permission: ofPatient, traits: onOneRecord, documentation: .patientFileProof
         ) { try await ConsoleHandler($0).patientFileProof() },
         Endpoint(
             .get, "/keys", name: "ownKeys", permission: .everyone, traits: [.page],
@@ -62,6 +56,9 @@ package enum ConsoleEndpoints: EndpointProvider {
             documentation: .network
         ) { try await ConsoleHandler($0).network() },
     ]
+
+    private static let ofPatient = Permissions.Rule.rolesOrOwnRecord(Permissions.authors)
+    private static let onOneRecord: Endpoint.Traits = [.onRecords, .inEmergencies, .onOneRecord]
 }
 
 /// Answers the console's own pages.

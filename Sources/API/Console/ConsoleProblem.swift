@@ -96,7 +96,7 @@ extension Handlers {
         guard case .found(let route, let arguments) = routes.match(.get, path: target.path),
             route.operation == "patientPage", let id = arguments.first
         else { return [] }
-        return logging("the sections of a refusal") {
+        return FailureLog.attempt("reading the sections of a refusal") {
             try sections(.refusedPatient(id: id), for: caller)
         } ?? []
     }

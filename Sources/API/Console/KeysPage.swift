@@ -1,3 +1,4 @@
+import NodeSupport
 import ConsoleKit
 import Contracts
 import FHIR
@@ -17,7 +18,9 @@ extension ConsoleHandler {
         let stamping = try Stamping(person, node)
         // Keys must be removable even if the list of applications cannot be read.
         let applications =
-            handlers.logging("applications") { try handlers.lastingApplications(of: person.id) }
+            FailureLog.attempt("listing applications") {
+                try handlers.lastingApplications(of: person.id)
+            }
             ?? []
         let nowMs = clock()
         let page = await page(title: "Your keys", kind: "keys")
@@ -47,7 +50,7 @@ extension ConsoleHandler {
                 KeysPage.writeBrowserKey(&html)
                 KeysPage.write(applications, to: &html)
                 stamping.write(&html)
-                html.element("script", [("type", "module"), ("src", "/assets/keys.js")], "")
+                html.script("keys.js")
             })
     }
 }

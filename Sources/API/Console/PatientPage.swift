@@ -1,3 +1,4 @@
+import NodeSupport
 import AccessAudit
 import AccessPolicy
 import ConsoleKit
@@ -29,7 +30,9 @@ extension ConsoleHandler {
         async let located = reader.missingMembers(asking: row.record)
         let summary = try await Summary(of: row.record, in: reader.forPeople())
         let launches =
-            handlers.logging("applications") { try handlers.launches(call, patient: row.fhirID) }
+            FailureLog.attempt("listing applications") {
+                try handlers.launches(call, patient: row.fhirID)
+            }
             ?? []
         let person = try reader.combined(row.record)
         let main = try await mainPatient(of: person, asked: stored, reader)

@@ -94,7 +94,7 @@ struct Timeline {
             self.row = row
             series = Series(
                 lane: lane, label: Point.short(reading.title),
-                unit: Point.short(pair.first?.unit ?? ""))
+                unit: Point.short(QuantityView(pair.first)?.unitText ?? ""))
             band = resource["referenceRange"]?.first.map { range in
                 (low: Point.digits(range["low"]), high: Point.digits(range["high"]))
             }

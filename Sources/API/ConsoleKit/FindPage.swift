@@ -138,12 +138,15 @@ package enum FindPage {
         }
     }
 
-    /// Patients, each leading to their page.
-    package static func list(_ html: inout HTML, _ found: [StoredVersion], nowMs: UInt64) {
+    /// Patients, each linked to `path` followed by their id.
+    package static func list(
+        _ html: inout HTML, _ found: [StoredVersion], nowMs: UInt64, path: String = "/patients/"
+    ) {
         html.element("ol", [("class", "people"), ("id", "results")]) { html in
             for stored in found {
-                guard let patient = try? JSONDocument(parsing: stored.served()) else { continue }
-                row(&html, "/patients/\(stored.row.fhirID)", patient.root, nowMs: nowMs)
+                let patient = FailureLog.attempt("listing a patient") { try stored.parsed() }
+                guard let patient else { continue }
+                row(&html, path + stored.row.fhirID, patient, nowMs: nowMs)
             }
         }
     }

@@ -28,7 +28,7 @@ extension Handlers {
         }
         for feature in node.features.all((any PageContributor.Type).self) {
             do { links += try feature.navigation(for: caller, self) } catch {
-                logFailure("the navigation entries of \(feature) could not be read", error)
+                FailureLog.note("reading a feature's navigation entries", error)
             }
         }
         if caller.holds(.administrator) || caller.holds(.auditor) {

@@ -1,9 +1,6 @@
 package import FHIR
 
 extension JSONView {
-    /// A Quantity's unit as people write it.
-    package var unit: String? { QuantityView(self)?.unitText }
-
     /// A decimal for display: as sent, or rounded to `places` decimals while keeping at least three
     /// significant digits, so that 0.004 does not become 0.
     func decimal(places: Int) -> String? {
@@ -75,7 +72,7 @@ package struct Reading {
         if let quantity = part["valueQuantity"] {
             guard let number = quantity["value"]?.decimal(places: 2) else { return nil }
             let sign = quantity["comparator"]?.string ?? ""
-            return [sign + number, quantity.unit ?? ""].filter { !$0.isEmpty }
+            return [sign + number, QuantityView(quantity)?.unitText ?? ""].filter { !$0.isEmpty }
                 .joined(separator: " ")
         }
         if let value = part["valueBoolean"]?.bool { return value ? "yes" : "no" }

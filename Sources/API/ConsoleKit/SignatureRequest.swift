@@ -102,7 +102,7 @@ extension Handlers {
             page.html { html in
                 html.element("section", [("class", "notice")]) { request.write(to: &$0) }
                 stamping.write(&html)
-                html.element("script", [("type", "module"), ("src", "/assets/sign.js")], "")
+                html.script("sign.js")
             })
     }
 }

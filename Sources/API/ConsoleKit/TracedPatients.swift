@@ -37,7 +37,7 @@ extension Handlers {
                 } catch let error as NodeError where error.code == .gone {
                     name = nil
                 } catch {
-                    logFailure("a patient's name could not be read", error)
+                    FailureLog.note("reading a patient's name", error)
                 }
             }
             named.append((name ?? "Patient \(row.fhirID)", "/patients/\(row.fhirID)/access"))

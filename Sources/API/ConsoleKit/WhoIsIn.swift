@@ -59,7 +59,7 @@ extension Handlers {
         } catch let error as NodeError where error.code == .gone {
             return nil
         } catch {
-            logFailure("a person's \(type) could not be read", error)
+            FailureLog.note("reading a person's resource", error)
             return nil
         }
     }

@@ -8,20 +8,22 @@ package import RecordStore
 
 /// GET under /fhir/Binary: the bytes themselves, whole or a range; or the FHIR resource, where the
 /// client names FHIR JSON.
-extension Handlers {
-    func readBinary(_ call: Call) async throws -> Response {
+extension FHIRHandler {
+    func readBinary() async throws -> Response {
         try call.body.requireNone()
-        let file = try await reader(call).file(id: try call.resourceID(0))
-        return ResourceResponse.marked(try await binary(file, call), file.sidecar)
+        let file = try await reader.file(id: try call.resourceID(0))
+        return ResourceResponse.marked(try await handlers.binary(file, call), file.sidecar)
     }
 
-    func vreadBinary(_ call: Call) async throws -> Response {
+    func vreadBinary() async throws -> Response {
         try call.body.requireNone()
         let id = try call.resourceID(0)
-        let file = try await reader(call).file(id: id, version: call.argument(1))
-        return ResourceResponse.marked(try await binary(file, call), file.sidecar)
+        let file = try await reader.file(id: id, version: call.argument(1))
+        return ResourceResponse.marked(try await handlers.binary(file, call), file.sidecar)
     }
+}
 
+extension Handlers {
     /// The answer with a file's bytes.
     package func binary(_ file: StoredFile, _ call: Call) async throws -> Response {
         let parameters = FHIRParameters(try call.parameters())
@@ -91,19 +93,13 @@ extension Handlers {
                 hint: "omit the Accept header to get the file in its own media type")
         }
         let frame = BinaryResource.frame(file.row, file.sidecar)
-        let body = embeddedBody(
-            try reader.stream(file, range: 0..<file.sizeBytes), frame.before, frame.after,
-            sizeBytes: file.sizeBytes)
+        let encoded = Base64Pieces(
+            pieces: try reader.stream(file, range: 0..<file.sizeBytes), before: frame.before,
+            after: frame.after)
         var response = Response.json([], isFHIR: true, headers: headers)
-        response.body = body
+        response.body = Response.stream(
+            encoded, lengthBytes: encoded.lengthBytes(sizeBytes: file.sizeBytes))
         return response
-    }
-
-    private func embeddedBody<Pieces: AsyncSequence & Sendable>(
-        _ pieces: Pieces, _ before: [UInt8], _ after: [UInt8], sizeBytes: Int
-    ) -> ResponseBody where Pieces.Element == [UInt8] {
-        let encoded = Base64Pieces(pieces: pieces, before: before, after: after)
-        return Response.stream(encoded, lengthBytes: encoded.lengthBytes(sizeBytes: sizeBytes))
     }
 
     /// A Binary that was sent as FHIR JSON: as it is, or its data under its own media type.

@@ -6,69 +6,69 @@ import RecordStore
 
 /// POST and PUT under /fhir/Binary. A file is taken as it comes; only JSON that is short enough to
 /// be a Binary resource is held whole.
-extension Handlers {
+extension FHIRHandler {
     /// Hands a body over piece by piece, and returns when it was complete.
     private typealias Pieces = (_ take: ([UInt8]) async throws -> Void) async throws -> Void
 
-    func createBinary(_ call: Call) async throws -> Response {
-        try await writeBinary(call, id: nil)
+    func createBinary() async throws -> Response {
+        try await writeBinary(id: nil)
     }
 
-    func updateBinary(_ call: Call) async throws -> Response {
+    func updateBinary() async throws -> Response {
         let id = try call.resourceID(0)
         try call.requireNoIfNoneMatch()
-        return try await writeBinary(call, id: id)
+        return try await writeBinary(id: id)
     }
 
-    private func writeBinary(_ call: Call, id: String?) async throws -> Response {
+    private func writeBinary(id: String?) async throws -> Response {
         guard BinaryBody.mayBeResource(call) else {
-            let mediaType = try fileType(call)
+            let mediaType = try fileType()
             if let isLast = UploadFields.flag(call.header(.uploadComplete)),
                 !isLast || call.header(.idempotencyKey) == nil
             {
-                return try await beginUpload(call, id: id, mediaType: mediaType, isLast: isLast)
+                return try await beginUpload(id: id, mediaType: mediaType, isLast: isLast)
             }
-            return try await upload(call, id: id) { try await receive(call, $0) }
+            return try await upload(id: id) { try await handlers.receive(call, $0) }
         }
         let limit = GatewayLimits.jsonBodyBytesMax
         guard ContentNegotiation.isFHIRJSONBody(call) || call.body.announcedBytes ?? .max <= limit
-        else { return try await writeLongJSON(call, id: id) }
+        else { return try await writeLongJSON(id: id) }
         return try await call.body.collect(limitBytes: limit) {
-            try await writeBinary(call, id: id, body: $0)
+            try await writeBinary(id: id, body: $0)
         }
     }
 
-    private func writeBinary(_ call: Call, id: String?, body: [UInt8]) async throws -> Response {
+    private func writeBinary(id: String?, body: [UInt8]) async throws -> Response {
         guard BinaryBody.isResource(body, call) else {
-            return try await upload(call, id: id) { try await $0(body) }
+            return try await upload(id: id) { try await $0(body) }
         }
         try call.fhirParameters().requireOnly([])
         try ContentNegotiation.requireJSONBody(call)
-        let request = try writeRequest(call)
+        let request = try writeRequest()
         guard let id else {
             let outcome = try await records.create(
                 type: "Binary", body: body, ifNoneExist: try call.ifNoneExist(), request)
-            return try await answer(outcome, call)
+            return try await answer(outcome)
         }
         let outcome = try await records.update(
             type: "Binary", id: id, body: body, ifMatch: call.header(.ifMatch), request)
-        return try await answer(outcome, call)
+        return try await answer(outcome)
     }
 
     /// Plain JSON that is long, or of unknown length: it is held until it ends, or is known to
     /// outgrow a resource and goes on as a file.
-    private func writeLongJSON(_ call: Call, id: String?) async throws -> Response {
+    private func writeLongJSON(id: String?) async throws -> Response {
         let heldMax =
             call.body.announcedBytes == nil ? GatewayLimits.jsonBodyBytesMax : BinaryBody.startBytes
         var held: [UInt8] = []
         var sink: FileSink?
         do {
-            try await receive(call) { piece in
+            try await handlers.receive(call) { piece in
                 if let sink { return try await sink.append(piece) }
                 held += piece
                 guard held.count > heldMax else { return }
                 try BinaryBody.requireFile(startingWith: held)
-                sink = try await self.sink(call, id: id)
+                sink = try await self.sink(id: id)
                 try await sink?.append(held)
                 held = []
             }
@@ -76,12 +76,12 @@ extension Handlers {
             await sink?.abandon()
             throw error
         }
-        guard let sink else { return try await writeBinary(call, id: id, body: held) }
-        return try await answer(try await sink.finish(), call, isFile: true)
+        guard let sink else { return try await writeBinary(id: id, body: held) }
+        return try await answer(try await sink.finish(), isFile: true)
     }
 
-    private func upload(_ call: Call, id: String?, _ pieces: Pieces) async throws -> Response {
-        let sink = try await sink(call, id: id)
+    private func upload(id: String?, _ pieces: Pieces) async throws -> Response {
+        let sink = try await sink(id: id)
         do {
             // Returns only when the body was complete and had the signed digest.
             try await pieces { try await sink.append($0) }
@@ -89,12 +89,12 @@ extension Handlers {
             await sink.abandon()
             throw error
         }
-        return try await answer(try await sink.finish(), call, isFile: true)
+        return try await answer(try await sink.finish(), isFile: true)
     }
 
-    private func sink(_ call: Call, id: String?) async throws -> FileSink {
-        let mediaType = try fileType(call)
-        let request = try writeRequest(call)
+    private func sink(id: String?) async throws -> FileSink {
+        let mediaType = try fileType()
+        let request = try writeRequest()
         if let earlier = try await records.earlierFile(id: id, mediaType: mediaType, request) {
             return .repeated(earlier)
         }
@@ -104,8 +104,8 @@ extension Handlers {
     }
 
     /// Validates a file upload's parameters and headers, and returns its media type.
-    private func fileType(_ call: Call) throws -> String {
-        try FHIRParameters(try call.parameters()).requireOnly([])
+    private func fileType() throws -> String {
+        try parameters.requireOnly([])
         guard call.header(.ifNoneExist) == nil else {
             throw NodeError(
                 .badRequest, "a file cannot be created conditionally",

@@ -7,11 +7,11 @@ import NodeSupport
 import RecordStore
 
 /// POST of a transaction or batch Bundle to the base.
-extension Handlers {
-    func bundle(_ call: Call) async throws -> Response {
+extension FHIRHandler {
+    func bundle() async throws -> Response {
         try call.fhirParameters().requireOnly([])
         try ContentNegotiation.requireJSONBody(call)
-        let request = try writeRequest(call)
+        let request = try writeRequest()
         let preference = Preference(call)
         let base = call.fhirBase
         return try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) { body in
@@ -20,7 +20,7 @@ extension Handlers {
             headers[.cairnTransaction] = outcome.transaction
             if outcome.isReplay { headers[.idempotencyReplayed] = "true" }
             let answer = BundleAnswer(
-                base: base, reader: try reader(call).together(), preference: preference)
+                base: base, reader: try reader.together(), preference: preference)
             return Response.json(try await answer.json(outcome), isFHIR: true, headers: headers)
         }
     }

@@ -8,21 +8,30 @@ package import NodeSupport
 import RecordStore
 
 /// GET metadata, for anyone.
-extension Handlers {
-    func capabilities(_ call: Call) throws -> Response {
+extension FHIRHandler {
+    func capabilities() throws -> Response {
         try call.body.requireNone()
-        return try capabilityResponse(call) {
+        return try handlers.capabilityResponse(call) {
             CapabilityStatement.json(
-                baseURL: call.fhirBase, softwareVersion: configuration.version,
-                dateMs: Int64(clamping: startedMs), routes: restRoutes,
+                baseURL: call.fhirBase, softwareVersion: handlers.configuration.version,
+                dateMs: Int64(clamping: handlers.startedMs), routes: restRoutes,
                 search: node.records.index.parameters.capabilities(
                     of: FHIRDefinitions.shared.resourceTypes.filter { $0 != "Subscription" }),
                 formats: ["json", "xml"],
-                signIn: authenticator.address.base(call.head).map { "\($0)/oauth" },
+                signIn: handlers.authenticator.address.base(call.head).map { "\($0)/oauth" },
                 topics: node.features.all((any TopicProvider.Type).self).flatMap { $0.topics })
         }
     }
 
+    private var restRoutes: RESTRoutes {
+        RESTRoutes(
+            handlers.routes.routes.filter { ($0.pattern + "/").hasPrefix("/fhir/") }.map {
+                ($0.method.rawValue, String($0.pattern.dropFirst("/fhir".count)))
+            })
+    }
+}
+
+extension Handlers {
     /// A CapabilityStatement, or the part of it that was asked for. An invalid `_summary` is
     /// ignored.
     package func capabilityResponse(_ call: Call, _ statement: () -> [UInt8]) throws -> Response {
@@ -31,13 +40,6 @@ extension Handlers {
         let subset = try? ResourceSubset.requested(by: parameters.rest)
         let whole = statement()
         return Response.json(try subset?.apply(to: whole) ?? whole, isFHIR: true)
-    }
-
-    private var restRoutes: RESTRoutes {
-        RESTRoutes(
-            routes.routes.filter { ($0.pattern + "/").hasPrefix("/fhir/") }.map {
-                ($0.method.rawValue, String($0.pattern.dropFirst("/fhir".count)))
-            })
     }
 }
 

@@ -8,176 +8,147 @@ import LedgerCore
 package enum FHIREndpoints: EndpointProvider {
     package static let endpoints: [Endpoint] = [
         Endpoint(
-            .get, "/api/v1/uploads/{id}", name: "uploadStatus",
-            permission: .roles(Permissions.authors), documentation: .uploadStatus
-        ) { try await $0.uploadStatus($1) },
+            .get, "/api/v1/uploads/{id}", name: "uploadStatus", permission: authors,
+            documentation: .uploadStatus
+        ) { try await FHIRHandler($0).uploadStatus() },
         Endpoint(
-            .patch, "/api/v1/uploads/{id}", name: "appendToUpload",
-            permission: .roles(Permissions.authors),
+            .patch, "/api/v1/uploads/{id}", name: "appendToUpload", permission: authors,
             traits: [.onRecords, .inEmergencies, .onOneRecord], documentation: .appendToUpload
-        ) { try await $0.appendToUpload($1) },
+        ) { try await FHIRHandler($0).appendToUpload() },
         Endpoint(
-            .delete, "/api/v1/uploads/{id}", name: "cancelUpload",
-            permission: .roles(Permissions.authors), documentation: .cancelUpload
-        ) { try await $0.cancelUpload($1) },
+            .delete, "/api/v1/uploads/{id}", name: "cancelUpload", permission: authors,
+            documentation: .cancelUpload
+        ) { try await FHIRHandler($0).cancelUpload() },
         Endpoint(
             .post, "/api/v1/labels", name: "relabel", permission: .roles([.privacyOfficer]),
             traits: [.onRecords], documentation: .relabel
-        ) { try await $0.relabel($1) },
+        ) { try await FHIRHandler($0).relabel() },
         Endpoint(
             .get, "/api/v1/labels/{type}/{id}", name: "labels",
             permission: .roles(Permissions.tracers), traits: [.onRecords], documentation: .labels
-        ) { try await $0.labels($1) },
+        ) { try await FHIRHandler($0).labels() },
         Endpoint(
             .get, "/fhir/metadata", name: "capabilities", permission: .open, traits: [.anyOrigin],
             documentation: .capabilities
-        ) { try $0.capabilities($1) },
+        ) { try FHIRHandler($0).capabilities() },
         Endpoint(
-            .post, "/fhir", name: "bundle", permission: .roles(Permissions.authors),
-            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord, .waitsForFinal],
+            .post, "/fhir", name: "bundle", permission: authors, traits: writingOne,
             documentation: .bundle
-        ) { try await $0.bundle($1) },
+        ) { try await FHIRHandler($0).bundle() },
         Endpoint(
-            .post, "/fhir/Binary", name: "createBinary", permission: .roles(Permissions.authors),
-            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord, .waitsForFinal],
+            .post, "/fhir/Binary", name: "createBinary", permission: authors, traits: writingOne,
             documentation: .createBinary
-        ) { try await $0.createBinary($1) },
+        ) { try await FHIRHandler($0).createBinary() },
         Endpoint(
-            .options, "/fhir/Binary", name: "uploadLimits", permission: .roles(Permissions.authors),
+            .options, "/fhir/Binary", name: "uploadLimits", permission: authors,
             documentation: .uploadLimits
-        ) { try $0.uploadLimits($1) },
+        ) { try FHIRHandler($0).uploadLimits() },
         Endpoint(
-            .put, "/fhir/Binary/{id}", name: "updateBinary",
-            permission: .roles(Permissions.authors),
-            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord, .waitsForFinal],
-            documentation: .updateBinary
-        ) { try await $0.updateBinary($1) },
+            .put, "/fhir/Binary/{id}", name: "updateBinary", permission: authors,
+            traits: writingOne, documentation: .updateBinary
+        ) { try await FHIRHandler($0).updateBinary() },
         Endpoint(
-            .get, "/fhir/Binary/{id}", name: "readBinary", permission: .roles(Permissions.readers),
-            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord],
+            .get, "/fhir/Binary/{id}", name: "readBinary", permission: readers, traits: readingOne,
             documentation: .readBinary
-        ) { try await $0.readBinary($1) },
+        ) { try await FHIRHandler($0).readBinary() },
         Endpoint(
-            .get, "/fhir/Binary/{id}/_history/{vid}", name: "vreadBinary",
-            permission: .roles(Permissions.readers),
-            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord],
-            documentation: .vreadBinary
-        ) { try await $0.vreadBinary($1) },
+            .get, "/fhir/Binary/{id}/_history/{vid}", name: "vreadBinary", permission: readers,
+            traits: readingOne, documentation: .vreadBinary
+        ) { try await FHIRHandler($0).vreadBinary() },
         Endpoint(
-            .post, "/fhir/{type}", name: "create", permission: .roles(Permissions.authors),
-            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord, .waitsForFinal],
+            .post, "/fhir/{type}", name: "create", permission: authors, traits: writingOne,
             documentation: .create
-        ) { try await $0.create($1) },
+        ) { try await FHIRHandler($0).create() },
         Endpoint(
-            .get, "/fhir/{type}", name: "search", permission: .roles(Permissions.readers),
-            traits: [.forApplications, .onRecords, .inEmergencies],
+            .get, "/fhir/{type}", name: "search", permission: readers, traits: reading,
             documentation: .search("Searches resources of a type.")
-        ) { try await $0.search($1) },
+        ) { try await FHIRHandler($0).searchType() },
         Endpoint(
-            .post, "/fhir/{type}/_search", name: "searchForm",
-            permission: .roles(Permissions.readers),
-            traits: [.forApplications, .onRecords, .inEmergencies], documentation: .searchForm
-        ) { try await $0.searchForm($1) },
+            .post, "/fhir/{type}/_search", name: "searchForm", permission: readers, traits: reading,
+            documentation: .searchForm
+        ) { try await FHIRHandler($0).searchType() },
         Endpoint(
-            .get, "/fhir/{type}/{id}", name: "read", permission: .roles(Permissions.readers),
-            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord],
+            .get, "/fhir/{type}/{id}", name: "read", permission: readers, traits: readingOne,
             documentation: .read
-        ) { try await $0.read($1) },
+        ) { try await FHIRHandler($0).read() },
         Endpoint(
-            .put, "/fhir/{type}/{id}", name: "update", permission: .roles(Permissions.authors),
-            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord, .waitsForFinal],
+            .put, "/fhir/{type}/{id}", name: "update", permission: authors, traits: writingOne,
             documentation: .update
-        ) { try await $0.update($1) },
+        ) { try await FHIRHandler($0).update() },
         Endpoint(
-            .delete, "/fhir/{type}/{id}", name: "delete", permission: .roles(Permissions.authors),
-            traits: [.forApplications, .onRecords, .inEmergencies, .waitsForFinal],
+            .delete, "/fhir/{type}/{id}", name: "delete", permission: authors, traits: writing,
             documentation: .delete
-        ) { try await $0.delete($1) },
+        ) { try await FHIRHandler($0).delete() },
         Endpoint(
-            .get, "/fhir/{type}/{id}/_history", name: "history",
-            permission: .roles(Permissions.readers),
-            traits: [.forApplications, .onRecords, .inEmergencies], documentation: .history
-        ) { try await $0.history($1) },
+            .get, "/fhir/{type}/{id}/_history", name: "history", permission: readers,
+            traits: reading, documentation: .history
+        ) { try await FHIRHandler($0).history() },
         Endpoint(
-            .get, "/fhir/{type}/{id}/_history/{vid}", name: "vread",
-            permission: .roles(Permissions.readers),
-            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord],
-            documentation: .vread
-        ) { try await $0.vread($1) },
+            .get, "/fhir/{type}/{id}/_history/{vid}", name: "vread", permission: readers,
+            traits: readingOne, documentation: .vread
+        ) { try await FHIRHandler($0).vread() },
         Endpoint(
-            .patch, "/fhir/{type}/{id}", name: "patch", permission: .roles(Permissions.authors),
-            traits: writing.union(.onOneRecord), documentation: .patch
-        ) { try await $0.patch($1) },
+            .patch, "/fhir/{type}/{id}", name: "patch", permission: authors, traits: writingOne,
+            documentation: .patch
+        ) { try await FHIRHandler($0).patch() },
         Endpoint(
-            .put, "/fhir/{type}", name: "conditionalUpdate",
-            permission: .roles(Permissions.authors), traits: writing,
+            .put, "/fhir/{type}", name: "conditionalUpdate", permission: authors, traits: writing,
             documentation: .conditionalUpdate
-        ) { try await $0.update($1) },
+        ) { try await FHIRHandler($0).update() },
         Endpoint(
-            .patch, "/fhir/{type}", name: "conditionalPatch",
-            permission: .roles(Permissions.authors), traits: writing,
+            .patch, "/fhir/{type}", name: "conditionalPatch", permission: authors, traits: writing,
             documentation: .conditionalPatch
-        ) { try await $0.patch($1) },
+        ) { try await FHIRHandler($0).patch() },
         Endpoint(
-            .delete, "/fhir/{type}", name: "conditionalDelete",
-            permission: .roles(Permissions.authors), traits: writing,
-            documentation: .conditionalDelete
-        ) { try await $0.delete($1) },
+            .delete, "/fhir/{type}", name: "conditionalDelete", permission: authors,
+            traits: writing, documentation: .conditionalDelete
+        ) { try await FHIRHandler($0).delete() },
         Endpoint(
-            .get, "/fhir/_history", name: "systemHistory", permission: .roles(Permissions.readers),
-            traits: reading, documentation: .systemHistory
-        ) { try await $0.history($1, type: nil) },
+            .get, "/fhir/_history", name: "systemHistory", permission: readers, traits: reading,
+            documentation: .systemHistory
+        ) { try await FHIRHandler($0).history(type: nil) },
         Endpoint(
-            .get, "/fhir/{type}/_history", name: "typeHistory",
-            permission: .roles(Permissions.readers), traits: reading, documentation: .typeHistory
-        ) { try await $0.history($1, type: try $1.resourceType()) },
+            .get, "/fhir/{type}/_history", name: "typeHistory", permission: readers,
+            traits: reading, documentation: .typeHistory
+        ) { try await FHIRHandler($0).history(type: try $0.call.resourceType()) },
         Endpoint(
-            .get, "/fhir", name: "searchSystem", permission: .roles(Permissions.readers),
-            traits: reading,
+            .get, "/fhir", name: "searchSystem", permission: readers, traits: reading,
             documentation: .search("Searches resources of several types.", takesTypes: true)
-        ) {
-            try $1.body.requireNone()
-            return try await $0.searchSystem($1, query: $1.query ?? "")
-        },
+        ) { try await FHIRHandler($0).searchSystem() },
         Endpoint(
-            .post, "/fhir/_search", name: "searchSystemForm",
-            permission: .roles(Permissions.readers),
-            traits: reading, documentation: .searchForm
-        ) { handlers, call in
-            try await handlers.searchForm(call) { try await handlers.searchSystem(call, query: $0) }
-        },
+            .post, "/fhir/_search", name: "searchSystemForm", permission: readers, traits: reading,
+            documentation: .searchForm
+        ) { try await FHIRHandler($0).searchSystem() },
         Endpoint(
-            .get, "/fhir/{type}/{id}/{member}", name: "searchCompartment",
-            permission: .roles(Permissions.readers), traits: reading,
+            .get, "/fhir/{type}/{id}/{member}", name: "searchCompartment", permission: readers,
+            traits: reading,
             documentation: .search(
                 "Searches one type in a compartment, or with * all.", takesTypes: true)
-        ) {
-            try $1.body.requireNone()
-            return try await $0.searchCompartment($1, member: $1.argument(2), query: $1.query ?? "")
-        },
+        ) { try await FHIRHandler($0).searchCompartment(member: $0.call.argument(2)) },
         Endpoint(
             .post, "/fhir/{type}/{id}/{member}/_search", name: "searchCompartmentForm",
-            permission: .roles(Permissions.readers), traits: reading, documentation: .searchForm
-        ) { handlers, call in
-            try await handlers.searchForm(call) {
-                try await handlers.searchCompartment(call, member: call.argument(2), query: $0)
-            }
-        },
+            permission: readers, traits: reading, documentation: .searchForm
+        ) { try await FHIRHandler($0).searchCompartment(member: $0.call.argument(2)) },
         Endpoint(
             .post, "/fhir/{type}/{id}/_search", name: "searchWholeCompartmentForm",
-            permission: .roles(Permissions.readers), traits: reading, documentation: .searchForm
-        ) { handlers, call in
-            try await handlers.searchForm(call) {
-                try await handlers.searchCompartment(call, member: "*", query: $0)
-            }
-        },
+            permission: readers, traits: reading, documentation: .searchForm
+        ) { try await FHIRHandler($0).searchCompartment(member: "*") },
         // Without it, `_history` would be taken for the id of a file.
         Endpoint(
-            .get, "/fhir/Binary/_history", name: "binaryHistory",
-            permission: .roles(Permissions.readers), traits: reading, documentation: .typeHistory
-        ) { try await $0.history($1, type: "Binary") },
+            .get, "/fhir/Binary/_history", name: "binaryHistory", permission: readers,
+            traits: reading, documentation: .typeHistory
+        ) { try await FHIRHandler($0).history(type: "Binary") },
     ]
 
     private static let reading: Endpoint.Traits = [.forApplications, .onRecords, .inEmergencies]
     private static let writing = reading.union(.waitsForFinal)
+    private static let readingOne = reading.union(.onOneRecord)
+    private static let writingOne = writing.union(.onOneRecord)
+    private static let authors = Permissions.Rule.roles(Permissions.authors)
+    private static let readers = Permissions.Rule.roles(Permissions.readers)
+}
+
+/// Answers the routes of `FHIREndpoints`.
+struct FHIRHandler: RouteHandler {
+    let context: RouteContext
 }

@@ -7,14 +7,14 @@ import NodeSupport
 import RecordStore
 
 /// The versions of one resource, of a type or of the system, newest first.
-extension Handlers {
-    func history(_ call: Call) async throws -> Response {
+extension FHIRHandler {
+    func history() async throws -> Response {
         try call.body.requireNone()
         let parameters = try call.fhirParameters()
         let query = try HistoryQuery(parameters.rest)
         let type = try call.resourceType()
         let id = try call.resourceID()
-        let page = try await reader(call).history(
+        let page = try await reader.history(
             type: type, id: id, count: query.count, before: try query.before(),
             sinceMs: query.sinceMs)
         let links = SearchLinks(
@@ -24,10 +24,10 @@ extension Handlers {
     }
 
     /// - Parameter type: `nil` for all types.
-    func history(_ call: Call, type: String?) async throws -> Response {
+    func history(type: String?) async throws -> Response {
         try call.body.requireNone()
         let query = try HistoryQuery(try call.fhirParameters().rest)
-        let page = try await reader(call).history(type: type, query)
+        let page = try await reader.history(type: type, query)
         let path = [call.fhirBase, type, "_history"].compactMap { $0 }.joined(separator: "/")
         let links = SearchLinks(base: path, query: call.query ?? "")
         return Response.json(

@@ -9,7 +9,7 @@ import LedgerCore
 import NodeSupport
 
 /// Sensitivity labels of existing records.
-extension Handlers {
+extension FHIRHandler {
     /// A privacy officer's request: label one record by hand, or reapply the rules to a batch of
     /// patients.
     private enum Wanted: Sendable {
@@ -18,13 +18,13 @@ extension Handlers {
     }
 
     /// POST /api/v1/labels. The record is named in the body, because URLs get logged.
-    func relabel(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        var request = try reader(call).request
+    func relabel() async throws -> Response {
+        try requireNoQuery()
+        var request = try reader.request
         request.purpose = .hoperat
         let wanted = try await call.body.collect(
             limitBytes: GatewayLimits.labelBodyBytesMax
-        ) { try Handlers.wanted($0) }
+        ) { try Self.wanted($0) }
         let changed: [Relabelled]
         var last: Identifier?
         switch wanted {
@@ -77,9 +77,9 @@ extension Handlers {
     }
 
     /// GET /api/v1/labels/{type}/{id}: the history of a record's sensitivity labels.
-    func labels(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        var request = try reader(call).request
+    func labels() async throws -> Response {
+        try requireNoQuery()
+        var request = try reader.request
         request.purpose = .hoperat
         let (subject, changes) = try await node.access.labels(
             type: try call.resourceType(), id: try call.resourceID())

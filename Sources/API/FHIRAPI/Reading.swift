@@ -5,19 +5,19 @@ import Hummingbird
 import NodeSupport
 
 /// GET of a resource, and of one version of it.
-extension Handlers {
-    func read(_ call: Call) async throws -> Response {
+extension FHIRHandler {
+    func read() async throws -> Response {
         try call.body.requireNone()
         let subset = try call.fhirParameters().subsetOfRead()
-        let stored = try await reader(call).read(
+        let stored = try await reader.read(
             type: try call.resourceType(), id: try call.resourceID())
         return try ResourceResponse.version(stored, call, subset: subset)
     }
 
-    func vread(_ call: Call) async throws -> Response {
+    func vread() async throws -> Response {
         try call.body.requireNone()
         let subset = try call.fhirParameters().subsetOfRead()
-        let stored = try await reader(call).read(
+        let stored = try await reader.read(
             type: try call.resourceType(), id: try call.resourceID(), version: call.argument(2))
         return try ResourceResponse.version(stored, call, subset: subset)
     }

@@ -7,13 +7,13 @@ import RecordStore
 
 /// Files that come in several requests, or go on after a connection broke off: the server's side of
 /// draft-ietf-httpbis-resumable-upload. See docs/guides/files.md.
-extension Handlers {
+extension FHIRHandler {
     /// Where an unfinished upload is found.
     private static func path(_ id: Identifier) -> String { "/api/v1/uploads/\(id)" }
 
     /// `POST /fhir/Binary` or `PUT /fhir/Binary/{id}` with `Upload-Complete`.
     func beginUpload(
-        _ call: Call, id: String?, mediaType: String, isLast: Bool
+        id: String?, mediaType: String, isLast: Bool
     ) async throws -> Response {
         guard call.header(.idempotencyKey) == nil else {
             throw NodeError(
@@ -23,7 +23,7 @@ extension Handlers {
             )
         }
         let part = try UploadFields.part(call, offset: 0, isLast: isLast)
-        let request = try writeRequest(call)
+        let request = try writeRequest()
         let begun = try await records.beginUpload(
             id: id, mediaType: mediaType, ifMatch: call.header(.ifMatch),
             lengthBytes: part.lengthBytes, request)
@@ -35,11 +35,11 @@ extension Handlers {
                 records.files, age: begun.secondsLeft)
             try await call.body.inform(known)
         }
-        return try await append(part, to: begun.id, call, request)
+        return try await append(part, to: begun.id, request)
     }
 
     /// `OPTIONS /fhir/Binary`
-    func uploadLimits(_ call: Call) throws -> Response {
+    func uploadLimits() throws -> Response {
         try call.body.requireNone()
         return Response.empty(
             .noContent,
@@ -50,18 +50,18 @@ extension Handlers {
     }
 
     /// `HEAD /api/v1/uploads/{id}`
-    func uploadStatus(_ call: Call) async throws -> Response {
+    func uploadStatus() async throws -> Response {
         try call.body.requireNone()
         let status = try await records.upload(
-            try uploadID(call), try writeRequest(call), interrupt: call.body.interrupt)
+            try uploadID(), try writeRequest(), interrupt: call.body.interrupt)
         var headers = UploadFields.headers(status, records.files)
         headers[.cairnStamp] = status.stamp
         return Response.empty(.noContent, headers: headers)
     }
 
     /// `PATCH /api/v1/uploads/{id}`
-    func appendToUpload(_ call: Call) async throws -> Response {
-        let id = try uploadID(call)
+    func appendToUpload() async throws -> Response {
+        let id = try uploadID()
         guard call.header(.contentType)?.lowercased() == "application/partial-upload" else {
             throw NodeError(
                 .unsupportedMediaType, "an upload part must be sent as application/partial-upload")
@@ -74,18 +74,18 @@ extension Handlers {
                 hint: "send for example Upload-Offset: 0 and Upload-Complete: ?0")
         }
         let part = try UploadFields.part(call, offset: offset, isLast: isLast)
-        return try await append(part, to: id, call, try writeRequest(call))
+        return try await append(part, to: id, try writeRequest())
     }
 
     /// `DELETE /api/v1/uploads/{id}`
-    func cancelUpload(_ call: Call) async throws -> Response {
+    func cancelUpload() async throws -> Response {
         try call.body.requireNone()
         try await records.cancelUpload(
-            try uploadID(call), try writeRequest(call), interrupt: call.body.interrupt)
+            try uploadID(), try writeRequest(), interrupt: call.body.interrupt)
         return Response.empty(.noContent)
     }
 
-    private func uploadID(_ call: Call) throws -> Identifier {
+    private func uploadID() throws -> Identifier {
         guard let id = Identifier(hex: call.argument(0)) else {
             throw NodeError(.notFound, "the upload does not exist or has expired")
         }
@@ -93,12 +93,12 @@ extension Handlers {
     }
 
     private func append(
-        _ part: UploadPart, to id: Identifier, _ call: Call, _ request: WriteRequest
+        _ part: UploadPart, to id: Identifier, _ request: WriteRequest
     ) async throws -> Response {
         do {
             let answer = try await records.append(
                 part, to: id, request, interrupt: call.body.interrupt
-            ) { take in try await receive(call, take) }
+            ) { take in try await handlers.receive(call, take) }
             switch answer {
             case .more(let status):
                 var headers = UploadFields.headers(status, records.files)
@@ -108,7 +108,7 @@ extension Handlers {
                 headers[.location] = Self.path(id)
                 return Response.empty(.created, headers: headers)
             case .finished(let outcome):
-                var response = try await self.answer(outcome, call, isFile: true)
+                var response = try await self.answer(outcome, isFile: true)
                 response.headers[.uploadComplete] = "?1"
                 return response
             }

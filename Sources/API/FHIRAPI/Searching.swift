@@ -8,17 +8,57 @@ import NodeSupport
 import RecordStore
 
 /// Searches by GET, and by POST to keep criteria out of URLs.
-extension Handlers {
-    func search(_ call: Call) async throws -> Response {
+extension FHIRHandler {
+    /// Passes the query of a GET, or the query and form of a POST, to `search`.
+    func withQuery(_ search: (_ query: String) async throws -> Response) async throws -> Response {
+        if call.endpoint.method == .post { return try await handlers.searchForm(call, search) }
         try call.body.requireNone()
-        return try await search(call, query: call.query ?? "")
+        return try await search(call.query ?? "")
     }
 
-    /// POST /fhir/{type}/_search
-    func searchForm(_ call: Call) async throws -> Response {
-        try await searchForm(call) { try await search(call, query: $0) }
+    func searchType() async throws -> Response {
+        try await withQuery { try await handlers.search(call, query: $0) }
     }
 
+    /// GET /fhir, POST /fhir/_search
+    func searchSystem() async throws -> Response {
+        try await withQuery { try await searchSystem(query: $0) }
+    }
+
+    private func searchSystem(query: String) async throws -> Response {
+        try await handlers.search(call, query: query, path: "") { parameters, known, isLenient in
+            try SearchQuery.across(
+                type: nil, in: nil, parameters: parameters, base: call.serverBase, known: known,
+                isLenient: isLenient)
+        }
+    }
+
+    /// GET /fhir/{type}/{id}/{member}, where `*` stands for all types.
+    func searchCompartment(member: String) async throws -> Response {
+        try await withQuery { try await searchCompartment(member: member, query: $0) }
+    }
+
+    private func searchCompartment(member: String, query: String) async throws -> Response {
+        let (type, id) = (try call.resourceType(), try call.resourceID(1))
+        let isAll = ["*", "%2A", "%2a"].contains(member)
+        guard let compartment = SearchQuery.Compartment(type: type, id: id),
+            isAll || FHIRDefinitions.shared.isResourceType(member)
+        else {
+            throw NodeError(
+                .notFound, "there is no such operation or compartment",
+                hint: "a compartment search looks like Patient/ID/Observation or Patient/ID/*")
+        }
+        let path = "/\(type)/\(id)/\(member)"
+        return try await handlers.search(call, query: query, path: path) {
+            parameters, known, isLenient in
+            try SearchQuery.across(
+                type: isAll ? nil : member, in: compartment, parameters: parameters,
+                base: call.serverBase, known: known, isLenient: isLenient)
+        }
+    }
+}
+
+extension Handlers {
     /// Combines the URL query and form body of a POST search, and passes them to `search`.
     package func searchForm(
         _ call: Call, _ search: (_ query: String) async throws -> Response
@@ -50,36 +90,8 @@ extension Handlers {
         }
     }
 
-    /// GET /fhir, POST /fhir/_search
-    func searchSystem(_ call: Call, query: String) async throws -> Response {
-        try await search(call, query: query, path: "") { parameters, known, isLenient in
-            try SearchQuery.across(
-                type: nil, in: nil, parameters: parameters, base: call.serverBase, known: known,
-                isLenient: isLenient)
-        }
-    }
-
-    /// GET /fhir/{type}/{id}/{member}, where `*` stands for all types.
-    func searchCompartment(_ call: Call, member: String, query: String) async throws -> Response {
-        let (type, id) = (try call.resourceType(), try call.resourceID(1))
-        let isAll = ["*", "%2A", "%2a"].contains(member)
-        guard let compartment = SearchQuery.Compartment(type: type, id: id),
-            isAll || FHIRDefinitions.shared.isResourceType(member)
-        else {
-            throw NodeError(
-                .notFound, "there is no such operation or compartment",
-                hint: "a compartment search looks like Patient/ID/Observation or Patient/ID/*")
-        }
-        let path = "/\(type)/\(id)/\(member)"
-        return try await search(call, query: query, path: path) { parameters, known, isLenient in
-            try SearchQuery.across(
-                type: isAll ? nil : member, in: compartment, parameters: parameters,
-                base: call.serverBase, known: known, isLenient: isLenient)
-        }
-    }
-
     /// - Parameter path: below the FHIR base, for the page's links.
-    private func search(
+    fileprivate func search(
         _ call: Call, query: String, path: String,
         _ parse: (SearchQuery.Pairs, SearchParameters, _ isLenient: Bool) throws -> [SearchQuery]
     ) async throws -> Response {

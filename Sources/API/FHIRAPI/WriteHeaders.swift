@@ -9,10 +9,10 @@ import NodeSupport
 import RecordStore
 
 /// What a write's header fields ask for, and what its answer says.
-extension Handlers {
+extension FHIRHandler {
     /// Author, stamp and idempotency key of a write.
-    func writeRequest(_ call: Call) throws -> WriteRequest {
-        let caller = try call.requireCaller()
+    func writeRequest() throws -> WriteRequest {
+        let caller = try caller
         var stamp: StampedRequest?
         if let header = call.header(.cairnStamp) {
             let read: StampedRequest
@@ -32,12 +32,12 @@ extension Handlers {
         }
         return WriteRequest(
             caller: caller, stamp: stamp, idempotencyKey: call.header(.idempotencyKey),
-            base: call.serverBase, reader: try reader(call))
+            base: call.serverBase, reader: try reader)
     }
 
     /// The answer to a single write.
     func answer(
-        _ outcome: WriteOutcome, _ call: Call, isFile: Bool = false
+        _ outcome: WriteOutcome, isFile: Bool = false
     ) async throws -> Response {
         var headers = outcome.row.map(ResourceResponse.headers) ?? HTTPFields()
         if let row = outcome.row {
@@ -63,7 +63,7 @@ extension Handlers {
             return Response.empty(status, headers: headers)
         }
         do {
-            let stored = try await reader(call).stored(by: outcome, row)
+            let stored = try await reader.stored(by: outcome, row)
             return Response.json(
                 try ResourceResponse.json(stored), status: status, isFHIR: true, headers: headers)
         } catch let error as NodeError where error.code == .busy {

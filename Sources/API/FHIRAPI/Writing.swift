@@ -5,24 +5,24 @@ import NodeSupport
 import RecordStore
 
 /// POST, PUT, PATCH and DELETE of one resource, by its id or by a condition.
-extension Handlers {
-    func create(_ call: Call) async throws -> Response {
+extension FHIRHandler {
+    func create() async throws -> Response {
         try call.fhirParameters().requireOnly([])
         let type = try call.resourceType()
         try ContentNegotiation.requireJSONBody(call)
-        let request = try writeRequest(call)
+        let request = try writeRequest()
         let outcome = try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) {
             try await records.create(
                 type: type, body: $0, ifNoneExist: try call.ifNoneExist(), request)
         }
-        return try await answer(outcome, call)
+        return try await answer(outcome)
     }
 
-    func update(_ call: Call) async throws -> Response {
+    func update() async throws -> Response {
         let (type, selector) = try call.writeTarget()
         try call.requireNoIfNoneMatch()
         try ContentNegotiation.requireJSONBody(call)
-        let (request, ifMatch) = (try writeRequest(call), call.header(.ifMatch))
+        let (request, ifMatch) = (try writeRequest(), call.header(.ifMatch))
         let outcome = try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) {
             switch selector {
             case .id(let id):
@@ -32,28 +32,28 @@ extension Handlers {
                     type: type, criteria: criteria, body: $0, ifMatch: ifMatch, request)
             }
         }
-        return try await answer(outcome, call)
+        return try await answer(outcome)
     }
 
-    func patch(_ call: Call) async throws -> Response {
+    func patch() async throws -> Response {
         let (type, selector) = try call.writeTarget()
         try call.requireNoIfNoneMatch()
         let mediaType = call.header(.contentType).flatMap { MediaRange.list($0).first }?.type
-        let request = try writeRequest(call)
+        let request = try writeRequest()
         let outcome = try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) {
             try await records.patch(
                 type: type, selector, with: try ResourcePatch(body: $0, mediaType: mediaType ?? ""),
                 ifMatch: call.header(.ifMatch), request)
         }
-        return try await answer(outcome, call)
+        return try await answer(outcome)
     }
 
-    func delete(_ call: Call) async throws -> Response {
+    func delete() async throws -> Response {
         try call.body.requireNone()
         let (type, selector) = try call.writeTarget()
         let outcome = try await records.delete(
-            type: type, selector, ifMatch: call.header(.ifMatch), try writeRequest(call))
-        return try await answer(outcome, call)
+            type: type, selector, ifMatch: call.header(.ifMatch), try writeRequest())
+        return try await answer(outcome)
     }
 }
 

@@ -18,7 +18,7 @@ enum NodeGauges {
     ) {
         let started = ContinuousClock.now
         registry.onScrape { registry in
-            if let header = try? Header(bytes: node.engine.head.headerBytes) {
+            if let header = read({ try Header(bytes: node.engine.head.headerBytes) }) {
                 registry.gauge("cairn_ledger_height").set(Double(header.height))
                 registry.gauge("cairn_ledger_log_size").set(
                     Double(header.logSize) + 1)
@@ -57,6 +57,11 @@ enum NodeGauges {
         }
     }
 
+    /// A figure that cannot be read must not fail the scrape of the others.
+    private static func read<Value>(_ figure: () throws -> Value?) -> Value? {
+        FailureLog.attempt("reading a metric", figure)
+    }
+
     /// How far a node that follows is behind the node that orders; nothing where this one orders.
     private static func follower(
         _ registry: PrometheusRegistry, _ node: CairnNode, nowMs: UInt64
@@ -78,8 +83,8 @@ enum NodeGauges {
     private static func ordering(_ registry: PrometheusRegistry, _ node: CairnNode) {
         let head = node.engine.head.tip.height
         registry.gauge("cairn_ledger_halted").set(node.engine.halted == nil ? 0 : 1.0)
-        let final = try? node.finality.final().flatMap {
-            try node.reader.height(sealedBySize: $0.size)
+        let final = read {
+            try node.finality.final().flatMap { try node.reader.height(sealedBySize: $0.size) }
         }
         registry.gauge("cairn_finality_blocks_behind").set(Double(head - min(final ?? 0, head)))
         guard let etcd = node.consortium.status else { return }
@@ -112,7 +117,7 @@ enum NodeGauges {
 
     /// How many blocks the head is ahead of each member's newest cosignature.
     private static func cosigners(_ registry: PrometheusRegistry, _ node: CairnNode) {
-        guard let behind = try? node.finality.blocksBehind() else { return }
+        guard let behind = read({ try node.finality.blocksBehind() }) else { return }
         registry.gauges(
             "cairn_member_blocks_behind", by: "member",
             behind.map { ("\($0.key)", Double($0.value)) })
@@ -128,10 +133,10 @@ enum NodeGauges {
         for (origin, size) in node.witness.sizes {
             registry.gauge("cairn_witnessed_log_size", [("log", origin)]).set(Double(size))
         }
-        if let (_, seconds) = try? node.finality.cosignedTime() {
+        if let (_, seconds) = read({ try node.finality.cosignedTime() }) {
             registry.gauge("cairn_cosigned_time_seconds").set(Double(seconds))
         }
-        guard let status = try? node.timestamps.status() else { return }
+        guard let status = read({ try node.timestamps.status() }) else { return }
         registry.gauge("cairn_timestamp_size").set(Double(status.size))
         registry.gauge("cairn_timestamp_pending_seconds").set(Double(status.pendingMs) / 1_000)
         registry.gauge("cairn_timestamp_late").set(status.isLate ? 1.0 : 0)

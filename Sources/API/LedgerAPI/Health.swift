@@ -125,14 +125,16 @@ extension LedgerHandler {
     }
 
     /// Which network, member and node this is, and with which keys its checkpoints are checked.
-    func discovery() throws -> Discovery {
+    func discovery() -> Discovery {
+        // Clients need the rest to reach a node whose ledger state is damaged.
+        let keys = FailureLog.attempt("reading the checkpoint keys") { try node.finality.keys() }
         let identity = node.identity
         return Discovery(
             name: identity.genesis.body.name, network: identity.genesis.digest,
             channel: CairnNode.channel, member: identity.member, node: identity.node,
             did: handlers.authenticator.address.did, version: handlers.configuration.version,
             sample: identity.genesis.body.parameters.sample,
-            checkpointKeys: try node.finality.keys().map(\.text),
+            checkpointKeys: keys?.map(\.text) ?? [],
             outsideWitnessKeys: node.publication.keys.map(\.text),
             witnessKey: node.checkpoints.memberKey.text,
             noticeKey: Base64.encode(WalletKey(identity.keys.stamp).publicKey.bytes))

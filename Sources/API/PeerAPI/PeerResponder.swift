@@ -202,12 +202,14 @@ package struct PeerResponder: HTTPResponder {
         logger.info("a follower connected", metadata: ["node": "\(peer.id)", "from": "\(height)"])
         let isOver: @Sendable (UInt64) -> Bool = { [node, closing] next in
             let state = node.engine.state
-            guard !closing.isClosing, let member = try? state.member(peer.member) else {
-                return true
-            }
-            // A removed member still gets the block that removes it.
-            if member.isStruck { return member.until < next }
-            return (try? state.node(peer.id))?.retired != false
+            return FailureLog.attempt("checking a follower's membership") { () -> Bool? in
+                guard !closing.isClosing, let member = try state.member(peer.member) else {
+                    return true
+                }
+                // A removed member still gets the block that removes it.
+                if member.isStruck { return member.until < next }
+                return try state.node(peer.id)?.retired != false
+            } ?? true
         }
         return Response(
             status: .ok, headers: [.contentType: Response.octets, .cacheControl: "no-store"],

@@ -41,8 +41,6 @@ struct DiscloseCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         guard !only.isEmpty else {
             throw ValidationError("specify the elements to disclose with --only")

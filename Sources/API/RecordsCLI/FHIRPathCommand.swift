@@ -33,8 +33,6 @@ struct FHIRPathCommand: ParsableCommand {
 
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() throws {
         let operands = operands.filter { $0 != "--" }
         guard operands.count == 2 else {

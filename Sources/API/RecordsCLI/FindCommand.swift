@@ -32,8 +32,6 @@ struct FindCommand: AsyncParsableCommand {
 
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         let keepers = FragmentClients(hosts: [])
         let found: PatientFinder.Found

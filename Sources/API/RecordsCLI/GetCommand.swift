@@ -24,8 +24,6 @@ struct GetCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         guard case .relative = ReferenceTarget(resource) else {
             throw ValidationError("\(resource) is not of the form Type/ID")

@@ -49,8 +49,6 @@ struct HandOverGiveCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         guard case .relative = ReferenceTarget(resource) else {
             throw ValidationError("\(resource) is not of the form Type/ID")
@@ -138,8 +136,6 @@ struct HandOverAcceptCommand: ParsableCommand {
 
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
-
-    init() {}
 
     func validate() throws { _ = try to.map(ReceiverKey.read) }
 

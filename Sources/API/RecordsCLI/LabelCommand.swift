@@ -49,8 +49,6 @@ struct LabelSetCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws { _ = try choice() }
 
     func run() async throws {
@@ -77,8 +75,6 @@ struct LabelShowCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         guard case .relative(_, _, nil) = ReferenceTarget(record) else {
             throw ValidationError("\(record) is not a valid record reference; expected Type/ID")
@@ -104,8 +100,6 @@ struct LabelRenewCommand: AsyncParsableCommand {
 
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
-
-    init() {}
 
     func run() async throws {
         let asJSON = output.json

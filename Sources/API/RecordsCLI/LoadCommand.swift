@@ -48,8 +48,6 @@ struct LoadCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         guard !paths.isEmpty else { throw ValidationError("name a file or folder") }
         guard (1...64).contains(concurrency) else {

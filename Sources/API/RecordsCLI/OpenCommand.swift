@@ -39,8 +39,6 @@ struct OpenCommand: ParsableCommand {
 
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         guard (file == nil) != (proof == nil) else {
             throw ValidationError("specify either an encrypted file or --proof FILE")

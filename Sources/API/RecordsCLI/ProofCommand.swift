@@ -62,8 +62,6 @@ struct ProofCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         guard (record == nil) != state.isEmpty else {
             throw ValidationError("specify either a record or --state KIND ID")

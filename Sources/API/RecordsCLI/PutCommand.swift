@@ -40,8 +40,6 @@ struct PutCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         if let id, !ReferenceTarget.isID(id) {
             throw ValidationError("--id must be a FHIR id, without `Binary/`")

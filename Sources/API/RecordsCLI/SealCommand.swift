@@ -41,8 +41,6 @@ struct SealCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         var cards = [SealingCard]()
         for path in to {

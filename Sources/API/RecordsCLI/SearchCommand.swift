@@ -34,8 +34,6 @@ struct SearchCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         guard !query.isEmpty else {
             throw ValidationError("the resource type is missing; write 'Type?parameters'")

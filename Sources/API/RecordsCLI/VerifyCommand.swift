@@ -80,8 +80,6 @@ struct VerifyCommand: AsyncParsableCommand {
     @OptionGroup package var keys: KeyOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         if evidence != nil {
             guard data == nil, disclosure == nil, trust != nil, !asksOfProof else {

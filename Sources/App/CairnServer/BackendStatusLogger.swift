@@ -2,26 +2,16 @@ import FeatureKit
 import Logging
 import RecordStore
 
-/// Says in the log when a provider stays away and comes back, and which one gave wrong bytes or has
+/// Logs when a provider stays away and comes back, and which one gave wrong bytes or has
 /// lost fragments.
 struct BackendStatusLogger {
     let logger: Logger
-    private var before: [String: StorageReport.Backend] = [:]
-    /// Why the holder of the token index does not have what it should.
-    private var unheld: String?
+    var before: [String: StorageReport.Backend] = [:]
 
-    init(logger: Logger) { self.logger = logger }
-
-    /// Looks at the node and says what is new.
     mutating func tell(_ node: CairnNode) {
         for provider in StorageReport(node, counting: false).providers {
             let last = before.updateValue(provider, forKey: provider.name)
             tell(provider, last)
-        }
-        guard unheld != node.tokens?.problem else { return }
-        unheld = node.tokens?.problem
-        if let unheld {
-            logger.warning("the token index is behind", metadata: ["why": "\(unheld)"])
         }
     }
 

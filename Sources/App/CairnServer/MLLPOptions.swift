@@ -58,8 +58,6 @@ package struct MLLPOptions: ParsableArguments {
     /// A long chain of certificates.
     private static let pemBytesMax = 256 * 1_024
 
-    init() {}
-
     var listenAddress: ListenAddress? { mllpListen.flatMap(ListenAddress.init) }
 
     /// - Throws: `CommandFailure` with status 2.

@@ -3,20 +3,17 @@ import Logging
 import NodeSupport
 import Replication
 
-/// Says in the log when the node's disk runs out of space, and when its clock and the ledger's time
+/// Logs when the node's disk runs out of space, and when its clock and the ledger's time
 /// are too far apart.
 struct MachineStatusLogger {
     let logger: Logger
-    private var space = SpaceLeft.enough
-    private var isBehind = false
-    private var lookAt = ContinuousClock.now
+    var space = SpaceLeft.enough
+    var isBehind = false
+    var lookAt = ContinuousClock.now
 
     /// A disk that is just at a bound would have something to say at each look.
     private static let pause = Duration.seconds(10)
 
-    init(logger: Logger) { self.logger = logger }
-
-    /// Looks at the node and says what is new.
     mutating func tell(_ node: CairnNode) throws {
         guard lookAt <= .now else { return }
         lookAt = .now + MachineStatusLogger.pause

@@ -5,13 +5,11 @@ import Logging
 /// Logs mail that failed or was dropped, without addresses or patient data.
 struct MailStatusLogger {
     let logger: Logger
-    private var logged = MailFailures()
-    private var repeatAt = ContinuousClock.now
+    var logged = MailFailures()
+    var repeatAt = ContinuousClock.now
 
     /// Between two lines with the same reason: in an outage every queued mail is retried.
     private static let pause = Duration.seconds(60)
-
-    init(logger: Logger) { self.logger = logger }
 
     /// Logs what is new since the last call.
     mutating func tell(_ node: CairnNode) {

@@ -97,11 +97,8 @@ struct NodeService: Service {
         var ordering = OrderingStatusLogger(logger: logger)
         var isHalted = false
         var collected = OrphanCollector.Tally()
-        var problem: String?
-        var unfinished: String?
-        var unreplaced: String?
+        var problems = ProblemLog(logger: logger)
         var keysDue = ContinuousClock.now
-        var unshared: String?
         var waited = false
         var telling = OutsideStatusLogger(logger: logger)
         var machine = MachineStatusLogger(logger: logger)
@@ -112,30 +109,26 @@ struct NodeService: Service {
         var retries = RetryStatusLogger(logger: logger, node)
         while !Task.isCancelled {
             ordering.tell(node)
-            tellOrphans(&collected, &problem)
-            if unfinished != node.eraser.problem {
-                unfinished = node.eraser.problem
-                if let unfinished {
-                    logger.warning("an erasure is pending", metadata: ["why": "\(unfinished)"])
-                }
-            }
+            tellOrphans(&collected, &problems)
+            problems.report("an erasure is pending", node.eraser.problem)
             // This decodes every node's entry in the state, which would keep an idle node busy.
             if keysDue <= .now {
                 keysDue = .now + .seconds(2)
-                logKeyProblem(&unreplaced)
+                problems.report(
+                    "cannot rotate a key", node.secrets.problem ?? node.unknownKeys?.message)
             }
-            if unshared != node.sharing.problem {
-                unshared = node.sharing.problem
-                if let unshared {
-                    logger.warning("record sharing is delayed", metadata: ["why": "\(unshared)"])
-                }
+            problems.report("record sharing is delayed", node.sharing.problem)
+            problems.report("the token index is behind", node.tokens?.problem)
+            FailureLog.attempt("reading the status of timestamps") {
+                try telling.tell(node, &problems)
             }
-            FailureLog.attempt("reading the status of timestamps") { try telling.tell(node) }
             FailureLog.attempt("reading the status of the ledger's time") { try machine.tell(node) }
             providers.tell(node)
-            scrub.tell(node)
+            scrub.tell(node, &problems)
             mail.tell(node)
-            FailureLog.attempt("reading the status of reindexing") { try reindex.tell(node) }
+            FailureLog.attempt("reading the status of reindexing") {
+                try reindex.tell(node, &problems)
+            }
             retries.tell()
             for entry in FailureLog.take() {
                 logger.warning("\(entry.what) failed", metadata: ["why": "\(entry.why)"])
@@ -148,15 +141,7 @@ struct NodeService: Service {
             logDiskSpace(&waited)
             try? await Task.sleep(for: .milliseconds(200))
         }
-        tellOrphans(&collected, &problem)
-    }
-
-    private func logKeyProblem(_ before: inout String?) {
-        let problem = node.secrets.problem ?? node.unknownKeys?.message
-        if problem != before, let problem {
-            logger.warning("cannot rotate a key", metadata: ["why": "\(problem)"])
-        }
-        before = problem
+        tellOrphans(&collected, &problems)
     }
 
     private func logDiskSpace(_ waited: inout Bool) {
@@ -171,7 +156,7 @@ struct NodeService: Service {
         }
     }
 
-    private func tellOrphans(_ before: inout OrphanCollector.Tally, _ problem: inout String?) {
+    private func tellOrphans(_ before: inout OrphanCollector.Tally, _ problems: inout ProblemLog) {
         let now = node.orphans.tally
         if now != before {
             logger.notice(
@@ -183,11 +168,6 @@ struct NodeService: Service {
                 ])
             before = now
         }
-        if problem != node.orphans.problem {
-            problem = node.orphans.problem
-            if let problem {
-                logger.warning("cannot collect orphans", metadata: ["why": "\(problem)"])
-            }
-        }
+        problems.report("cannot collect orphans", node.orphans.problem)
     }
 }

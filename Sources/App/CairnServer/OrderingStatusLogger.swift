@@ -4,15 +4,13 @@ import LedgerCore
 import Logging
 import Replication
 
-/// Says in the log when the ordering node or etcd comes and goes, and when histories differ.
+/// Logs when the ordering node or etcd comes and goes, and when histories differ.
 struct OrderingStatusLogger {
     let logger: Logger
-    private var isConnected = false
-    private var problem: String?
-    private var contradictions = 0
-    private var forked: [Identifier] = []
-
-    init(logger: Logger) { self.logger = logger }
+    var isConnected = false
+    var problem: String?
+    var contradictions = 0
+    var forked: [Identifier] = []
 
     mutating func tell(_ node: CairnNode) {
         if let status = node.follower?.status {

@@ -42,8 +42,6 @@ package struct OutsideOptions: ParsableArguments {
             """, valueName: "host:port"))
     var noticeHost: [String] = []
 
-    init() {}
-
     /// Witnesses and logs of an options' list.
     private static let countMax = 64
 

@@ -3,24 +3,20 @@ import Logging
 import RecordStore
 import Reindexing
 
-/// Says in the log when reindexing starts, stalls and ends.
+/// Logs when reindexing starts, stalls and ends.
 struct ReindexStatusLogger {
     let logger: Logger
-    private var isRunning = false
-    private var problem: String?
+    var isRunning = false
 
-    init(logger: Logger) { self.logger = logger }
-
-    /// Looks at the node and says what is new.
-    mutating func tell(_ node: CairnNode) throws {
+    mutating func tell(_ node: CairnNode, _ problems: inout ProblemLog) throws {
         guard isRunning || !node.records.index.reindexing.state.jobs.isEmpty else { return }
         let status = try node.reindexStatus
         guard let percent = status.percent else {
             logger.log(
                 level: status.lostRecords > 0 ? .warning : .notice, "reindexing finished",
                 metadata: ["lostRecords": "\(status.lostRecords)"])
-            (isRunning, problem) = (false, nil)
-            return
+            isRunning = false
+            return problems.report("reindexing is delayed", nil)
         }
         if !isRunning {
             logger.notice(
@@ -29,9 +25,6 @@ struct ReindexStatusLogger {
         }
         isRunning = true
         let why = status.problem ?? (status.waitingRecords > 0 ? "records cannot be read" : nil)
-        if let why, why != problem {
-            logger.warning("reindexing is delayed", metadata: ["why": "\(why)"])
-        }
-        problem = why
+        problems.report("reindexing is delayed", why)
     }
 }

@@ -2,22 +2,17 @@ import FeatureKit
 import Logging
 import RecordStore
 
-/// Says in the log what a look over all fragments finds, when providers are empty, and whether
+/// Logs what a look over all fragments finds, when providers are empty, and whether
 /// `providers.json` was taken in.
 struct ScrubStatusLogger {
     let logger: Logger
-    private var isFirst = true
-    private var found: (beganMs: UInt64, count: Int) = (0, 0)
-    private var endedMs: UInt64?
-    private var drained: [String] = []
-    private var problem: String?
-    private var fileProblem: String?
-    private var fileChanges = 0
+    var isFirst = true
+    var found: (beganMs: UInt64, count: Int) = (0, 0)
+    var endedMs: UInt64?
+    var drained: [String] = []
+    var fileChanges = 0
 
-    init(logger: Logger) { self.logger = logger }
-
-    /// Looks at the node and says what is new.
-    mutating func tell(_ node: CairnNode) {
+    mutating func tell(_ node: CairnNode, _ problems: inout ProblemLog) {
         let report = node.upkeep.report
         defer { isFirst = false }
         tellFindings(report)
@@ -29,16 +24,10 @@ struct ScrubStatusLogger {
             logger.notice("reloaded providers.json")
         }
         fileChanges = report.fileChanges
-        if let why = report.fileProblem, why != fileProblem {
-            logger.error(
-                "cannot reload providers.json; keeping the previous configuration",
-                metadata: ["why": "\(why)"])
-        }
-        fileProblem = report.fileProblem
-        if let why = report.problem, why != problem {
-            logger.warning("the scrub is stalled", metadata: ["why": "\(why)"])
-        }
-        problem = report.problem
+        problems.report(
+            "cannot reload providers.json; keeping the previous configuration", report.fileProblem,
+            level: .error)
+        problems.report("the scrub is stalled", report.problem)
     }
 
     private mutating func tellFindings(_ report: ScrubReport) {

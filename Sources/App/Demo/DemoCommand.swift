@@ -52,8 +52,6 @@ package struct DemoCommand: AsyncParsableCommand {
 
     @OptionGroup var output: OutputOptions
 
-    init() {}
-
     private static let portDefault = 8080
     /// Leaves room for the ports that follow the first.
     private var firstPorts: ClosedRange<Int> { 1...65_536 - DemoLayout.portCount(usingEtcd: etcd) }

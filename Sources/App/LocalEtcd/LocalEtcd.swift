@@ -82,14 +82,6 @@ package final class LocalEtcd: Sendable {
         ["--etcd", endpoints.joined(separator: ",")] + certificateArguments
     }
 
-    /// The options that connect `etcdctl` to this cluster.
-    package var etcdctlArguments: [String] {
-        [
-            "--endpoints", endpoints.joined(separator: ","), "--cacert", authority,
-            "--cert", certificate, "--key", key,
-        ]
-    }
-
     /// A server's data directory.
     package func data(_ server: Int) -> String { "\(folder)/\(name(server))" }
 

@@ -67,8 +67,6 @@ struct AuditDiffCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         guard from != "head" else {
             throw ValidationError("FROM must be a checkpoint file or a height")

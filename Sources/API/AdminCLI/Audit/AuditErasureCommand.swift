@@ -40,8 +40,6 @@ struct AuditErasureCommand: AsyncParsableCommand {
 
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         let verifier = ErasureVerifier(
             trust: try SnapshotChecking.trust(trust),

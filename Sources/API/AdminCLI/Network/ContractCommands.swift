@@ -15,8 +15,6 @@ struct NetworkContractsCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         let (channel, output) = (channel, output)
         try await server.withClient { client, _ in
@@ -99,8 +97,6 @@ struct NetworkActivateCommand: AsyncParsableCommand {
 
     @OptionGroup package var acting: Acting
 
-    init() {}
-
     func validate() throws {
         guard after > 0, after < 1 << 32 else {
             throw ValidationError("--after must be at least 1 and below 2^32")
@@ -159,8 +155,6 @@ struct NetworkCancelCommand: AsyncParsableCommand {
 
     @OptionGroup package var acting: Acting
 
-    init() {}
-
     func run() async throws {
         let acting = acting
         try await acting.server.withClient { client, wallet in
@@ -187,8 +181,6 @@ struct NetworkPauseCommand: AsyncParsableCommand {
 
     @OptionGroup package var acting: Acting
 
-    init() {}
-
     func run() async throws {
         let (acting, contract) = (acting, contract)
         try await acting.server.withClient { client, wallet in
@@ -208,8 +200,6 @@ struct NetworkResumeCommand: AsyncParsableCommand {
     var contract: String
 
     @OptionGroup package var acting: Acting
-
-    init() {}
 
     func run() async throws {
         let (acting, contract) = (acting, contract)

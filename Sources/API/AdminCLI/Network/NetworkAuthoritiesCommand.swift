@@ -34,8 +34,6 @@ struct NetworkAuthoritiesCommand: AsyncParsableCommand {
 
     @OptionGroup package var acting: Acting
 
-    init() {}
-
     func validate() throws {
         guard let attribute else {
             guard !none, acting.out == nil, acting.policy == nil else {

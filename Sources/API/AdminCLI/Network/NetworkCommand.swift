@@ -58,8 +58,6 @@ struct NetworkInviteCommand: AsyncParsableCommand {
 
     @OptionGroup package var acting: Acting
 
-    init() {}
-
     func validate() throws {
         guard wait || !yes else { throw ValidationError("--yes requires --wait") }
         guard wait || acting.out == nil && acting.policy == nil else {
@@ -98,8 +96,6 @@ struct NetworkRequestsCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         let output = output
         try await server.withClient { client, _ in
@@ -133,8 +129,6 @@ struct NetworkAdmitCommand: AsyncParsableCommand {
     var yes = false
 
     @OptionGroup package var acting: Acting
-
-    init() {}
 
     func validate() throws {
         guard Identifier(hex: member) != nil else {

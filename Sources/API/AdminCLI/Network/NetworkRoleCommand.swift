@@ -32,8 +32,6 @@ struct NetworkRoleCommand: AsyncParsableCommand {
 
     @OptionGroup package var acting: Acting
 
-    init() {}
-
     func validate() throws {
         guard retire == (like == nil) else {
             throw ValidationError("specify either --like ROLE or --retire")

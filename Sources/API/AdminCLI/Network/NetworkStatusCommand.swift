@@ -23,24 +23,20 @@ struct NetworkStatusCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
-        let body = try await server.withClient { client, _ in
-            try await client.send(ClientRequest(.get, "/api/v1/network/status")).body
-        }
-        let report = try JSONDocument(parsing: body).root
-        guard !output.json else { return Output.json(body) }
-        for name in ["ordering", "finality"] {
-            guard let part = report[name] else { continue }
-            Output.line(part.text("summary"))
-            for problem in part.items("problems") { Output.line("  \(problem.string ?? "")") }
+        let request = ClientRequest(.get, "/api/v1/network/status")
+        try await server.show(.untyped(request), output, Self.lines)
+    }
+
+    private static func lines(_ report: JSONView) -> [String] {
+        let health = ["ordering", "finality"].compactMap { report[$0] }.flatMap { part in
+            [part.text("summary")] + part.strings("problems").map { "  \($0)" }
         }
         let heading = [
             "member", "node", "state", "release", "height", "lag", "cpu", "memory", "used", "free",
         ]
         let rows = report.items("nodes").map(NetworkStatusCommand.row)
-        ([""] + TextTable.lines([heading] + rows, figuresFrom: 4)).forEach(Output.line)
+        return health + [""] + TextTable.lines([heading] + rows, figuresFrom: 4)
     }
 
     private static func row(_ node: JSONView) -> [String] {

@@ -31,8 +31,6 @@ struct NetworkStrikeCommand: AsyncParsableCommand {
 
     @OptionGroup package var acting: Acting
 
-    init() {}
-
     func run() async throws {
         let (member, yes, acting) = (member, yes, acting)
         try await acting.server.withClient { client, wallet in

@@ -35,8 +35,6 @@ struct NetworkUsageCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         guard !(csv && output.json) else { throw ValidationError("use either --csv or --json") }
         for (name, text) in [("--from", from), ("--to", to)] {
@@ -50,9 +48,7 @@ struct NetworkUsageCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let query = [from.map { "from=\($0)" }, to.map { "to=\($0)" }].compactMap { $0 }
-        let target =
-            "/api/v1/network/usage" + (query.isEmpty ? "" : "?" + query.joined(separator: "&"))
+        let target = "/api/v1/network/usage" + RequestTarget.query(["from": from, "to": to])
         let body = try await server.withClient { client, _ in
             while true {
                 let body = try await client.send(ClientRequest(.get, target)).body

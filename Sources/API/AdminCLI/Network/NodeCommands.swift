@@ -36,8 +36,6 @@ struct NetworkAddNodeCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         try SecretsCommand.check(DataDirectory(data))
         let draft = try CommandFailure.telling {
@@ -95,8 +93,6 @@ struct NetworkRetireNodeCommand: AsyncParsableCommand {
     @OptionGroup package var channel: ChannelOptions
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
-
-    init() {}
 
     func run() async throws {
         guard let node = Identifier(hex: node) else {

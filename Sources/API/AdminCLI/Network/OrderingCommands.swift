@@ -30,8 +30,6 @@ struct OrderingShowCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         let (channel, output) = (channel, output)
         try await server.withClient { client, _ in
@@ -81,8 +79,6 @@ struct OrderingEtcdCommand: AsyncParsableCommand {
     @OptionGroup var check: EtcdCheck
     @OptionGroup package var acting: Acting
 
-    init() {}
-
     func run() async throws {
         let urls = try EtcdEndpoints.parse(
             endpoints.split(separator: ",", omittingEmptySubsequences: false).map(String.init))
@@ -126,8 +122,6 @@ struct NetworkQuorumCommand: AsyncParsableCommand {
 
     @OptionGroup package var acting: Acting
 
-    init() {}
-
     func run() async throws {
         let (quorum, acting) = (quorum, acting)
         try await acting.server.withClient { client, wallet in
@@ -147,8 +141,6 @@ struct NetworkQuorumCommand: AsyncParsableCommand {
 struct EtcdCheck: ParsableArguments {
     @Flag(help: "Vote for etcd endpoints without checking that your node can use them.")
     var skipCheck = false
-
-    init() {}
 
     func run(_ endpoints: [String], _ client: CairnHTTPClient) async throws {
         if !skipCheck { try await client.checkEtcd(endpoints) }

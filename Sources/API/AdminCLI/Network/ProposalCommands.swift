@@ -16,8 +16,6 @@ struct NetworkProposalsCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         let (channel, output) = (channel, output)
         try await server.withClient { client, _ in
@@ -58,8 +56,6 @@ struct NetworkApproveCommand: AsyncParsableCommand {
     @OptionGroup package var answer: ProposalAnswer
     @OptionGroup var check: EtcdCheck
 
-    init() {}
-
     func run() async throws {
         let (id, answer, check) = (try answer.digest(), answer, check)
         try await answer.server.withClient { client, wallet in
@@ -88,8 +84,6 @@ struct NetworkRefuseCommand: AsyncParsableCommand {
 
     @OptionGroup package var answer: ProposalAnswer
 
-    init() {}
-
     func validate() throws {
         guard Name.isValid(reason) else {
             throw ValidationError("--reason must consist of lower-case letters, digits and hyphens")
@@ -115,8 +109,6 @@ struct NetworkStampCommand: AsyncParsableCommand {
 
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
-
-    init() {}
 
     func run() async throws {
         var act = try ActFile.read(file)
@@ -150,8 +142,6 @@ struct NetworkSubmitCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         let act = try ActFile.read(file)
         let output = output
@@ -183,8 +173,6 @@ struct ProposalAnswer: ParsableArguments {
     @OptionGroup package var channel: ChannelOptions
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
-
-    init() {}
 
     func validate() throws { _ = try digest() }
 

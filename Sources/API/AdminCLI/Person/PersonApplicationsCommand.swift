@@ -31,8 +31,6 @@ struct PersonApplicationsCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         if person != "me" { _ = try PeopleChange.person(person) }
         if let end, Identifier(hex: end) == nil {

@@ -37,8 +37,6 @@ struct PersonEnrolCommand: AsyncParsableCommand {
 
     @OptionGroup package var change: PeopleChange
 
-    init() {}
-
     func validate() throws {
         guard walletPublic == nil || (person == nil && key.isEmpty) else {
             throw ValidationError("specify either --wallet-public, or --person and --key")

@@ -35,8 +35,6 @@ struct PersonAddKeyCommand: AsyncParsableCommand {
 
     @OptionGroup package var change: PeopleChange
 
-    init() {}
-
     func validate() throws {
         _ = try PeopleChange.person(person)
         guard KeyText.parse(key, at: try party()) != nil else {
@@ -100,8 +98,6 @@ struct PersonRevokeKeyCommand: AsyncParsableCommand {
     var key: String
 
     @OptionGroup package var change: PeopleChange
-
-    init() {}
 
     func validate() throws {
         _ = try PeopleChange.person(person)

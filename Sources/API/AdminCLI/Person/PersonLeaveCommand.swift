@@ -24,8 +24,6 @@ struct PersonLeaveCommand: AsyncParsableCommand {
 
     @OptionGroup package var change: PeopleChange
 
-    init() {}
-
     func validate() throws {
         _ = try PeopleChange.person(person)
         guard Name.isValid(reason) else {

@@ -11,8 +11,6 @@ struct PersonListCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         try await server.list("people", at: "/api/v1/people", output, nothing: "nobody") { person in
             let roles = person["roles"]?.elements.compactMap(\.string) ?? []
@@ -42,8 +40,6 @@ struct PersonShowCommand: AsyncParsableCommand {
 
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
-
-    init() {}
 
     func validate() throws {
         if person != "me" { _ = try PeopleChange.person(person) }

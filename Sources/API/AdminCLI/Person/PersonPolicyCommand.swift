@@ -74,8 +74,6 @@ struct PersonPolicyCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         var policy = WireAccessPolicy()
         try change(&policy)

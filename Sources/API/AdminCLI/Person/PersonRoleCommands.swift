@@ -23,8 +23,6 @@ struct PersonGrantCommand: AsyncParsableCommand {
     @OptionGroup package var target: PersonRole
     @OptionGroup package var change: PeopleChange
 
-    init() {}
-
     func run() async throws {
         let person = try PeopleChange.person(target.person)
         guard let attribute = target.attribute else {
@@ -49,8 +47,6 @@ struct PersonRevokeCommand: AsyncParsableCommand {
     @OptionGroup package var target: PersonRole
     @OptionGroup package var change: PeopleChange
 
-    init() {}
-
     func run() async throws {
         let person = try PeopleChange.person(target.person)
         guard let attribute = target.attribute else {
@@ -69,8 +65,6 @@ struct PersonRole: ParsableArguments {
 
     @Argument(help: "The person's id.")
     var person: String
-
-    init() {}
 
     func validate() throws {
         _ = try PeopleChange.person(person)

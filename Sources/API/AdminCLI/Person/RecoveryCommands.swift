@@ -45,8 +45,6 @@ struct PersonPlanRecoveryCommand: AsyncParsableCommand {
 
     @OptionGroup package var change: PeopleChange
 
-    init() {}
-
     func validate() throws {
         let all = try trustee.map(PeopleChange.person) + members()
         guard Set(all).count == all.count else {
@@ -109,8 +107,6 @@ struct PersonRecoverCommand: AsyncParsableCommand {
     var key: String
 
     @OptionGroup package var change: PeopleChange
-
-    init() {}
 
     func validate() throws {
         _ = try PeopleChange.person(person)

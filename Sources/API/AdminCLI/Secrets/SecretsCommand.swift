@@ -47,8 +47,6 @@ struct SecretsStatusCommand: AsyncParsableCommand {
 
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         let directory = DataDirectory(data)
         try SecretsCommand.check(directory)

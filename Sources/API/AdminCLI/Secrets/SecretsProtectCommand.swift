@@ -55,8 +55,6 @@ struct SecretsProtectCommand: AsyncParsableCommand {
     /// Ample, since the node polls several times a second.
     private static let waitMs = 10_000
 
-    init() {}
-
     func validate() throws {
         guard [passphrase, pkcs11 != nil, plain].count(where: { $0 }) == 1 else {
             throw ValidationError(

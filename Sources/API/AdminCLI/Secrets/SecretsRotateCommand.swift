@@ -45,8 +45,6 @@ struct SecretsRotateCommand: AsyncParsableCommand {
     /// An index of 2 GB is written anew in some 20 seconds.
     private static let waitMs = 300_000
 
-    init() {}
-
     func run() async throws {
         let directory = DataDirectory(data)
         try SecretsCommand.check(directory)

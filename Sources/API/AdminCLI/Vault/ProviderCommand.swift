@@ -35,8 +35,6 @@ struct ProviderListCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         try await server.show("/api/v1/storage", output)
     }
@@ -51,8 +49,6 @@ struct ProviderEditing: ParsableArguments {
     var data = "./data"
 
     @OptionGroup package var output: OutputOptions
-
-    init() {}
 
     /// Changes the file, and says what is done.
     func edit(
@@ -118,8 +114,6 @@ struct ProviderAddCommand: AsyncParsableCommand {
     @Option(help: "The backend's jurisdiction: an ISO 3166-1 code such as DE.")
     var jurisdiction: String?
 
-    init() {}
-
     func run() async throws {
         let settings: [(name: String, value: String?)] = [
             ("name", editing.name), ("directory", directory), ("bucket", bucket),
@@ -148,8 +142,6 @@ struct ProviderDrainCommand: AsyncParsableCommand {
                 + CommandStatus.discussion(examples: "  cairn vault provider drain 2"))
 
     @OptionGroup package var editing: ProviderEditing
-
-    init() {}
 
     private static let pauseMilliseconds = 200
     /// If draining has not begun by then, no node is running or it refused the file.
@@ -193,8 +185,6 @@ struct ProviderRemoveCommand: AsyncParsableCommand {
         discussion: CommandStatus.discussion(examples: "  cairn vault provider remove 2"))
 
     @OptionGroup package var editing: ProviderEditing
-
-    init() {}
 
     func run() async throws {
         let name = editing.name

@@ -47,8 +47,6 @@ struct VaultWhereCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         guard (record == nil) != (subject == nil) else {
             throw ValidationError("specify either a patient id or --record")
@@ -56,19 +54,13 @@ struct VaultWhereCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let query = subject.map { ("subject", $0) } ?? ("record", record ?? "")
-        let asJSON = output.json
-        try await server.withClient { client, _ in
-            let answer = try await client.storagePlaces(of: query)
-            if asJSON { return Output.json(answer.body) }
-            for line in try Self.lines(JSONDocument(parsing: answer.body).root) {
-                Output.line(line)
-            }
-        }
+        let query = RequestTarget.query(["subject": subject, "record": record])
+        let request = ClientRequest(.get, "/api/v1/storage/places" + query)
+        try await server.show(.untyped(request), output, Self.lines)
     }
 
     private static func lines(_ places: JSONView) -> [String] {
-        func number(_ view: JSONView?) -> Int { view?.numberText.flatMap { Int($0) } ?? 0 }
+        func number(_ view: JSONView?) -> Int { view?.integer ?? 0 }
         func law(_ view: JSONView?) -> String {
             view?["jurisdiction"]?.string.map { " (\($0))" } ?? ""
         }
@@ -76,7 +68,7 @@ struct VaultWhereCommand: AsyncParsableCommand {
             number(places["records"]), number(places["versions"]), number(places["packs"])
         )
         let member = places["keys"]
-        let members = (places["members"].map { Array($0.elements) } ?? []).map { holder in
+        let members = places.items("members").map { holder in
             let (has, id) = (holder["has"]?.string ?? "", holder["member"]?.string ?? "")
             return "\(has): member \(id)\(law(holder))"
         }
@@ -87,7 +79,7 @@ struct VaultWhereCommand: AsyncParsableCommand {
                 + "\(member?["member"]?.string ?? "")\(law(member))",
         ]
             + members
-            + (places["providers"].map { Array($0.elements) } ?? []).map { provider in
+            + places.items("providers").map { provider in
                 "\(provider["kind"]?.string ?? "") \(provider["name"]?.string ?? "")"
                     + "\(law(provider)): "
                     + "\(Counted.text(number(provider["fragments"]), "fragment")), "

@@ -25,8 +25,6 @@ struct VaultRebuildCommand: AsyncParsableCommand {
 
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         let keepers = FragmentClients(hosts: [])
         let outcome: LostCatalogue.Outcome

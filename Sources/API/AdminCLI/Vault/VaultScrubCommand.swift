@@ -20,8 +20,6 @@ struct VaultScrubCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     private static let pauseMilliseconds = 300
 
     func run() async throws {

@@ -34,8 +34,6 @@ struct WalletCardCommand: ParsableCommand {
 
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() throws {
         let card = try SealingCard(
             try ServerOptions.openWallet(wallet), suite: usesX25519 ? .x25519 : .xWing)

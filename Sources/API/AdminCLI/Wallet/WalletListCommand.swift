@@ -20,8 +20,6 @@ struct WalletListCommand: ParsableCommand {
 
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() throws {
         guard let names = try? FileManager.default.contentsOfDirectory(atPath: folder) else {
             throw CommandFailure.usage(

@@ -43,8 +43,6 @@ struct WalletNewCommand: AsyncParsableCommand {
 
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         guard KeyScheme(name: scheme) != nil else {
             throw ValidationError("--scheme must be ed25519 or p256")

@@ -27,8 +27,6 @@ struct WalletPrintCommand: ParsableCommand {
 
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() throws {
         let wallet = try ServerOptions.openWallet(wallet)
         let pin = PrintedWallet.newPIN()

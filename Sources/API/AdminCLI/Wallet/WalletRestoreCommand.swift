@@ -36,8 +36,6 @@ struct WalletRestoreCommand: ParsableCommand {
 
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() throws {
         let bytes = try FileWriting.read(file, bytesMax: Self.fileBytesMax)
         let printed = try PrintedWallet(

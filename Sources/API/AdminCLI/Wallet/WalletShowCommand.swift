@@ -17,8 +17,6 @@ struct WalletShowCommand: ParsableCommand {
 
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() throws {
         WalletPrinting.show(try WalletFile.read(file), path: file, asJSON: output.json)
     }

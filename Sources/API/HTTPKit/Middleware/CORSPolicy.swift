@@ -1,3 +1,4 @@
+import NodeSupport
 package import HTTPTypes
 package import Hummingbird
 package import Identity
@@ -29,7 +30,9 @@ package struct CORSPolicy {
         varies = !isForAll && (isAPI || routes.applicationPaths.contains(target.path))
         if isForAll {
             reader = "*"
-        } else if varies, let origin, (try? clients())?.hasSite(origin) == true {
+        } else if varies, let origin,
+            FailureLog.attempt("reading the client registry", clients)?.hasSite(origin) == true
+        {
             reader = origin
         } else {
             reader = nil

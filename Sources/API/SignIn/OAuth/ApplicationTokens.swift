@@ -11,43 +11,19 @@ import NodeSupport
 import Replication
 
 /// Tokens for applications (RFC 6749, 7009, 7662; SMART App Launch 2.2).
-extension Handlers {
-    private var applications: AuthorizationServer { authenticator.applications }
-
-    /// The applications that an operator has registered, as the file says at this moment.
-    package func clients() throws -> ClientRegistry {
-        let path = node.configuration.directory.clientsFile
-        guard FileSystem.exists(path) else { return ClientRegistry() }
-        do {
-            return try ClientRegistry(
-                json: try FileSystem.read(path, limitBytes: ClientRegistry.bytesMax))
-        } catch {
-            throw NodeError(
-                .unavailable, "the client registry cannot be read",
-                hint: "ask the operator to run `cairn client list`")
-        }
-    }
-
-    /// The address for which assertions and proofs are made.
-    func publicBase(_ call: Call) throws -> String {
-        guard let base = authenticator.address.base(call.head) else {
-            throw NodeError(
-                .notFound, "applications cannot sign in: the node has no public URL",
-                hint: "start it with --public-url https://HOST")
-        }
-        return base
-    }
+extension SignInHandler {
+    private var applications: AuthorizationServer { handlers.authenticator.applications }
 
     /// Answers a form with JSON, formatting OAuth errors as in RFC 6749 section 5.2.
     func formAnswer(
-        _ call: Call, _ answer: (OAuthForm, Call) async throws -> [UInt8]
+        _ answer: (OAuthForm) async throws -> [UInt8]
     ) async throws -> Response {
         do {
             let body = try await call.body.collect(limitBytes: GatewayLimits.formBodyBytesMax) {
                 guard let text = String(validating: $0, as: UTF8.self) else {
                     throw OAuthError(.invalidRequest, "the form is not valid UTF-8")
                 }
-                return try await answer(try OAuthForm(text), call)
+                return try await answer(try OAuthForm(text))
             }
             // SMART App Launch requires Pragma besides Cache-Control, and conformance tests check.
             return Response.json(body, isFHIR: false, headers: [.own("Pragma"): "no-cache"])
@@ -62,12 +38,12 @@ extension Handlers {
     }
 
     /// POST /oauth/token
-    func issue(_ form: OAuthForm, _ call: Call) async throws -> [UInt8] {
-        let client = try await client(form, call)
+    func issue(_ form: OAuthForm) async throws -> [UInt8] {
+        let client = try await client(form)
         let nowMs = clock()
         // The proof is not recorded against replay: it comes with a single-use credential, and an
         // anonymous client could otherwise fill the shared replay cache.
-        let proof = try authenticator.proof(call.head, token: nil)
+        let proof = try handlers.authenticator.proof(call.head, token: nil)
         try proof?.requireFresh(nowSeconds: Int64(clamping: nowMs / 1_000))
         let key = proof?.key
         let issued: IssuedTokens
@@ -93,7 +69,7 @@ extension Handlers {
         let grant = issued.grant
         // Refuse instead of issuing useless tokens, which the client would refresh forever.
         guard grant.registration == client.registration,
-            try authenticator.holder(of: grant, nowMs: nowMs) != nil
+            try handlers.authenticator.holder(of: grant, nowMs: nowMs) != nil
         else {
             try applications.end(issued.access, client: client.id)
             throw OAuthError(
@@ -106,21 +82,21 @@ extension Handlers {
             "expires_in": (grant.endsMs - min(nowMs, grant.endsMs)) / 1_000,
             "scope": JSONValue.keeping(grant.words.joined(separator: " ")),
             "refresh_token": issued.refresh, "patient": grant.scope.patient,
-            "id_token": form["grant_type"] == "authorization_code" ? try idToken(grant, call) : nil,
+            "id_token": form["grant_type"] == "authorization_code" ? try idToken(grant) : nil,
         ]).bytes
     }
 
     /// The ID token of a grant; `nil` if the application may not learn the user's identity.
-    private func idToken(_ grant: ApplicationGrant, _ call: Call) throws -> String? {
+    private func idToken(_ grant: ApplicationGrant) throws -> String? {
         guard let introduction = grant.introduction else { return nil }
-        let base = try publicBase(call)
+        let base = try handlers.publicBase(call)
         let claims = JSONObject([
             "iss": base, "sub": "\(grant.person)", "aud": grant.scope.client,
             "iat": clock() / 1_000, "exp": grant.endsMs / 1_000,
             "nonce": introduction.nonce.map { JSONValue.keeping($0) },
             "fhirUser": introduction.profile.map { "\(base)/fhir/\($0)" },
         ])
-        return try authenticator.idTokens.sign(claims.bytes)
+        return try handlers.authenticator.idTokens.sign(claims.bytes)
     }
 
     /// The grant of a backend service, limited to the rights of the person it is registered with.
@@ -146,11 +122,11 @@ extension Handlers {
 
     /// POST /oauth/introspect. A confidential client, such as a resource server, may also
     /// introspect other clients' tokens.
-    func introspect(_ form: OAuthForm, _ call: Call) async throws -> [UInt8] {
-        let client = try await introspectingClient(form, call)
+    func introspect(_ form: OAuthForm) async throws -> [UInt8] {
+        let client = try await introspectingClient(form)
         let grant = applications.grant(ofAccess: try form.require("token"), nowMs: clock())
         guard let grant, grant.scope.client == client.id || client.isConfidential,
-            try authenticator.holder(of: grant, nowMs: clock()) != nil
+            try handlers.authenticator.holder(of: grant, nowMs: clock()) != nil
         else { return JSONObject(["active": false]).bytes }
         var answer = JSONObject([
             "active": true, "client_id": grant.scope.client,
@@ -161,7 +137,7 @@ extension Handlers {
             "sub": "\(grant.person)", "exp": grant.endsMs / 1_000, "patient": grant.scope.patient,
         ])
         if let introduction = grant.introduction {
-            let base = try publicBase(call)
+            let base = try handlers.publicBase(call)
             answer.add("iss", base)
             answer.add("fhirUser", introduction.profile.map { "\(base)/fhir/\($0)" })
         }
@@ -170,14 +146,16 @@ extension Handlers {
 
     /// The client that calls introspect. It authenticates in the form or, as SMART App Launch 2.2
     /// requires, with one of its access tokens; its rights are the same either way.
-    private func introspectingClient(_ form: OAuthForm, _ call: Call) async throws -> OAuthClient {
-        let clients = try clients()
+    private func introspectingClient(_ form: OAuthForm) async throws -> OAuthClient {
+        let clients = try handlers.clients()
         let isPublic = form["client_id"].flatMap(clients.client)?.isConfidential == false
         guard !isPublic, form["client_assertion"] == nil,
             let token = call.header(.authorization)?.split(separator: " ").last
-        else { return try await client(form, call) }
+        else { return try await client(form) }
         let nowMs = clock()
-        guard try authenticator.authenticate(call.head, at: nil, nowMs: nowMs).caller.scope != nil,
+        guard
+            try handlers.authenticator.authenticate(call.head, at: nil, nowMs: nowMs).caller.scope
+                != nil,
             let grant = applications.grant(ofAccess: String(token), nowMs: nowMs),
             let client = clients.client(grant.scope.client),
             client.registration == grant.registration
@@ -190,16 +168,16 @@ extension Handlers {
     }
 
     /// POST /oauth/revoke: revokes a token and its grant. Other clients' tokens are ignored.
-    func revoke(_ form: OAuthForm, _ call: Call) async throws -> [UInt8] {
-        let client = try await client(form, call)
+    func revoke(_ form: OAuthForm) async throws -> [UInt8] {
+        let client = try await client(form)
         try applications.end(try form.require("token"), client: client.id)
         return Array("{}".utf8)
     }
 
     /// The calling client. A confidential one authenticates with an assertion; a public one is
     /// unauthenticated, and gets tokens only for a code or refresh token that it holds.
-    private func client(_ form: OAuthForm, _ call: Call) async throws -> OAuthClient {
-        let clients = try clients()
+    private func client(_ form: OAuthForm) async throws -> OAuthClient {
+        let clients = try handlers.clients()
         let refusal = OAuthError(
             .invalidClient, "unknown client, or client authentication failed")
         guard let text = form["client_assertion"] else {
@@ -220,9 +198,9 @@ extension Handlers {
         let nowMs = clock()
         let nowSeconds = Int64(clamping: nowMs / 1_000)
         try assertion.check(
-            keys, audience: "\(try publicBase(call))/oauth/token", nowSeconds: nowSeconds)
+            keys, audience: "\(try handlers.publicBase(call))/oauth/token", nowSeconds: nowSeconds)
         // It could be replayed until it expires, so record it as if it were made then.
-        try authenticator.admit(
+        try handlers.authenticator.admit(
             assertion.id, of: .sha256(Array("client \(client.id)".utf8)),
             created: nowSeconds + ReplayGuard.windowSeconds, nowMs: nowMs, or: .invalidClient)
         return client
@@ -246,13 +224,39 @@ extension Handlers {
                 .invalidClient, "jku does not match the client's registered JWKS URL")
         }
         guard let url = client.keysURL else { return client.keys }
-        let keys = await authenticator.publishedKeys.keys(
-            at: url, for: assertion.keyID, over: configuration.outside, nowMs: clock())
+        let keys = await handlers.authenticator.publishedKeys.keys(
+            at: url, for: assertion.keyID, over: handlers.configuration.outside, nowMs: clock())
         guard !keys.isEmpty else {
             throw OAuthError(
                 .invalidClient, "no ES384 or RS384 keys could be fetched from the client's JWKS URL"
             )
         }
         return keys
+    }
+}
+
+extension Handlers {
+    /// The applications that an operator has registered, as the file says at this moment.
+    package func clients() throws -> ClientRegistry {
+        let path = node.configuration.directory.clientsFile
+        guard FileSystem.exists(path) else { return ClientRegistry() }
+        do {
+            return try ClientRegistry(
+                json: try FileSystem.read(path, limitBytes: ClientRegistry.bytesMax))
+        } catch {
+            throw NodeError(
+                .unavailable, "the client registry cannot be read",
+                hint: "ask the operator to run `cairn client list`")
+        }
+    }
+
+    /// The address for which assertions and proofs are made.
+    func publicBase(_ call: Call) throws -> String {
+        guard let base = authenticator.address.base(call.head) else {
+            throw NodeError(
+                .notFound, "applications cannot sign in: the node has no public URL",
+                hint: "start it with --public-url https://HOST")
+        }
+        return base
     }
 }

@@ -12,15 +12,15 @@ import NodeSupport
 import RecordStore
 
 /// The OAuth authorization flow, in which a person approves or denies an application.
-extension Handlers {
+extension SignInHandler {
     /// Dispatches the routes whose query is an authorization request, and handles ``SentBack``.
-    func answerQuestion(_ call: Call) async throws -> Response {
+    func answerQuestion() async throws -> Response {
         do {
             switch call.operation {
-            case "authorize": return try authorize(call)
-            case "applicationRequest": return try await applicationRequest(call)
-            case "leaveToSignIn": return try leaveToSignIn(call)
-            default: return try await answerApplication(call)
+            case "authorize": return try authorize()
+            case "applicationRequest": return try await applicationRequest()
+            case "leaveToSignIn": return try leaveToSignIn()
+            default: return try await answerApplication()
             }
         } catch let back as SentBack {
             // The page's script made this request, and navigates by itself.
@@ -30,9 +30,9 @@ extension Handlers {
     }
 
     /// GET /oauth/authorize: where applications send people.
-    private func authorize(_ call: Call) throws -> Response {
+    private func authorize() throws -> Response {
         try call.body.requireNone()
-        _ = try applicationQuestion(call)
+        _ = try applicationQuestion()
         return leadOn(to: "/oauth/request?\(call.query ?? "")")
     }
 
@@ -41,7 +41,7 @@ extension Handlers {
     private static let authorizationBytesMax = GatewayLimits.targetBytesMax - 1_024
 
     /// POST /oauth/authorize: the same request as a form (SMART's `authorize-post`).
-    func authorizeForm(_ call: Call) async throws -> Response {
+    func authorizeForm() async throws -> Response {
         let query = try await call.body.collect(limitBytes: GatewayLimits.formBodyBytesMax) {
             guard let text = String(validating: $0, as: UTF8.self),
                 let pairs = try? QueryString.pairs(text)
@@ -55,8 +55,9 @@ extension Handlers {
                 .joined(separator: "&")
         }
         do {
-            let request = try ApplicationRequest(query, try clients(), base: try publicBase(call))
-            let limit = Handlers.authorizationBytesMax
+            let request = try ApplicationRequest(
+                query, try handlers.clients(), base: try handlers.publicBase(call))
+            let limit = Self.authorizationBytesMax
             guard query.utf8.count <= limit else {
                 throw request.sentBack(
                     OAuthError(.invalidRequest, "the encoded parameters exceed \(limit) bytes"))
@@ -85,11 +86,11 @@ extension Handlers {
     }
 
     /// GET /oauth/request: what the application asks for, and two buttons.
-    private func applicationRequest(_ call: Call) async throws -> Response {
+    private func applicationRequest() async throws -> Response {
         try call.body.requireNone()
-        if let page = try await choosePatient(call) { return page }
-        let (request, asked) = try await requested(call)
-        let page = await page(call, title: request.client.name, kind: "application")
+        if let page = try await choosePatient() { return page }
+        let (request, asked) = try await requested()
+        let page = await page(title: request.client.name, kind: "application")
         return Response.page(
             page.html { html in
                 html.element("section", [("class", "notice")]) { html in
@@ -126,12 +127,12 @@ extension Handlers {
     }
 
     /// POST /oauth/request: takes the person's decision, and returns the redirect location.
-    private func answerApplication(_ call: Call) async throws -> Response {
-        let (request, asked) = try await requested(call)
+    private func answerApplication() async throws -> Response {
+        let (request, asked) = try await requested()
         let isAllowed = try await call.body.collect(limitBytes: GatewayLimits.tokenBodyBytesMax) {
             try AskedOfPerson.isAllowed(body: $0)
         }
-        let caller = try call.requireCaller()
+        let caller = try caller
         guard call.session != nil || caller.tier == .ownKey else {
             throw NodeError(
                 .forbidden, "a bearer token cannot authorise an application",
@@ -153,7 +154,7 @@ extension Handlers {
             do throws(OAuthError) {
                 location = request.location(
                     "code",
-                    try authenticator.applications.authorize(
+                    try handlers.authenticator.applications.authorize(
                         grant, challenge: request.challenge, redirect: request.redirect,
                         isRefreshable: asked.scopes.isRefreshable, nowMs: clock()))
             } catch { throw NodeError(.busy, error.message) }
@@ -166,29 +167,15 @@ extension Handlers {
         Response.json(JSONObject(["location": location]).bytes, isFHIR: false)
     }
 
-    /// The names and launch URLs of the applications that a patient's page offers.
-    package func launches(_ call: Call, patient: String) throws -> [(name: String, address: String)]
-    {
-        guard call.session != nil, let base = authenticator.address.base(call.head) else {
-            return []
-        }
-        return try clients().clients.compactMap { client in
-            client.launch.map { launch in
-                let mark = launch.contains("?") ? "&" : "?"
-                let issuer = SearchLinks.encoded("\(base)/fhir")
-                return (client.name, "\(launch)\(mark)iss=\(issuer)&launch=\(patient)")
-            }
-        }
-    }
-
     /// Parses the authorization request in the query.
-    func applicationQuestion(_ call: Call) throws -> ApplicationRequest {
-        try ApplicationRequest(call.query ?? "", try clients(), base: try publicBase(call))
+    func applicationQuestion() throws -> ApplicationRequest {
+        try ApplicationRequest(
+            call.query ?? "", try handlers.clients(), base: try handlers.publicBase(call))
     }
 
-    private func requested(_ call: Call) async throws -> (ApplicationRequest, AskedOfPerson) {
-        let request = try applicationQuestion(call)
-        let caller = try call.requireCaller()
+    private func requested() async throws -> (ApplicationRequest, AskedOfPerson) {
+        let request = try applicationQuestion()
+        let caller = try caller
         guard caller.member == node.identity.member else {
             throw NodeError(
                 .forbidden, "your records and roles are at another member",
@@ -201,7 +188,7 @@ extension Handlers {
         // A user who cannot read the Patient cannot grant access to it.
         var name: String?
         if let patient {
-            let stored = try await reader(call).read(type: "Patient", id: patient)
+            let stored = try await reader.read(type: "Patient", id: patient)
             name = try stored.parsed()["name"]?.humanName
         }
         let profile = await profile(of: caller)
@@ -227,11 +214,28 @@ extension Handlers {
     /// The resource that says who somebody is.
     private func profile(of caller: Caller) async -> String? {
         for type in ["Practitioner", "Patient", "RelatedPerson"] {
-            if let stored = await introduction(type, of: caller.person) {
+            if let stored = await handlers.introduction(type, of: caller.person) {
                 return stored.row.reference
             }
         }
         return nil
+    }
+}
+
+extension Handlers {
+    /// The names and launch URLs of the applications that a patient's page offers.
+    package func launches(_ call: Call, patient: String) throws -> [(name: String, address: String)]
+    {
+        guard call.session != nil, let base = authenticator.address.base(call.head) else {
+            return []
+        }
+        return try clients().clients.compactMap { client in
+            client.launch.map { launch in
+                let mark = launch.contains("?") ? "&" : "?"
+                let issuer = SearchLinks.encoded("\(base)/fhir")
+                return (client.name, "\(launch)\(mark)iss=\(issuer)&launch=\(patient)")
+            }
+        }
     }
 }
 

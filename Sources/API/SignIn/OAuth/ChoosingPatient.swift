@@ -11,21 +11,21 @@ import RecordStore
 
 /// The patient picker, for an application that needs a patient but was not launched from a
 /// patient's page.
-extension Handlers {
+extension SignInHandler {
     /// The picker page for staff and guardians; `nil` if there is nothing to choose.
-    func choosePatient(_ call: Call) async throws -> Response? {
-        let request = try applicationQuestion(call)
-        let caller = try call.requireCaller()
+    func choosePatient() async throws -> Response? {
+        let request = try applicationQuestion()
+        let caller = try caller
         guard request.launch == nil, request.wantsPatient, caller.member == node.identity.member,
             caller.roles.contains(where: Permissions.authors.union([.guardian]).contains)
         else { return nil }
         let parameters = try call.parameters()
         let question = parameters.filter { $0.name != "q" }
         let words = FHIRParameters(parameters).value("q") ?? ""
-        let (found, _, isAll) = try await found(words, try reader(call))
+        let (found, _, isAll) = try await handlers.found(words, try reader)
         let link = question.map { "\($0.name)=\(SearchLinks.encoded($0.value))" }
             .joined(separator: "&")
-        let page = await page(call, title: request.client.name, kind: "find")
+        let page = await page(title: request.client.name, kind: "find")
         return Response.page(
             page.html { html in
                 html.element("h1", "Choose a patient for \(request.client.name)")
@@ -45,16 +45,7 @@ extension Handlers {
                     html.element("button", [("class", "plain")], "Find")
                 }
                 FindPage.count(&html, words, found.count, isAll: isAll)
-                html.element("ol", [("class", "people"), ("id", "results")]) { html in
-                    for stored in found {
-                        guard let document = try? JSONDocument(parsing: stored.served()) else {
-                            continue
-                        }
-                        FindPage.row(
-                            &html, "/oauth/request?\(link)&launch=\(stored.row.fhirID)",
-                            document.root, nowMs: clock())
-                    }
-                }
+                FindPage.list(&html, found, nowMs: clock(), path: "/oauth/request?\(link)&launch=")
             })
     }
 }

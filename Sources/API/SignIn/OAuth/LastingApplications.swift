@@ -9,14 +9,11 @@ import LedgerRuntime
 import NodeSupport
 
 /// Offline grants, which let applications act while the person is logged out.
-extension Handlers {
-    /// An offline grant with its application's display name.
-    package typealias LastingApplication = (name: String, lasting: LastingGrant)
-
+extension SignInHandler {
     /// GET /api/v1/people/{id}/applications
-    func lastingApplications(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
-        let all = try lastingApplications(of: try personOfApplications(call))
+    func lastingApplications() throws -> Response {
+        try requireNoQuery()
+        let all = try handlers.lastingApplications(of: try personOfApplications())
         let applications = all.map { name, lasting in
             ApplicationList.Grant(
                 id: "\(lasting.name)", client: lasting.grant.scope.client, name: name,
@@ -27,11 +24,11 @@ extension Handlers {
     }
 
     /// DELETE /api/v1/people/{id}/applications/{grant}: revokes the grant immediately.
-    func endApplication(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
+    func endApplication() throws -> Response {
+        try requireNoQuery()
         try call.body.requireNone()
-        let person = try personOfApplications(call)
-        let applications = authenticator.applications
+        let person = try personOfApplications()
+        let applications = handlers.authenticator.applications
         guard let name = Identifier(hex: call.argument(1)),
             applications.lasting(of: person).contains(where: { $0.name == name })
         else {
@@ -43,6 +40,22 @@ extension Handlers {
         } catch { throw NodeError(.busy, error.message) }
         return Response.empty(.noContent)
     }
+
+    private func personOfApplications() throws -> Identifier {
+        guard let id = Identifier(hex: call.argument(0)) else {
+            throw NodeError(
+                .badRequest, "invalid person id", hint: "use 32 lowercase hex digits")
+        }
+        guard try node.people.person(id) != nil else {
+            throw NodeError(.notFound, "no person with this id is on the ledger")
+        }
+        return id
+    }
+}
+
+extension Handlers {
+    /// An offline grant with its application's display name.
+    package typealias LastingApplication = (name: String, lasting: LastingGrant)
 
     /// A person's active offline grants, without those of clients that were removed since.
     package func lastingApplications(of person: Identifier) throws -> [LastingApplication] {
@@ -57,17 +70,6 @@ extension Handlers {
             else { return nil }
             return (name: client.name, lasting: lasting)
         }
-    }
-
-    private func personOfApplications(_ call: Call) throws -> Identifier {
-        guard let id = Identifier(hex: call.argument(0)) else {
-            throw NodeError(
-                .badRequest, "invalid person id", hint: "use 32 lowercase hex digits")
-        }
-        guard try node.people.person(id) != nil else {
-            throw NodeError(.notFound, "no person with this id is on the ledger")
-        }
-        return id
     }
 
     /// The interval between sweeps of all grants, unless somebody's roles or keys change.
@@ -85,7 +87,7 @@ extension Handlers {
                         try applications.end(one.name)
                     }
                 } catch {
-                    logFailure("an application's grant could not be checked or removed", error)
+                    FailureLog.note("checking or removing an application's grant", error)
                 }
                 await Task.yield()
             }

@@ -4,10 +4,10 @@ import Hummingbird
 import Identity
 
 /// The discovery documents (SMART App Launch 2.2, conformance; OpenID Connect Discovery 1.0).
-extension Handlers {
-    func smartConfiguration(_ call: Call) throws -> Response {
+extension SignInHandler {
+    func smartConfiguration() throws -> Response {
         try call.body.requireNone()
-        let base = try publicBase(call)
+        let base = try handlers.publicBase(call)
         var document = JSONObject([
             "issuer": base, "authorization_endpoint": "\(base)/oauth/authorize",
             "token_endpoint": "\(base)/oauth/token",
@@ -20,9 +20,9 @@ extension Handlers {
     }
 
     /// GET /oauth/keys: the JWK Set that verifies ID tokens.
-    func signingKeys(_ call: Call) throws -> Response {
+    func signingKeys() throws -> Response {
         try call.body.requireNone()
-        return Response.json(try authenticator.idTokens.keys(), isFHIR: false)
+        return Response.json(try handlers.authenticator.idTokens.keys(), isFHIR: false)
     }
 
     private static let smartLists = [

@@ -12,6 +12,62 @@ import Logging
 package import NodeSupport
 
 /// Single sign-on for staff (OpenID Connect).
+extension SignInHandler {
+    /// GET /console/account: redirects to the identity provider. The query, if any, is a pending
+    /// authorization request.
+    func leaveToSignIn() throws -> Response {
+        if call.query != nil { _ = try applicationQuestion() }
+        let (provider, back) = try handlers.requireProvider(call)
+        let attempt = OpenIDAttempt()
+        var response = Response.redirect(Handlers.place(of: attempt, at: provider, back))
+        response.headers[.setCookie] = handlers.cookie.away.setAway(
+            attempt.secret, question: call.query, isSecure: call.isSecure)
+        return response
+    }
+
+    /// GET /console/account/back: where the provider sends them with a code.
+    func returnFromSignIn() async throws -> Response {
+        try call.body.requireNone()
+        let parameters = try call.parameters()
+        func value(_ name: String) -> String? { parameters.first { $0.name == name }?.value }
+        guard let (secret, question) = handlers.cookie.away.held(call.head.headerFields),
+            value("state") == OpenIDAttempt(secret: secret).state
+        else {
+            // Anybody can ask without a cookie, and would fill the log.
+            if handlers.cookie.away.held(call.head.headerFields) != nil {
+                handlers.logSignInFailure("the sign-in cookie does not match the state")
+            }
+            throw NodeError(
+                .badRequest, "this login did not start in this browser, or took over ten minutes",
+                hint: "try again from the start page")
+        }
+        guard let code = value("code") else {
+            handlers.logSignInFailure(
+                "the provider sent no code" + Handlers.errorSuffix(value("error")))
+            throw NodeError(
+                .forbidden, "the identity provider refused the login",
+                hint: "try again from the start page, or contact your account administrator")
+        }
+        let (provider, back) = try handlers.requireProvider(call)
+        let attempt = OpenIDAttempt(secret: secret)
+        let confirmations = node.features.all((any SignInConfirmation.Type).self)
+        if let confirmation = confirmations.first(where: { $0.question == question }) {
+            return try await confirmation.resume(call, code, attempt, provider, back, handlers)
+        }
+        let person = try await handlers.signedIn(code, attempt, provider, back).person
+        guard let known = try node.people.person(person), known.member == node.identity.member,
+            known.canAct(atMs: clock(), by: nil)
+        else {
+            handlers.logSignInFailure("the account's person \(person) is not active at this member")
+            throw Handlers.strangeAccount
+        }
+        let session = try handlers.beginSession(of: person)
+        var response = leadOn(to: question.map { "\(Handlers.question)?\($0)" } ?? "/")
+        response.headers[.setCookie] = handlers.cookie.set(session, isSecure: call.isSecure)
+        return response
+    }
+}
+
 extension Handlers {
     /// The identity provider; `nil` if none is configured.
     func accountProvider() throws -> OpenIDProvider? {
@@ -42,19 +98,7 @@ extension Handlers {
     }
 
     /// The page on which people answer applications.
-    private static let question = "/oauth/request"
-
-    /// GET /console/account: redirects to the identity provider. The query, if any, is a pending
-    /// authorization request.
-    func leaveToSignIn(_ call: Call) throws -> Response {
-        if call.query != nil { _ = try applicationQuestion(call) }
-        let (provider, back) = try requireProvider(call)
-        let attempt = OpenIDAttempt()
-        var response = Response.redirect(Handlers.place(of: attempt, at: provider, back))
-        response.headers[.setCookie] = cookie.away.setAway(
-            attempt.secret, question: call.query, isSecure: call.isSecure)
-        return response
-    }
+    fileprivate static let question = "/oauth/request"
 
     /// The identity provider's authorization URL for a sign-in attempt.
     ///
@@ -74,54 +118,13 @@ extension Handlers {
         return "\(provider.authorize)\(mark)\(Handlers.form(fields + anew))"
     }
 
-    /// GET /console/account/back: where the provider sends them with a code.
-    func returnFromSignIn(_ call: Call) async throws -> Response {
-        try call.body.requireNone()
-        let parameters = try call.parameters()
-        func value(_ name: String) -> String? { parameters.first { $0.name == name }?.value }
-        guard let (secret, question) = cookie.away.held(call.head.headerFields),
-            value("state") == OpenIDAttempt(secret: secret).state
-        else {
-            // Anybody can ask without a cookie, and would fill the log.
-            if cookie.away.held(call.head.headerFields) != nil {
-                logSignInFailure("the sign-in cookie does not match the state")
-            }
-            throw NodeError(
-                .badRequest, "this login did not start in this browser, or took over ten minutes",
-                hint: "try again from the start page")
-        }
-        guard let code = value("code") else {
-            logSignInFailure("the provider sent no code" + Handlers.errorSuffix(value("error")))
-            throw NodeError(
-                .forbidden, "the identity provider refused the login",
-                hint: "try again from the start page, or contact your account administrator")
-        }
-        let (provider, back) = try requireProvider(call)
-        let attempt = OpenIDAttempt(secret: secret)
-        let confirmations = node.features.all((any SignInConfirmation.Type).self)
-        if let confirmation = confirmations.first(where: { $0.question == question }) {
-            return try await confirmation.resume(call, code, attempt, provider, back, self)
-        }
-        let person = try await signedIn(code, attempt, provider, back).person
-        guard let known = try node.people.person(person), known.member == node.identity.member,
-            known.canAct(atMs: clock(), by: nil)
-        else {
-            logSignInFailure("the account's person \(person) is not active at this member")
-            throw Handlers.strangeAccount
-        }
-        let session = try beginSession(of: person)
-        var response = leadOn(to: question.map { "\(Handlers.question)?\($0)" } ?? "/")
-        response.headers[.setCookie] = cookie.set(session, isSecure: call.isSecure)
-        return response
-    }
-
     /// Logs why a sign-in failed; the person only learns that it did.
     package func logSignInFailure(_ reason: String) {
         logger.warning("single sign-on failed", metadata: ["why": "\(reason)"])
     }
 
     /// An OAuth error code for the log (RFC 6749 section 5.2); free text is left out.
-    private static func errorSuffix(_ code: String?) -> String {
+    fileprivate static func errorSuffix(_ code: String?) -> String {
         guard let code, (1...64).contains(code.utf8.count),
             code.utf8.allSatisfy({ (0x61...0x7a).contains($0) || $0 == UInt8(ascii: "_") })
         else { return "" }

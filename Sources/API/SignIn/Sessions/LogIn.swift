@@ -12,19 +12,19 @@ package import NodeSupport
 import RecordStore
 
 /// Links, sessions and the start page.
-extension Handlers {
+extension SignInHandler {
     /// POST /console/links: a one-time link for oneself; in a sample network an administrator makes
     /// them for others too.
-    func makeLink(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
-        let caller = try call.requireCaller()
+    func makeLink() async throws -> Response {
+        try requireNoQuery()
+        let caller = try caller
         let whom = try await call.body.collect(limitBytes: GatewayLimits.tokenBodyBytesMax) {
             try LinkRequest(body: $0).person
         }
         let person = try linked(whom ?? caller.person, by: caller)
         let token: String
         do {
-            token = try sessions.makeLink(
+            token = try handlers.sessions.makeLink(
                 for: person, by: person == caller.person ? caller.key : nil, nowMs: clock())
         } catch {
             throw NodeError(.busy, "too many unused log-in links", hint: "try again soon")
@@ -61,8 +61,8 @@ extension Handlers {
     }
 
     /// POST /console/session: uses a link up.
-    func openSession(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
+    func openSession() async throws -> Response {
+        try requireNoQuery()
         guard SessionGuard.isSameOrigin(call.head) else {
             throw NodeError(
                 .forbidden, "a session cannot be started from another site",
@@ -72,16 +72,16 @@ extension Handlers {
             try LinkRequest.token(body: $0)
         }
         do {
-            let (secret, session) = try sessions.begin(link: token, nowMs: clock())
+            let (secret, session) = try handlers.sessions.begin(link: token, nowMs: clock())
             guard let person = try node.people.person(session.person),
                 person.canAct(atMs: clock(), by: session.key)
             else {
-                sessions.end(session)
+                handlers.sessions.end(session)
                 throw SessionProblem.unknownLink
             }
             return Response.empty(
                 .noContent,
-                headers: [.setCookie: cookie.set(secret, isSecure: call.isSecure)])
+                headers: [.setCookie: handlers.cookie.set(secret, isSecure: call.isSecure)])
         } catch SessionProblem.busy {
             throw NodeError(.busy, "too many sessions are open", hint: "try again later")
         } catch is SessionProblem {
@@ -93,6 +93,16 @@ extension Handlers {
         }
     }
 
+    /// DELETE /console/session: ends the session by which it is asked.
+    func closeSession() throws -> Response {
+        try requireNoQuery()
+        if let session = call.session { handlers.sessions.end(session) }
+        return Response.empty(
+            .noContent, headers: [.setCookie: handlers.cookie.removal(isSecure: call.isSecure)])
+    }
+}
+
+extension Handlers {
     /// Starts a session for an authenticated person, and returns its secret.
     ///
     /// - Parameter key: the key that they authenticated with, if any.
@@ -103,14 +113,6 @@ extension Handlers {
         } catch {
             throw NodeError(.busy, "too many sessions are open", hint: "try again later")
         }
-    }
-
-    /// DELETE /console/session: ends the session by which it is asked.
-    func closeSession(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
-        if let session = call.session { sessions.end(session) }
-        return Response.empty(
-            .noContent, headers: [.setCookie: cookie.removal(isSecure: call.isSecure)])
     }
 
     /// GET /: where a person of each role begins; the log-in page for everyone else.

@@ -8,19 +8,19 @@ import LedgerRuntime
 import NodeSupport
 
 /// Logging in with a passkey, which signs a challenge of the node.
-extension Handlers {
+extension SignInHandler {
     /// GET /console/challenge
-    func logInChallenge(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
+    func logInChallenge() throws -> Response {
+        try requireNoQuery()
         return try .json(encoding: [
-            "challenge": Hex.encode(sessions.challenges.make(nowMs: clock()))
+            "challenge": Hex.encode(handlers.sessions.challenges.make(nowMs: clock()))
         ])
     }
 
     /// POST /console/passkey: starts a session from an assertion. Only a valid one consumes its
     /// challenge, so nobody can block another's login. A refusal gives no reason.
-    func logInByPasskey(_ call: Call) async throws -> Response {
-        try requireNoQuery(call)
+    func logInByPasskey() async throws -> Response {
+        try requireNoQuery()
         guard SessionGuard.isSameOrigin(call.head) else {
             throw NodeError(
                 .forbidden, "a session cannot be started from another site",
@@ -31,7 +31,7 @@ extension Handlers {
         }
         guard let person = try node.people.person(answer.person),
             person.member == node.identity.member, let key = try signer(of: answer, person),
-            sessions.challenges.use(answer.challenge, by: person.id, nowMs: clock())
+            handlers.sessions.challenges.use(answer.challenge, by: person.id, nowMs: clock())
         else {
             throw NodeError(
                 .forbidden, "this passkey was not accepted",
@@ -39,9 +39,9 @@ extension Handlers {
         }
         // A cloned passkey must not block a login in an emergency; the console warns instead.
         node.passkeys.take(answer.evidence, of: key)
-        let secret = try beginSession(of: person.id, by: key)
+        let secret = try handlers.beginSession(of: person.id, by: key)
         return Response.empty(
-            .noContent, headers: [.setCookie: cookie.set(secret, isSecure: call.isSecure)])
+            .noContent, headers: [.setCookie: handlers.cookie.set(secret, isSecure: call.isSecure)])
     }
 
     /// Which of the person's passkeys signed the assertion, at an origin registered on the ledger.

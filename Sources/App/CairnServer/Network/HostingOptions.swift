@@ -20,8 +20,6 @@ package struct HostingOptions: ParsableArguments {
             """, valueName: "code"))
     var jurisdiction: String?
 
-    init() {}
-
     /// Bytes for each other member; `nil` where nothing is kept.
     ///
     /// - Throws: `CommandFailure` with status 2.

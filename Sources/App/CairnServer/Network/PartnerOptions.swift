@@ -28,8 +28,6 @@ package struct PartnerOptions: ParsableArguments {
             """, valueName: "dir"))
     var emergencyJournal: String?
 
-    init() {}
-
     /// - Throws: `CommandFailure` with status 2.
     func urls(_ settings: ServeConfiguration) throws -> [ServerAddress] {
         try (partner.isEmpty ? settings.partners : partner).map {
