@@ -20,6 +20,7 @@ package struct SearchPages {
 
     package init(isBundle: Bool) { self.isBundle = isBundle }
 
+    /// Adds the next page of the search.
     package mutating func add(_ bundle: JSONView) {
         total = bundle["total"]?.numberText ?? total
         let found = bundle.items("link")

@@ -19,22 +19,6 @@ extension APIOperation {
             answers: [(200, [("*/*", APISchema.anything)]), (304, [])], problems: [404])
     }
 
-    static var findPatients: APIOperation {
-        page("Finds patients.")
-    }
-
-    static var patientPage: APIOperation {
-        page("A patient's page.", problems: [404, 410])
-    }
-
-    static var patientTimeline: APIOperation {
-        one("The points of a patient's timeline.", json, Timeline.schema, problems: [404, 410])
-    }
-
-    static var patientRecord: APIOperation {
-        one("One record of a patient.", json, APISchema.of(RecordPanel.self), problems: [404, 410])
-    }
-
     static var patientProof: APIOperation {
         one(
             "A proof of a patient's record or of an attached file.",
@@ -51,17 +35,4 @@ extension APIOperation {
             problems: [404, 410, 416])
     }
 
-    static var patientFileProof: APIOperation {
-        one(
-            "A proof of a patient's record or of an attached file.",
-            "application/octet-stream", APISchema.binary, problems: [404, 410, 413, 503])
-    }
-
-    static var ownKeys: APIOperation {
-        page("The current user's keys.")
-    }
-
-    static var network: APIOperation {
-        page("The network's members, blocks and storage.")
-    }
 }

@@ -21,19 +21,26 @@ package enum ConsoleEndpoints: EndpointProvider {
         ) { try ConsoleHandler($0).asset() },
         Endpoint(
             .get, "/patients", name: "findPatients", permission: .roles(Permissions.authors),
-            traits: [.page, .onRecords, .inEmergencies], documentation: .findPatients
+            traits: [.page, .onRecords, .inEmergencies], documentation: .page("Finds patients.")
         ) { try await $0.findPatients($1) },
         Endpoint(
             .get, "/patients/{id}", name: "patientPage", permission: ofPatient,
-            traits: [.page, .onRecords, .inEmergencies], documentation: .patientPage
+            traits: [.page, .onRecords, .inEmergencies],
+            documentation: .page("A patient's page.", problems: [404, 410])
         ) { try await ConsoleHandler($0).patientPage() },
         Endpoint(
             .get, "/patients/{id}/timeline", name: "patientTimeline", permission: ofPatient,
-            traits: [.onRecords, .inEmergencies], documentation: .patientTimeline
+            traits: [.onRecords, .inEmergencies],
+            documentation: .one(
+                "The points of a patient's timeline.", APIOperation.json, Timeline.schema,
+                problems: [404, 410])
         ) { try await ConsoleHandler($0).patientTimeline() },
         Endpoint(
             .get, "/patients/{id}/records/{type}/{rid}", name: "patientRecord",
-            permission: ofPatient, traits: onOneRecord, documentation: .patientRecord
+            permission: ofPatient, traits: onOneRecord,
+            documentation: .one(
+                "One record of a patient.", APIOperation.json, APISchema.of(RecordPanel.self),
+                problems: [404, 410])
         ) { try await ConsoleHandler($0).patientRecord() },
         Endpoint(
             .get, "/patients/{id}/records/{type}/{rid}/proof", name: "patientProof",
@@ -45,15 +52,15 @@ package enum ConsoleEndpoints: EndpointProvider {
         ) { try await ConsoleHandler($0).patientFile() },
         Endpoint(
             .get, "/patients/{id}/records/{type}/{rid}/files/{n}/proof", name: "patientFileProof",
-            permission: ofPatient, traits: onOneRecord, documentation: .patientFileProof
+            permission: ofPatient, traits: onOneRecord, documentation: .patientProof
         ) { try await ConsoleHandler($0).patientFileProof() },
         Endpoint(
             .get, "/keys", name: "ownKeys", permission: .everyone, traits: [.page],
-            documentation: .ownKeys
+            documentation: .page("The current user's keys.")
         ) { try await ConsoleHandler($0).ownKeys() },
         Endpoint(
             .get, "/network", name: "network", permission: .everyone, traits: [.page],
-            documentation: .network
+            documentation: .page("The network's members, blocks and storage.")
         ) { try await ConsoleHandler($0).network() },
     ]
 

@@ -237,15 +237,16 @@ extension Response {
     }
 }
 
-extension Handlers {
-    /// The frame of a page for this call.
+extension RouteHandler {
+    /// The frame of a page for this request.
     package func page(
-        _ call: Call, title: String, kind: String, query: String = "", preload: String? = nil
+        title: String, kind: String, query: String = "", preload: String? = nil
     ) async -> ConsolePage {
-        let who: WhoIsIn? = if let caller = call.caller { await whoIsIn(caller) } else { nil }
+        let who: WhoIsIn? =
+            if let caller = call.caller { await handlers.whoIsIn(caller) } else { nil }
         let nowMs = clock()
         let keys =
-            logging("a person's keys") {
+            FailureLog.attempt("reading a person's keys") {
                 try call.caller.flatMap { try node.people.person($0.person) }?.keys
             } ?? []
         var page = ConsolePage(
@@ -254,7 +255,7 @@ extension Handlers {
             preload: preload, hasWaitingKey: keys.contains { $0.fromMs > nowMs },
             hasDoubtedKey: keys.contains { node.passkeys.isDoubted($0.id) }, nowMs: nowMs,
             ledgerMs: node.engine.head.tip.timeMs)
-        (page.links, page.path) = (navigation(for: call.caller), call.path)
+        (page.links, page.path) = (handlers.navigation(for: call.caller), call.path)
         return page
     }
 
@@ -262,10 +263,10 @@ extension Handlers {
     ///
     /// - Parameter kind: `work` is a column for lists and tables.
     package func page(
-        _ call: Call, title: String, kind: String = "work", status: HTTPResponse.Status = .ok,
+        title: String, kind: String = "work", status: HTTPResponse.Status = .ok,
         _ content: (inout HTML) throws -> Void
     ) async rethrows -> Response {
-        let page: ConsolePage = await page(call, title: title, kind: kind)
+        let page: ConsolePage = await page(title: title, kind: kind)
         let html = try page.html { html in
             html.element("h1", title)
             try content(&html)

@@ -24,8 +24,8 @@ extension Handlers {
         do { try await call.accessContext.settle() } catch let error as NodeError {
             (found, withheld, isAll, problem) = ([], nil, true, error)
         }
-        let page = await page(
-            call, title: words.isEmpty ? "Patients" : "Patients: \(words)", kind: "find",
+        let page = await RouteContext(self, call).page(
+            title: words.isEmpty ? "Patients" : "Patients: \(words)", kind: "find",
             query: words)
         let sections =
             try words.isEmpty && problem == nil

@@ -1,61 +1,93 @@
 package import AccessPolicy
 package import FHIR
+import FHIRAPI
 package import HTTPKit
-package import HTTPTypes
+import HTTPTypes
 package import Hummingbird
+import Identity
 package import LedgerCore
+import NodeSupport
 package import RecordStore
 
-/// The console's helpers for this request. `Handlers` documents each.
 extension RouteHandler {
-    /// The frame of a page.
-    package func page(title: String, kind: String, query: String = "", preload: String? = nil)
-        async -> ConsolePage
-    {
-        await handlers.page(call, title: title, kind: kind, query: query, preload: preload)
-    }
-
-    /// A page with its title as heading.
-    package func page(
-        title: String, kind: String = "work", status: HTTPResponse.Status = .ok,
-        _ content: (inout HTML) throws -> Void
-    ) async rethrows -> Response {
-        try await handlers.page(call, title: title, kind: kind, status: status, content)
+    /// Shows a form on GET. On POST, validates it and passes the values to `submit`.
+    ///
+    /// Invalid values, and a `FormError` from `submit`, bring the form back with what was typed
+    /// (422). After any other error the page stays as it is and shows the message.
+    ///
+    /// - Parameter submit: answers with `Response.saved`, or with a page to show instead.
+    package func answer(
+        form: Form, submit: (FormValues) async throws -> Response
+    ) async throws -> Response {
+        guard call.head.method == .post else { return await page(form: form) }
+        let takesFile = form.fields.contains { if case .file = $0.kind { true } else { false } }
+        let values = try await FormValues(call, takesFile: takesFile)
+        let errors = values.errors(in: form.fields)
+        guard errors.isEmpty else {
+            return await page(form: form, draft: values, errors: errors)
+        }
+        do {
+            return try await submit(values)
+        } catch let error as FormError {
+            return await page(form: form, draft: values, errors: [error])
+        }
     }
 
     /// The page of a form.
-    package func page(form: Form, draft: FormValues? = nil, errors: [FormError] = []) async
-        -> Response
-    {
-        await handlers.page(call, form: form, draft: draft, errors: errors)
-    }
-
-    /// Shows a form on GET. On POST, validates it and passes the values to `submit`.
-    package func answer(form: Form, submit: (FormValues) async throws -> Response) async throws
-        -> Response
-    {
-        try await handlers.answer(call, form: form, submit: submit)
+    package func page(
+        form: Form, draft: FormValues? = nil, errors: [FormError] = []
+    ) async -> Response {
+        let status: HTTPResponse.Status = errors.isEmpty ? .ok : .unprocessableContent
+        return await page(title: form.title, kind: "form", status: status) { html in
+            form.introduction?(&html)
+            form.write(&html, draft: draft, errors: errors)
+        }
     }
 
     /// Writes the entries of a transaction bundle as the caller, once per form instance.
+    ///
+    /// - Parameter reader: the caller's, if it is not the usual one.
     @discardableResult
-    package func save(_ entries: [JSONObject], _ values: FormValues, as reader: RecordReader? = nil)
-        async throws -> [WriteOutcome]
-    {
-        try await handlers.save(entries, call, values, as: reader)
+    package func save(
+        _ entries: [JSONObject], _ values: FormValues, as reader: RecordReader? = nil
+    ) async throws -> [WriteOutcome] {
+        let bundle = JSONObject.transaction(entries)
+        do {
+            let request = WriteRequest(
+                caller: try caller, idempotencyKey: values.idempotencyKey, base: call.serverBase,
+                reader: try reader ?? self.reader)
+            return try await records.bundle(bundle.bytes, request).entries
+                .compactMap { if case .written(let outcome) = $0 { outcome } else { nil } }
+        } catch let error as NodeError
+            where error.code == .unprocessable && error.message.contains("Idempotency-Key")
+        {
+            throw NodeError(
+                .conflict, "this form was already saved",
+                hint: "check the record, and open a new form to add another entry")
+        }
     }
 
-    /// A FHIR Reference to the caller.
-    package func author() async throws -> JSONObject { try await handlers.author(call) }
-
-    /// The page on which the caller signs with their own key.
-    package func signaturePage(_ request: SignatureRequest) async throws -> Response {
-        try await handlers.signaturePage(call, request)
+    /// A FHIR Reference to the caller: their Practitioner if they have one, and their ledger id.
+    package func author() async throws -> JSONObject {
+        let person = try caller.person
+        return JSONObject([
+            "reference": try await records.introduction("Practitioner", of: person)?.row.reference,
+            "identifier": JSONObject.identifier(Records.personSystem, "\(person)"),
+            "display": await name(of: person, isOwn: false),
+        ])
     }
 
     /// A person's name, if this node knows it.
     package func name(of person: Identifier, isOwn: Bool) async -> String? {
         await handlers.name(of: person, isOwn: isOwn)
+    }
+}
+
+extension Response {
+    /// Tells a form's script where to go. It would follow a redirect itself, and so read the next
+    /// page twice.
+    package static func saved(next path: String) -> Response {
+        guarded(empty(.noContent, headers: [.location: path]))
     }
 }
 
@@ -76,9 +108,14 @@ extension Endpoint {
         _ pattern: String, name: String, permission: Permissions.Rule,
         traits: Traits = [.onRecords], summary: String, handler: @escaping ContextHandler
     ) -> [Endpoint] {
-        form(pattern, name: name, permission: permission, traits: traits, summary: summary) {
-            try await handler(RouteContext($0, $1))
-        }
+        [
+            Endpoint(
+                .get, pattern, name: name, permission: permission, traits: traits.union(.page),
+                documentation: .page(summary, problems: [404, 409, 410, 422]), handler: handler),
+            post(
+                pattern, name: name + "Submit", permission: permission, traits: traits,
+                summary: summary, handler: handler),
+        ]
     }
 
     /// The route to which a form or a button is posted.
@@ -86,8 +123,12 @@ extension Endpoint {
         _ pattern: String, name: String, permission: Permissions.Rule,
         traits: Traits = [.onRecords], summary: String, handler: @escaping ContextHandler
     ) -> Endpoint {
-        post(pattern, name: name, permission: permission, traits: traits, summary: summary) {
-            try await handler(RouteContext($0, $1))
-        }
+        Endpoint(
+            .post, pattern, name: name, permission: permission, traits: traits.union(.page),
+            documentation: APIOperation(
+                summary: summary, body: [(FormValues.mediaType, APISchema.any)],
+                bodyIsRequired: false,
+                answers: [(200, [("text/html", APISchema.string)]), (204, [])],
+                problems: [404, 409, 410, 412, 413, 415, 422], form: .page), handler: handler)
     }
 }

@@ -5,7 +5,7 @@ import LedgerCore
 
 /// Ledger commands that the server has prepared, for the caller to sign in the browser.
 ///
-/// A handler validates a form and answers with ``Handlers/signaturePage(_:_:)``. Nothing changes
+/// A handler validates a form and answers with `signaturePage`. Nothing changes
 /// until the person has read the sentence and signed with a passkey or a browser key.
 package struct SignatureRequest: Sendable {
     /// One transaction.
@@ -93,11 +93,11 @@ package struct SignatureRequest: Sendable {
     }
 }
 
-extension Handlers {
+extension RouteHandler {
     /// The page that shows what is about to be signed, and signs and submits it.
-    package func signaturePage(_ call: Call, _ request: SignatureRequest) async throws -> Response {
-        let stamping = try Stamping(try ledgerPerson(call), node)
-        let page = await page(call, title: request.title, kind: "signature")
+    package func signaturePage(_ request: SignatureRequest) async throws -> Response {
+        let stamping = try Stamping(try handlers.ledgerPerson(call), node)
+        let page = await page(title: request.title, kind: "signature")
         return Response.page(
             page.html { html in
                 html.element("section", [("class", "notice")]) { request.write(to: &$0) }

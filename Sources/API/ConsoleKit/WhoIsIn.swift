@@ -22,7 +22,8 @@ extension Handlers {
     func whoIsIn(_ caller: Caller) async -> WhoIsIn {
         let roles = caller.roles.map { $0.rawValue.replacing("-", with: " ") }
             .joined(separator: ", ")
-        let members = logging("the members") { try node.reader.directory.members() } ?? []
+        let members =
+            FailureLog.attempt("listing the members") { try node.reader.directory.members() } ?? []
         let isHere = caller.member == node.identity.member
         let name = isHere ? await name(of: caller.person, isOwn: true) : nil
         return WhoIsIn(
@@ -43,7 +44,7 @@ extension Handlers {
     package func name(of person: Identifier, isOwn: Bool) async -> String? {
         for type in ["Practitioner"] + (isOwn ? ["Patient"] : []) {
             guard let stored = await introduction(type, of: person) else { continue }
-            let name = logging("a person's name") {
+            let name = FailureLog.attempt("reading a person's name") {
                 try stored.parsed()["name"]?.humanName
             }
             if let name { return name }

@@ -10,9 +10,4 @@ extension Handlers {
                 hint: "GET /.well-known/cairn returns the channel name")
         }
     }
-
-    /// Refuses a query where the route takes none.
-    package func requireNoQuery(_ call: Call) throws {
-        try FHIRParameters(try call.parameters()).requireOnly([])
-    }
 }

@@ -11,7 +11,7 @@ package enum LedgerEndpoints: EndpointProvider {
     private static let ledger: [Endpoint] = [
         Endpoint(
             .get, "/livez", name: "livez", permission: .open, traits: [.health],
-            documentation: .livez
+            documentation: .one("Liveness check.", "text/plain", APISchema.string)
         ) { try LedgerHandler($0).livez() },
         Endpoint(
             .get, "/readyz", name: "readyz", permission: .open, traits: [.health],
@@ -19,7 +19,7 @@ package enum LedgerEndpoints: EndpointProvider {
         ) { try LedgerHandler($0).readyz() },
         Endpoint(
             .get, "/metrics", name: "metrics", permission: .roles([.administrator, .auditor]),
-            documentation: .metrics
+            documentation: .one("Prometheus metrics.", "text/plain", APISchema.string)
         ) { try LedgerHandler($0).scrape() },
         .json(
             Route<NoBody, Discovery>(.get, "/.well-known/cairn"), name: "discovery",
@@ -27,7 +27,9 @@ package enum LedgerEndpoints: EndpointProvider {
         ) { try LedgerHandler($0).discovery() },
         Endpoint(
             .get, "/.well-known/did.json", name: "memberDocument", permission: .open,
-            documentation: .memberDocument
+            documentation: .one(
+                "The member's did:web document.", APIOperation.json,
+                APISchema.standard("DID 1.0", "https://www.w3.org/TR/did-1.0/"), problems: [404])
         ) { try LedgerHandler($0).memberDocument() },
         Endpoint(
             .post, "/api/v1/tokens", name: "issueToken", permission: .everyoneByOwnKey,
@@ -71,7 +73,9 @@ package enum LedgerEndpoints: EndpointProvider {
             problems: [404, 409, 410, 503]
         ) { try await LedgerHandler($0).storagePlaces() },
         Endpoint(
-            .get, "/api/v1/genesis", name: "genesis", permission: .everyone, documentation: .genesis
+            .get, "/api/v1/genesis", name: "genesis", permission: .everyone,
+            documentation: .one(
+                "The network's genesis file.", "application/octet-stream", APISchema.binary)
         ) { try LedgerHandler($0).genesis() },
         .json(
             Route<NoBody, HeadReport>(.get, "/api/v1/ledger/{channel}/head"), name: "head",
@@ -211,7 +215,9 @@ package enum LedgerEndpoints: EndpointProvider {
         ) { try await LedgerHandler($0).addCheckpoint() },
         Endpoint(
             .get, "/api/v1/openapi.json", name: "openAPI", permission: .open,
-            documentation: .openAPI
+            documentation: .one(
+                "This document.", APIOperation.json,
+                APISchema.standard("OpenAPI 3.1", "https://spec.openapis.org/oas/v3.1.0"))
         ) { try $0.openAPI($1) },
         Endpoint(
             .get, "/api/v1/ledger/{channel}/state-proof/{kind}/{id}", name: "stateProof",

@@ -108,12 +108,6 @@ extension APIOperation {
         APIOperation(summary: "Ends a session.", answers: [(204, [])])
     }
 
-    static var logInChallenge: APIOperation {
-        one(
-            "A challenge for logging in with a passkey.", json,
-            APISchema.object([("challenge", APISchema.string)]))
-    }
-
     static var logInByPasskey: APIOperation {
         APIOperation(
             summary: "Starts a session from a passkey assertion; all fields are hexadecimal.",
@@ -146,13 +140,6 @@ extension APIOperation {
                 Parameter(
                     name: $0, summary: "Set by the identity provider.", schema: APISchema.string)
             }, problems: [403, 404, 429, 503, 507], form: .page)
-    }
-
-    static var applications: APIOperation {
-        one(
-            "Lists a person's offline access grants.", json,
-            APISchema.of(ApplicationList.self),
-            problems: [404, 503])
     }
 
     static var endApplication: APIOperation {

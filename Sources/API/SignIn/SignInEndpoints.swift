@@ -65,7 +65,9 @@ package enum SignInEndpoints: EndpointProvider {
         // The secret of a log-in link is a credential by itself, and so is a passkey's answer.
         Endpoint(
             .get, "/console/challenge", name: "logInChallenge", permission: .open,
-            documentation: .logInChallenge
+            documentation: .one(
+                "A challenge for logging in with a passkey.", APIOperation.json,
+                APISchema.object([("challenge", APISchema.string)]))
         ) { try SignInHandler($0).logInChallenge() },
         Endpoint(
             .post, "/console/passkey", name: "logInByPasskey", permission: .open,
@@ -86,7 +88,10 @@ package enum SignInEndpoints: EndpointProvider {
         ) { try await SignInHandler($0).returnFromSignIn() },
         Endpoint(
             .get, "/api/v1/people/{id}/applications", name: "applications",
-            permission: .rolesOrOneself([.administrator]), documentation: .applications
+            permission: .rolesOrOneself([.administrator]),
+            documentation: .one(
+                "Lists a person's offline access grants.", APIOperation.json,
+                APISchema.of(ApplicationList.self), problems: [404, 503])
         ) { try SignInHandler($0).lastingApplications() },
         Endpoint(
             .delete, "/api/v1/people/{id}/applications/{grant}", name: "endApplication",

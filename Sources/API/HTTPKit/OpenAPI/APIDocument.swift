@@ -139,7 +139,7 @@ enum APIDocument {
 extension Handlers {
     /// GET /api/v1/openapi.json: the same for everyone.
     package func openAPI(_ call: Call) throws -> Response {
-        try requireNoQuery(call)
+        try RouteContext(self, call).requireNoQuery()
         return Response.bytes(
             APIDocument.json(routes, version: configuration.version),
             mediaType: "application/json; charset=utf-8")

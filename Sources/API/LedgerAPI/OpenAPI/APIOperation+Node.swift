@@ -19,10 +19,6 @@ extension APIOperation {
             problems: [404, 410, 422, 503])
     }
 
-    static var livez: APIOperation {
-        one("Liveness check.", "text/plain", APISchema.string)
-    }
-
     static var readyz: APIOperation {
         APIOperation(
             summary: "Readiness check.",
@@ -32,33 +28,11 @@ extension APIOperation {
             ])
     }
 
-    static var metrics: APIOperation {
-        one("Prometheus metrics.", "text/plain", APISchema.string)
-    }
-
-    static var memberDocument: APIOperation {
-        one(
-            "The member's did:web document.", json,
-            APISchema.standard("DID 1.0", "https://www.w3.org/TR/did-1.0/"), problems: [404])
-    }
-
     static var issueToken: APIOperation {
         APIOperation(
             summary: "Issues a bearer token; requires a request signed with the caller's key.",
             body: [(json, APISchema.object([]))], bodyIsRequired: false,
             answers: [(200, [(json, APISchema.of(TokenReport.self))])], problems: [413, 429, 503])
-    }
-
-    static var genesis: APIOperation {
-        one(
-            "The network's genesis file.", "application/octet-stream",
-            APISchema.binary)
-    }
-
-    static var openAPI: APIOperation {
-        one(
-            "This document.", json,
-            APISchema.standard("OpenAPI 3.1", "https://spec.openapis.org/oas/v3.1.0"))
     }
 
     static var proofOfRecord: APIOperation {

@@ -152,7 +152,7 @@ extension Handlers {
         let found = try await found("", try reader(call)).versions
         guard let first = found.first else { return nil }
         guard found.count > 1 else { return Response.redirect("/patients/\(first.row.fhirID)") }
-        let page = await page(call, title: "Whose records?", kind: "find")
+        let page = await RouteContext(self, call).page(title: "Whose records?", kind: "find")
         return Response.page(
             page.html { html in
                 html.element("h1", "Whose records?")
