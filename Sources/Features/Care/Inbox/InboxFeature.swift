@@ -2,6 +2,7 @@ import AccessPolicy
 package import ArgumentParser
 import BreakGlass
 package import CLIKit
+import Erasure
 package import FeatureKit
 package import FoundationEssentials
 import LedgerCore
@@ -88,5 +89,14 @@ private final class NoticeDelivery: BackgroundWorker, ErasureParticipant {
 
     func erase(_ records: [Identifier], for erasure: Digest) throws {
         try subscriptions.erase(records)
+    }
+}
+
+/// Leads from the inbox to the pages of erasure requests, whose notices come from the ledger.
+struct ErasurePages: RecordNoticeSource {
+    func notices(for reader: RecordReader, upTo nowMs: UInt64) -> [Notice] { [] }
+
+    func address(of notice: Notice) -> String? {
+        ErasureFeature.noticeKinds.contains(notice.kind) ? "/erasures/\(notice.about)" : nil
     }
 }

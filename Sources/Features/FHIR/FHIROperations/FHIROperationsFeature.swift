@@ -9,7 +9,7 @@ package enum FHIROperationsFeature: EndpointProvider {
         Endpoint.fhirOperation(
             "/fhir/Patient/{id}/$everything", name: "everything",
             summary: "A patient's records and the resources that they refer to."
-        ) { try await Everything($2, $1, try $0.reader($1)).page() },
+        ) { try await Everything($2, RouteContext($0, $1)).page() },
         Endpoint.fhirOperation(
             "/fhir/Patient/{id}/$summary", name: "patientSummary",
             summary: "An International Patient Summary."

@@ -20,6 +20,8 @@ extension EPCISFeature: IndexContributor {
         -> [SearchEntry]
     {
         guard row.type == RepositoryRecord.eventsType, let resource else { return [] }
-        return (try? EventBatch(RepositoryRecord.unwrap(resource)))?.indexEntries ?? []
+        return FailureLog.attempt("indexing EPCIS events") {
+            try EventBatch(RepositoryRecord.unwrap(resource)).indexEntries
+        } ?? []
     }
 }

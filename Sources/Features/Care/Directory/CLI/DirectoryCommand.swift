@@ -31,8 +31,6 @@ struct DirectoryCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func run() async throws {
         let (text, asJSON) = (text ?? "", output.json)
         try await server.withClient { client, _ in

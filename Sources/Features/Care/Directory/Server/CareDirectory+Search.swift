@@ -90,9 +90,9 @@ extension CareDirectory {
     ) async throws -> Page {
         // The answer's time is that of the first look: what changes meanwhile comes after it.
         let (all, timeMs) = try await indexed(query.type, address)
-        var search = DirectorySearch(loaded: [query.type: all], readable: readable) {
-            try await indexed($0, address).entries
-        }
+        var search = DirectorySearch(
+            readable: readable, load: { try await indexed($0, address).entries },
+            loaded: [query.type: all])
         let found = try await search.matches(query.type, .all(query.criteria.map(\.clause)))
         let rest =
             found.map { (place: Hex.encode(query.sort.key(of: $0.values)) + $0.entry.id, one: $0) }

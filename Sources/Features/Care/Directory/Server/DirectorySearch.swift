@@ -8,17 +8,10 @@ struct DirectorySearch {
     typealias Indexed = CareDirectory.Indexed
 
     /// The types that references are followed to. Entries of others count as absent.
-    private let readable: [String]
-    private let load: (_ type: String) async throws -> [Indexed]
+    let readable: [String]
+    let load: (_ type: String) async throws -> [Indexed]
     /// Each type is loaded once, however many clauses look at it.
-    private var loaded: [String: [Indexed]]
-
-    init(
-        loaded: [String: [Indexed]], readable: [String],
-        load: @escaping (_ type: String) async throws -> [Indexed]
-    ) {
-        (self.loaded, self.readable, self.load) = (loaded, readable, load)
-    }
+    var loaded: [String: [Indexed]]
 
     private mutating func entries(_ type: String) async throws -> [Indexed] {
         if loaded[type] == nil, readable.contains(type) { loaded[type] = try await load(type) }

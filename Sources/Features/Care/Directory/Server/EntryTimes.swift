@@ -42,7 +42,10 @@ final class EntryTimes: Sendable {
     /// Reads what there is. A file that does not open counts as none.
     init(_ path: String, _ seal: AccessSeal, clock: @escaping @Sendable () -> UInt64) {
         (self.path, self.seal, self.clock) = (path, seal, clock)
-        known = Mutex((try? EntryTimes.read(path, seal)) ?? Known())
+        let stored = FailureLog.attempt("reading the directory's timestamps") {
+            FileSystem.exists(path) ? try EntryTimes.read(path, seal) : nil
+        }
+        known = Mutex(stored ?? Known())
     }
 
     /// Of an answer that is given now, in milliseconds since 1970.

@@ -140,8 +140,9 @@ package final class Listings: Sendable {
         after theirs: WireDirectoryNews?, _ given: inout Set<Identifier>
     ) async throws -> WireDirectoryNews {
         var all = try others()
-        // A team that cannot be read here keeps back what others said from nobody.
-        all[identity.member] = (try? await listing()) ?? own.withLock { $0.listing }
+        // If this member's listing cannot be renewed, the others' are still passed on.
+        let renewed = await FailureLog.attempt("renewing the directory listing", listing)
+        all[identity.member] = renewed ?? own.withLock { $0.listing }
         var news = WireDirectoryNews()
         news.known = all.sorted { $0.key < $1.key }.map { member, listing in
             var head = WireListingHead()

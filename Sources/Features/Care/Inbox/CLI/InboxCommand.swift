@@ -24,8 +24,6 @@ struct InboxCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    init() {}
-
     func validate() throws {
         guard (1...365).contains(days) else {
             throw ValidationError("--days must be from 1 to 365")

@@ -82,6 +82,10 @@ extension AccessControl {
     private func news(
         _ one: LedgerEventCache.One, for request: AccessRequest
     ) async throws -> PatientNotification? {
+        func personal(_ kind: Notice.Kind, _ about: String) -> PatientNotification {
+            PatientNotification(
+                notice: Notice(kind: kind, atMs: one.atMs, about: about), subject: nil)
+        }
         switch one.what {
         case .written(let record):
             guard !request.own.isEmpty || request.caller.holds(.patient),
@@ -113,17 +117,11 @@ extension AccessControl {
                 PatientNotification(notice: $0, subject: nil)
             }
         case .recovery(let key, let person):
-            guard person == request.caller.person else { return nil }
-            return PatientNotification(
-                notice: Notice(kind: .recovery, atMs: one.atMs, about: "\(key)"), subject: nil)
+            return person == request.caller.person ? personal(.recovery, "\(key)") : nil
         case .person(let person):
-            guard person == request.caller.person else { return nil }
-            return PatientNotification(
-                notice: Notice(kind: .person, atMs: one.atMs, about: "\(person)"), subject: nil)
+            return person == request.caller.person ? personal(.person, "\(person)") : nil
         case .network(let id):
-            guard request.caller.holds(.administrator) else { return nil }
-            return PatientNotification(
-                notice: Notice(kind: .network, atMs: one.atMs, about: "\(id)"), subject: nil)
+            return request.caller.holds(.administrator) ? personal(.network, "\(id)") : nil
         }
     }
 

@@ -4,6 +4,7 @@ import FeatureKit
 import Identity
 import LedgerCore
 import NodeSupport
+import Synchronization
 
 /// Brings notices to those who asked for them, in order, until they are confirmed.
 extension Subscriptions {
@@ -170,4 +171,28 @@ extension Subscriptions.Entry {
         return !kept.active || kept.newest > kept.confirmed
             || (beatMs > 0 && (now >= reachedMs + beatMs || reachedMs > now))
     }
+}
+
+/// Mail that did not go out since the node started, for its log and metrics.
+package struct MailFailures: Sendable {
+    /// Failed attempts to queue or send a mail. Each is retried.
+    package var attempts = 0
+    /// Why the last attempt failed; never an address or patient data.
+    package var reason = ""
+    /// Mails that were given up.
+    package var dropped = 0
+}
+
+extension Subscriptions {
+    /// The counts so far.
+    package var mailFailures: MailFailures { failures.withLock { $0 } }
+
+    func countFailedMail(_ reason: String) {
+        failures.withLock {
+            $0.attempts += 1
+            $0.reason = reason
+        }
+    }
+
+    func countDroppedMail() { failures.withLock { $0.dropped += 1 } }
 }

@@ -2,6 +2,7 @@ import FHIR
 import FoundationEssentials
 import LedgerCore
 import LedgerRuntime
+import NodeSupport
 import RecordStore
 import SearchIndex
 
@@ -79,7 +80,8 @@ struct IdentityIndex: Sendable {
     private static func entries(_ value: some Encodable, keys: [String]) -> [SearchEntry] {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        guard let json = try? encoder.encode(value) else { return [] }
+        let json = FailureLog.attempt("indexing a patient's identity") { try encoder.encode(value) }
+        guard let json else { return [] }
         return Set(keys).sorted().map { SearchEntry(Self.parameter, .token(system: nil, code: $0)) }
             + [SearchEntry(content, .text(String(decoding: json, as: UTF8.self)))]
     }

@@ -1,4 +1,5 @@
 import FHIR
+import HTTPKit
 import LedgerCore
 import RecordStore
 
@@ -6,20 +7,18 @@ import RecordStore
 ///
 /// An active one says that its source and its alternates are one person. An inactive one says that
 /// the source is none of them. A new decision about the same pair is its next version.
-struct LinkDecision: Hashable, Sendable {
+struct LinkDecision: Codable, Hashable, Sendable {
     let isSame: Bool
-    let source: Identifier
-    /// The first is the one that staff named.
-    let others: [Identifier]
+    /// The source, then the one or more records that it is, or is not, the same person as.
+    let records: [Identifier]
 
     static let type = "Linkage"
     private static let idPrefix = "patient-link-"
     private static let recordSystem = "urn:cairn:record"
 
-    var records: [Identifier] { [source] + others }
     /// The pair that staff named.
-    var pair: PatientPair { PatientPair(source, others.first ?? source) }
-    var pairs: [PatientPair] { others.map { PatientPair(source, $0) } }
+    var pair: PatientPair { PatientPair(records[0], records[1]) }
+    var pairs: [PatientPair] { records.dropFirst().map { PatientPair(records[0], $0) } }
 
     /// The FHIR id of the decision about a pair.
     static func id(of pair: PatientPair) -> String {
@@ -34,7 +33,7 @@ struct LinkDecision: Hashable, Sendable {
                 "identifier": JSONObject.identifier(Self.recordSystem, "\(record)"),
             ])
             return JSONObject([
-                "type": record == source ? "source" : "alternate", "resource": resource,
+                "type": record == records[0] ? "source" : "alternate", "resource": resource,
             ])
         }
         return JSONObject([
@@ -51,30 +50,7 @@ extension LinkDecision {
             $0.reference("resource")?.identifier?.value.flatMap { Identifier(hex: $0) }
         }
         guard records.count >= 2, Set(records).count == records.count else { return nil }
-        self.init(isSame: isSame, source: records[0], others: Array(records.dropFirst()))
+        self.init(isSame: isSame, records: records)
         guard row.fhirID == Self.id(of: pair) else { return nil }
-    }
-}
-
-extension LinkDecision: Codable {
-    private enum CodingKeys: CodingKey { case isSame, records }
-
-    init(from decoder: any Decoder) throws {
-        let values = try decoder.container(keyedBy: CodingKeys.self)
-        let records = try values.decode([String].self, forKey: .records)
-            .compactMap { Identifier(hex: $0) }
-        guard let source = records.first else {
-            throw DecodingError.dataCorruptedError(
-                forKey: .records, in: values, debugDescription: "a decision names no record")
-        }
-        self.init(
-            isSame: try values.decode(Bool.self, forKey: .isSame), source: source,
-            others: Array(records.dropFirst()))
-    }
-
-    func encode(to encoder: any Encoder) throws {
-        var values = encoder.container(keyedBy: CodingKeys.self)
-        try values.encode(isSame, forKey: .isSame)
-        try values.encode(records.map { "\($0)" }, forKey: .records)
     }
 }

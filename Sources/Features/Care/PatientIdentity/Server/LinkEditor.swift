@@ -3,9 +3,10 @@ package import AccessPolicy
 import Contracts
 import FHIR
 import Identity
-import LedgerCore
+package import LedgerCore
 import NodeSupport
-import RecordStore
+package import RecordStore
+import SearchIndex
 
 /// What staff can decide about two Patients.
 enum LinkAction: String, CaseIterable, Codable, Sendable {
@@ -76,7 +77,7 @@ struct LinkEditor {
             throw NodeError(
                 .conflict, "a person can have at most \(LinkGraph.patientsMax) linked Patients")
         }
-        return LinkDecision(isSame: true, source: pair.first, others: [pair.second])
+        return LinkDecision(isSame: true, records: [pair.first, pair.second])
     }
 
     /// Takes a Patient out of a person, with all that staff have linked to it.
@@ -96,7 +97,7 @@ struct LinkEditor {
         let rest = try person.subtracting(group).subtracting([staying]).sorted().filter {
             try person.contains(leaving) && around.patients[$0].map(reader.mayRead) == true
         }
-        return LinkDecision(isSame: false, source: leaving, others: [staying] + rest)
+        return LinkDecision(isSame: false, records: [leaving, staying] + rest)
     }
 
     private func requireMergeable(_ duplicate: ShownPatient, into survivor: ShownPatient) throws {
@@ -172,5 +173,25 @@ extension RecordReader {
     /// Records the caller's decision that two Patients, by their FHIR ids, are one person.
     package func linkPatients(_ id: String, _ other: String) async throws {
         try await LinkEditor(reader: self).perform(.link, id, other)
+    }
+}
+
+extension RecordReader {
+    /// Records the caller's decision that one Patient replaces another. It can be repeated.
+    package func merge(patient duplicate: String, into survivor: String) async throws {
+        try await LinkEditor(reader: self).perform(.merge, duplicate, survivor)
+    }
+
+    /// The subjects of a Patient and of this member's Patients that were merged into it.
+    package func subjects(mergedInto patient: VersionRow) throws -> [Identifier] {
+        // Most Patients replace nobody, which is much quicker to find out than their links.
+        let link = ReferenceMatch(type: "Patient", id: patient.fhirID)
+        let query = IndexQuery(
+            type: "Patient", clauses: [.reference(parameter: "link", anyOf: [link])], limit: 1)
+        let person =
+            try records.index.rows(query, in: .whole).isEmpty
+            ? [] : links.person(of: patient.record)
+        let merged = person.filter { !$0.isCopy && $0.isReplaced }.map(\.record)
+        return try ([patient.record] + merged).compactMap { try records.index.subject(of: $0) }
     }
 }

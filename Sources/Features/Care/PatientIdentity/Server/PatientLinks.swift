@@ -37,7 +37,8 @@ final class PatientLinks: Sendable {
     /// Whether any two Patients here may be linked.
     var mayHaveLinks: Bool {
         if access.shares.mayHaveCopies || hasManualLinks.load(ordering: .relaxed) { return true }
-        guard let isFound = try? index.hasManualLinks() else { return true }
+        guard let isFound = FailureLog.attempt("looking for patient links", index.hasManualLinks)
+        else { return true }
         if isFound { hasManualLinks.store(true, ordering: .relaxed) }
         return isFound
     }

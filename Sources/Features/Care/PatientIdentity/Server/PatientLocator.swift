@@ -163,10 +163,13 @@ final class PatientLocator: Sendable {
             for key in keys {
                 let question = MatchQuestion(person: "\(key.person)", demographics: demographics)
                 group.addTask { [self, note, request = reader.request] in
-                    let answer: MatchAnswer? =
-                        try? await disclosure.isPermitted(to: key.member)
-                        ? send(question, to: key.member, note, request, within: limit)
-                        : MatchAnswer()
+                    let answer: MatchAnswer? = await FailureLog.attempt("sending a patient match") {
+                        guard try disclosure.isPermitted(to: key.member) else {
+                            return MatchAnswer()
+                        }
+                        return try await send(
+                            question, to: key.member, note, request, within: limit)
+                    }
                     let lifetime = answer == nil ? Self.silenceLifetime : Self.answerLifetime
                     answers.withLock { $0[key] = (answer, .now + lifetime) }
                 }
@@ -174,7 +177,7 @@ final class PatientLocator: Sendable {
         }
     }
 
-    /// The question leaves only once its audit event is durable. `nil` without a route.
+    /// The question leaves only once its audit event is durable. `nil` without an answer.
     private func send(
         _ question: MatchQuestion, to member: Identifier, _ note: AccessNote,
         _ request: AccessRequest, within limit: Duration
@@ -183,7 +186,7 @@ final class PatientLocator: Sendable {
         var request = request
         request.workstation = "patient matching, sent to \(try access.memberName(member))"
         try await access.log.keep(request, [note])
-        return try await withTimeout(limit) { [calls] () -> MatchAnswer in
+        return try? await withTimeout(limit) { [calls] () -> MatchAnswer in
             try await calls.ask(member, MatchQuestion.name, question)
         }
     }

@@ -204,14 +204,12 @@ extension ReviewQueue: ErasureParticipant {
 /// Blocking for one pass over many Patients: several times quicker than a query for each key.
 private struct BlockCache {
     let index: IdentityIndex
-    private var patients: [Identifier: IndexedPatient] = [:]
+    var patients: [Identifier: IndexedPatient] = [:]
     /// The start of each block that is too large to read again.
-    private var large: [String: [Identifier]] = [:]
+    var large: [String: [Identifier]] = [:]
 
     /// Some 20 MB.
     private static let patientsMax = 20_000
-
-    init(index: IdentityIndex) { self.index = index }
 
     mutating func neighbours(of patient: IndexedPatient) throws -> [IndexedPatient] {
         if patients.count > Self.patientsMax { patients.removeAll(keepingCapacity: true) }

@@ -144,7 +144,10 @@ final class ExportJob: Sendable {
         }
         return isPending
             || files.contains { file in
-                (try? versions(in: file).contains { records.contains($0.record) }) ?? true
+                FailureLog.attempt("reading an export's list of records") {
+                    try versions(in: file)
+                }?
+                .contains { records.contains($0.record) } ?? true
             }
     }
 

@@ -36,7 +36,8 @@ struct Everything {
         var hasMore = false
     }
 
-    private let call: Call
+    private let patientID, fhirBase: String
+    private let serverBase: ServerBase?
     private let reader: RecordReader
     private let links: SearchLinks
     private let types: Set<String>
@@ -45,7 +46,8 @@ struct Everything {
     private let count: Int
     private let cursor: String
 
-    init(_ input: OperationInput, _ call: Call, _ reader: RecordReader) throws {
+    init(_ input: OperationInput, _ context: RouteContext) throws {
+        reader = try context.reader
         try input.allow(["start", "end", "_since", "_count", "_cursor"], repeated: ["_type"])
         func time(_ name: String) throws -> (lowMs: Int64, highMs: Int64)? {
             guard let text = try input.text(name) else { return nil }
@@ -55,10 +57,9 @@ struct Everything {
             }
             return range
         }
-        self.call = call
-        self.reader = reader
-        links = try SearchLinks(
-            base: "\(call.fhirBase)/Patient/\(try call.resourceID(0))/$everything", input)
+        let call = context.call
+        (patientID, fhirBase, serverBase) = (try call.resourceID(0), call.fhirBase, call.serverBase)
+        links = try SearchLinks(base: "\(fhirBase)/Patient/\(patientID)/$everything", input)
         let definitions = FHIRDefinitions.shared
         let named = try input.texts("_type").flatMap { $0.split(separator: ",").map(String.init) }
         if let unknown = named.first(where: { !definitions.isResourceType($0) }) {
@@ -78,7 +79,7 @@ struct Everything {
     }
 
     func page() async throws -> [UInt8] {
-        let stored = try await reader.read(type: "Patient", id: call.argument(0))
+        let stored = try await reader.read(type: "Patient", id: patientID)
         let patient = try Record(stored)
         var page = Page()
         if isDue(patient.row, .patient) { try add(patient, .patient, to: &page) }
@@ -96,7 +97,7 @@ struct Everything {
             try await fill(&page, .shared, from: shared)
         }
         return try await page.set.searchset(
-            base: call.fhirBase,
+            base: fhirBase,
             total: cursor.isEmpty && !page.hasMore ? page.set.records.count : nil, own: links.own,
             next: page.hasMore ? links.next(page.last) : nil,
             missing: try await reader.missingMembers(asking: patient.row.record), reader)
@@ -151,7 +152,7 @@ struct Everything {
     private func shared(
         by found: [FoundRecord], beside opened: [Record]
     ) async throws -> [FoundRecord] {
-        let base = call.serverBase
+        let base = serverBase
         var references = Set(opened.flatMap { $0.references(base) })
         let known = Set(opened.map(\.row.record))
         try await reader.scan(found.filter { !known.contains($0.row.record) }) { stored in
@@ -169,7 +170,6 @@ struct Everything {
 extension FHIROperationsFeature {
     /// One page of `$everything`, for the Patient in a call's path and the parameters in its query.
     package static func everythingPage(_ context: RouteContext) async throws -> [UInt8] {
-        let input = try OperationInput(context.call, parameters: nil)
-        return try await Everything(input, context.call, context.reader).page()
+        try await Everything(OperationInput(context.call, parameters: nil), context).page()
     }
 }

@@ -26,18 +26,12 @@ final class TerminologyLibrary {
         let best = try await catalog(type).filter { $0.canonical.satisfies(wanted) }
             .sorted { $0.found.row.lastUpdatedMs > $1.found.row.lastUpdatedMs }
             .max { $0.canonical.precedes($1.canonical) }
-        var resource: JSONView?
-        try await open(best.map { [$0.found] } ?? []) { resource = $0 }
-        return resource
+        return try await open(best?.found)
     }
 
     /// The resource with an id; `nil` alike where it is unknown, deleted or hidden.
     func find(_ type: String, id: String) async throws -> JSONView? {
-        var resource: JSONView?
-        try await open(try reader.referenced(type: type, id: id).map { [$0] } ?? []) {
-            resource = $0
-        }
-        return resource
+        try await open(try reader.referenced(type: type, id: id))
     }
 
     func codeSystem(_ wanted: Canonical) async throws -> CodeSystem? {
@@ -88,5 +82,11 @@ final class TerminologyLibrary {
             try visit(try stored.parsed())
             return true
         }
+    }
+
+    private func open(_ found: FoundRecord?) async throws -> JSONView? {
+        var resource: JSONView?
+        try await open(found.map { [$0] } ?? []) { resource = $0 }
+        return resource
     }
 }

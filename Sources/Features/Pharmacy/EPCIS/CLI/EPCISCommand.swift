@@ -1,7 +1,7 @@
 package import ArgumentParser
 package import CLIKit
 import CairnClient
-import FHIR
+import FoundationEssentials
 import HTTPKit
 
 extension EPCISFeature: CommandProvider {
@@ -28,7 +28,6 @@ struct CaptureCommand: AsyncParsableCommand {
         discussion: """
             Each file is one capture job. A refused file does not stop the others. Sending a file \
             again stores no event twice.
-
 
             """
                 + CommandStatus.discussion(
@@ -80,22 +79,18 @@ struct CaptureCommand: AsyncParsableCommand {
 
     /// Prints a job, and returns whether it succeeded.
     private func report(_ json: [UInt8], of file: String) throws -> Bool {
-        let job = try JSONDocument(parsing: json).root
-        let succeeded = job["success"]?.bool == true
+        let job = try JSONDecoder().decode(CaptureJob.Document.self, from: Data(json))
         guard !output.json else {
             Output.json(json)
-            return succeeded
+            return job.success
         }
-        func count(_ name: String) -> Int { job[name]?.integer ?? 0 }
-        let others = [
-            (count("duplicateEvents"), "already there"), (count("refusedEvents"), "refused"),
-        ]
+        let others = [(job.duplicateEvents, "already there"), (job.refusedEvents, "refused")]
         Output.line(
-            "\(file): stored \(Counted.text(count("storedEvents"), "event"))"
+            "\(file): stored \(Counted.text(job.storedEvents, "event"))"
                 + others.filter { $0.0 > 0 }.map { ", \($0.0) \($0.1)" }.joined())
-        for detail in job.values(at: ["errors", "detail"]).compactMap(\.string) {
+        for detail in job.errors.map(\.detail) {
             Output.error("error: \(TerminalText.escaped("\(file): \(detail)"))\n")
         }
-        return succeeded
+        return job.success
     }
 }

@@ -1,7 +1,7 @@
 import FHIR
 
 /// What a capture does when some of its events are invalid or refused.
-package enum CaptureErrorBehaviour: String, Sendable {
+package enum CaptureErrorBehaviour: String, CaseIterable, Codable, Sendable {
     /// Stores none of the events.
     case rollback
     /// Stores the others.
@@ -41,20 +41,30 @@ package struct CaptureJob: Sendable {
     package var success: Bool { errors.isEmpty }
 
     /// As the REST binding has it, with three counts of this server's own.
-    var json: [UInt8] {
+    var document: Document {
         let listed = errors.prefix(Self.errorsMax).map {
-            JSONObject([
-                "type": "epcisException:ValidationException",
-                "title": $0.isInvalid ? "Invalid event" : "Event refused", "status": 400,
-                "detail": $0.text,
-            ])
+            Document.Problem(
+                type: "epcisException:ValidationException",
+                title: $0.isInvalid ? "Invalid event" : "Event refused", detail: $0.text,
+                status: 400)
         }
-        return JSONObject([
-            "captureID": id, "createdAt": Instant.format(createdMs),
-            "finishedAt": Instant.format(finishedMs), "running": false, "success": success,
-            "captureErrorBehaviour": behaviour.rawValue, "storedEvents": stored,
-            "duplicateEvents": duplicates, "refusedEvents": errors.count,
-            "errors": JSONValue.keeping(listed),
-        ]).bytes
+        return Document(
+            captureID: id, createdAt: Instant.format(createdMs),
+            finishedAt: Instant.format(finishedMs), running: false, success: success,
+            captureErrorBehaviour: behaviour, storedEvents: stored, duplicateEvents: duplicates,
+            refusedEvents: errors.count, errors: listed)
+    }
+
+    struct Document: Codable {
+        struct Problem: Codable {
+            let type, title, detail: String
+            let status: Int
+        }
+
+        let captureID, createdAt, finishedAt: String
+        let running, success: Bool
+        let captureErrorBehaviour: CaptureErrorBehaviour
+        let storedEvents, duplicateEvents, refusedEvents: Int
+        let errors: [Problem]
     }
 }

@@ -23,20 +23,19 @@ package struct EPCISEvent: Sendable {
     package var disposition: String? {
         json["disposition"]?.string.map(Vocabulary.disposition.shortName)
     }
-    /// Where it happened.
-    package var readPoint: String? { json["readPoint"]?["id"]?.string }
-    /// Where the objects are afterwards.
-    package var bizLocation: String? { json["bizLocation"]?["id"]?.string }
     /// The container of an aggregation, association or transaction.
     package var parent: EPC? { json["parentID"]?.string.map(EPC.init) }
     /// `epcList` or `childEPCs`.
     package var epcs: [EPC] { EPCISEvent.epcs(json["epcList"] ?? json["childEPCs"]) }
     /// What a transformation made.
     package var outputEPCs: [EPC] { EPCISEvent.epcs(json["outputEPCList"]) }
-    /// Where a transfer began; `type` is a short name such as `owning_party`.
-    package var sources: [(type: String, id: String)] { parties("source") }
     /// Where a transfer ends.
-    package var destinations: [(type: String, id: String)] { parties("destination") }
+    package var destinations: [(type: String, id: String)] {
+        json.values(at: ["destinationList"]).map {
+            let type = Vocabulary.partyType.shortName($0["type"]?.string ?? "")
+            return (type, $0["destination"]?.string ?? "")
+        }
+    }
     /// Whether it retracts an earlier event with the same content.
     package var isErrorDeclaration: Bool { json["errorDeclaration"] != nil }
 
@@ -66,12 +65,6 @@ package struct EPCISEvent: Sendable {
 
     private static func epcs(_ list: JSONView?) -> [EPC] {
         list?.elements.compactMap { $0.string.map(EPC.init) } ?? []
-    }
-
-    private func parties(_ role: String) -> [(type: String, id: String)] {
-        json.values(at: [role + "List"]).map {
-            (Vocabulary.partyType.shortName($0["type"]?.string ?? ""), $0[role]?.string ?? "")
-        }
     }
 }
 

@@ -12,12 +12,8 @@ enum RepositoryRecord {
     static let jobType = "EPCISCapture"
 
     static func wrap(_ json: [UInt8], type: String) throws -> JSONView {
-        var writer = JSONWriter(capacityBytes: json.count + json.count / 4)
-        writer.beginObject()
-        writer.member("resourceType", type)
-        writer.member("data", String(decoding: json, as: UTF8.self))
-        writer.endObject()
-        return try JSONDocument(parsing: writer.bytes).root
+        let text = String(decoding: json, as: UTF8.self)
+        return try JSONObject(["resourceType": type, "data": JSONValue.keeping(text)]).parsed()
     }
 
     static func unwrap(_ record: JSONView) -> [UInt8] { Array(record["data"]?.utf8 ?? []) }

@@ -1,4 +1,6 @@
 import FHIR
+import HTTPKit
+import Hummingbird
 package import Identity
 import LedgerCore
 import NodeSupport
@@ -84,8 +86,9 @@ package final class EventRepository: Sendable {
         defer { lastRecordTimeMs.withLock { $0 = timeMs } }
         job.duplicates += entries.count - new.count
         (job.stored, job.finishedMs) = (new.count, timeMs)
+        let json = try Response.jsonBytes(job.document)
         var writes = [
-            try await plan(job.json, type: RepositoryRecord.jobType, id: job.id, timeMs, caller)
+            try await plan(json, type: RepositoryRecord.jobType, id: job.id, timeMs, caller)
         ]
         for batch in EventBatch.batches(of: new, context) {
             // Four digits each, so that the batches of a document sort in its order.
@@ -173,4 +176,26 @@ package final class EventRepository: Sendable {
         let stored = try await records.open(try page.rows.map { try records.index.found($0).row })
         return (try stored.map(RepositoryRecord.unwrap), page.next)
     }
+}
+
+/// A service that acts on captured events, and may refuse them.
+package protocol CaptureParticipant: Sendable {
+    /// Called before anything is stored, with the valid events that the repository does not have,
+    /// in the order of their document.
+    ///
+    /// What it does must be repeatable: after a crash the client sends the document again, and two
+    /// clients may send it at once. Under `rollback` one refusal stores nothing, so it checks all
+    /// events before it acts on any.
+    ///
+    /// - Returns: the reason for each refusal, by position in `events`.
+    func admit(
+        _ events: [EPCISEvent], behaviour: CaptureErrorBehaviour, by caller: Caller
+    ) async throws -> [Int: String]
+
+    /// Called once events are durable. A crash may prevent the call.
+    func captured(_ events: [EPCISEvent], by caller: Caller) async
+}
+
+extension CaptureParticipant {
+    package func captured(_ events: [EPCISEvent], by caller: Caller) async {}
 }

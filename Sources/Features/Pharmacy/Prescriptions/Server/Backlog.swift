@@ -142,7 +142,9 @@ extension PrescriptionWorker: ErasureParticipant {
     /// If this fails the token is refused all the same, because the ledger shows the erasure.
     func willErase(_ erasure: WireErasureState) async {
         for record in erasure.records.compactMap({ Identifier($0) }) {
-            try? await pharmacy.issuer.withdraw(record)
+            await FailureLog.attempt("cancelling a prescription before its erasure") {
+                try await pharmacy.issuer.withdraw(record)
+            }
         }
     }
 }

@@ -323,7 +323,8 @@ extension Records {
     /// dispense.
     func practitionerName(_ person: Identifier) async throws -> String? {
         guard let row = try resources("Practitioner", ofPerson: person).first else { return nil }
-        do { return try await open(row).parsed()["name"]?.humanName } catch is NodeError {
+        do { return try await open(row).parsed()["name"]?.humanName } catch let error as NodeError {
+            FailureLog.note("reading a practitioner's name", error)
             return nil
         }
     }

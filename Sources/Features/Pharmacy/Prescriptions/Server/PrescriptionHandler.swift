@@ -127,8 +127,12 @@ struct PrescriptionHandler: RouteHandler {
 
     /// Opens and audits the matches of a query that the caller may read.
     func open(_ query: IndexQuery) async throws -> [(stored: StoredVersion, json: JSONView)] {
+        try await open(try records.index.rows(query, in: reader.scope))
+    }
+
+    func open(_ found: [FoundRecord]) async throws -> [(stored: StoredVersion, json: JSONView)] {
         var opened = [(stored: StoredVersion, json: JSONView)]()
-        try await reader.scan(try records.index.rows(query, in: reader.scope)) { stored in
+        try await reader.scan(found) { stored in
             opened.append((stored, try stored.parsed()))
             return true
         }

@@ -37,10 +37,7 @@ extension PrescriptionHandler {
         let person = try reader.combined(patient.row.record)
         var all = [StoredVersion]()
         for type in ["AllergyIntolerance", "MedicationRequest", "MedicationStatement"] {
-            try await reader.scan(try reader.list(type, of: person)) {
-                all.append($0)
-                return true
-            }
+            all += try await open(try reader.list(type, of: person)).map(\.stored)
         }
         var findings = [Finding]()
         for stored in all {

@@ -38,8 +38,7 @@ package final class Catalogue: Sendable {
     package func product(gtin: String) async throws -> Product? {
         let token = PackToken.product(gtin)
         if let known = try await product(token, asks: false) { return known }
-        // Whatever fails at the owner's node must not stop this one.
-        return try? await product(token)
+        return await fetching { try await product(token) }
     }
 
     /// - Parameter asks: whether to ask the owner if there is no copy.
@@ -72,21 +71,31 @@ package final class Catalogue: Sendable {
                 found[$0] == nil || recalled.contains($0) && found[$0]?.recallReason == nil
             }
             guard owner != member else { continue }
-            for lot: Lot in (try? await ask(owner, "packs.lots", missing)) ?? [] {
+            for lot: Lot in await fetching({ try await ask(owner, "packs.lots", missing) }) ?? [] {
                 found[lot.id] = lot
             }
         }
         return found
     }
 
-    /// Copies lots and their products while their owners can be reached.
+    /// Runs a request to an owner, whose failure must not stop this node. Logs the failure, unless
+    /// the owner is only unreachable.
+    private func fetching<Value>(_ request: () async throws -> Value?) async -> Value? {
+        do { return try await request() } catch {
+            if (error as? NodeError)?.code != .unavailable {
+                FailureLog.note("fetching a product or lot from its owner", error)
+            }
+            return nil
+        }
+    }
+
+    /// Copies lots and their products while their owners can be reached. A failure does not undo
+    /// the receipt of the packs: the next reader fetches again.
     func prefetch(lots tokens: Set<Identifier>) async {
-        do {
+        await FailureLog.attempt("copying the lots of received packs") {
             for gtin in Set(try await lots(Array(tokens)).values.map(\.gtin)) {
                 _ = try await product(gtin: gtin)
             }
-        } catch {
-            // The packs are received by now. The next reader fetches again, and gets the error.
         }
     }
 
@@ -119,9 +128,7 @@ package final class Catalogue: Sendable {
 
     private func ask<Entry: CatalogueEntry>(
         _ owner: Identifier, _ name: String, _ ids: [Identifier]
-    )
-        async throws -> [Entry]
-    {
+    ) async throws -> [Entry] {
         var found: [Entry] = []
         for start in stride(from: 0, to: ids.count, by: Catalogue.askedMax) {
             let asked = Set(ids[start...].prefix(Catalogue.askedMax))
@@ -129,7 +136,9 @@ package final class Catalogue: Sendable {
                 .ask(owner, name, asked.map(\.description))
             for entry in answer.prefix(asked.count) where asked.contains(entry.id) {
                 // Without the file, the owner is asked again after a restart.
-                try? copies.write([UInt8](try JSONEncoder().encode(entry)), as: entry.id)
+                FailureLog.attempt("storing a copy of a product or lot") {
+                    try copies.write([UInt8](try JSONEncoder().encode(entry)), as: entry.id)
+                }
                 remember(entry)
                 found.append(entry)
             }
@@ -139,7 +148,9 @@ package final class Catalogue: Sendable {
 
     /// A damaged copy is fetched again, and reported at `/readyz` until then.
     private func copy<Entry: CatalogueEntry>(_ id: Identifier) -> Entry? {
-        try? copies.read(id).map { try JSONDecoder().decode(Entry.self, from: Data($0)) }
+        FailureLog.attempt("reading a copy of a product or lot") {
+            try copies.read(id).map { try JSONDecoder().decode(Entry.self, from: Data($0)) }
+        }
     }
 
     private func remember(_ entry: some CatalogueEntry) {

@@ -83,7 +83,9 @@ final class PendingEvents: Sendable {
     /// A file that cannot be removed is found needless at the next start.
     func drop(_ event: EPCISEvent) {
         let names = names(of: event)
-        for name in names { try? files.remove(name) }
+        for name in names {
+            FailureLog.attempt("removing a pending pack event") { try files.remove(name) }
+        }
         own.withLock { $0.subtract(names) }
     }
 }

@@ -120,7 +120,7 @@ extension CareHandler {
             do {
                 identifiers += try await reader.opened(found.row).parsed().items("identifier")
             } catch let error as NodeError {
-                handlers.logFailure("cannot read a patient's identifier systems", error)
+                FailureLog.note("reading a patient's identifier systems", error)
             }
         }
         return ["NI", "MR"].reduce(into: [:]) { usual, type in

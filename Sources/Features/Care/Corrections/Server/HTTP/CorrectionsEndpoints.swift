@@ -2,6 +2,7 @@ import AccessPolicy
 import ConsoleKit
 import FHIR
 import FHIRAPI
+import FoundationEssentials
 package import HTTPKit
 import HTTPTypes
 import Hummingbird
@@ -10,16 +11,6 @@ import NodeSupport
 import RecordStore
 
 extension CorrectionsFeature: EndpointProvider {
-    /// Not a Codable type, because a patch must keep the digits of its decimals.
-    private static let correction = APISchema.object([
-        ("action", APISchema.words(Correction.allCases.map(\.rawValue))),
-        ("record", APISchema.string), ("version", APISchema.count), ("reason", APISchema.string),
-        ("patch?", APISchema.list(patchOperation)), ("patient?", APISchema.string),
-    ])
-    private static let patchOperation = APISchema.standard(
-        "JSON Patch", "https://www.rfc-editor.org/rfc/rfc6902")
-    private static let provenance = APISchema.object([("provenance", APISchema.string)])
-
     package static let endpoints: [Endpoint] =
         [
             // Whoever reads records may be told that one was corrected.
@@ -29,13 +20,12 @@ extension CorrectionsFeature: EndpointProvider {
                 problems: [404]
             ) { try await CorrectionHandler($0).correctionsPage() },
             Endpoint(
-                .post, "/api/v1/corrections", name: "correctRecord",
+                CorrectionAPI.correct, name: "correctRecord",
                 permission: .roles(Permissions.authors), traits: [.onRecords],
-                documentation: APIOperation(
-                    summary: "Corrects a record and keeps the reason (docs/guides/corrections.md).",
-                    body: [(APIOperation.json, correction)],
-                    answers: [(201, [(APIOperation.json, provenance)])],
-                    problems: [404, 409, 410, 412, 413, 422, 429, 503, 507])
+                documentation: .json(
+                    "Corrects a record and keeps the reason (docs/guides/corrections.md).",
+                    CorrectionAPI.correct, statuses: [201],
+                    problems: [404, 409, 410, 412, 422, 429, 503, 507])
             ) { try await CorrectionHandler($0).correctRecord() },
         ]
         + Endpoint.form(
@@ -67,20 +57,21 @@ struct CorrectionHandler: RouteHandler {
         let body = try await call.body.collect(limitBytes: Self.correctionBytesMax) {
             try? JSONDocument(parsing: $0).root
         }
-        guard let body, let correction = body["action"]?.string.flatMap(Correction.init),
-            case .relative(let type, let id, nil) = ReferenceTarget(body["record"]?.string ?? ""),
-            let version = body["version"]?.numberText.flatMap({ UInt32($0) }),
-            let reason = body["reason"]?.string, reason.contains(where: { !$0.isWhitespace })
+        let input = body.flatMap {
+            try? JSONDecoder().decode(CorrectionAPI.Input.self, from: Data($0.rawBytes))
+        }
+        guard let body, let input, input.reason.contains(where: { !$0.isWhitespace }),
+            case .relative(let type, let id, nil) = ReferenceTarget(input.record)
         else {
             throw NodeError(
                 .badRequest, "a correction needs an action, a record, a version and a reason",
                 hint: #"{"action":"error","record":"Observation/7f3a","version":1,"reason":"…"}"#)
         }
         let reader = try reader
-        let corrector = try await Corrector(correction, type: type, id: id, reader, node)
-        try corrector.requireNewest(version)
+        let corrector = try await Corrector(input.action, type: type, id: id, reader, node)
+        try corrector.requireNewest(input.version)
         let change: Corrector.Change
-        switch (correction, body["patch"], body["patient"]?.string) {
+        switch (input.action, body["patch"], input.patient) {
         case (.amend, let patch?, nil):
             do {
                 let bytes = try JSONPatch(patch).apply(to: corrector.resource, dropsEmptied: true)
@@ -99,8 +90,32 @@ struct CorrectionHandler: RouteHandler {
                 hint: "patch is a JSON Patch, and patient a Patient's id")
         }
         let provenance = try await corrector.save(
-            change, reason: reason, author: try await author())
-        return Response.json(
-            JSONObject(["provenance": provenance]).bytes, status: .created, isFHIR: false)
+            change, reason: input.reason, author: try await author())
+        return try .json(encoding: CorrectionAPI.Output(provenance: provenance), status: .created)
+    }
+}
+
+/// The route that corrects a record.
+enum CorrectionAPI {
+    static let correct = Route<Input, Output>(.post, "/api/v1/corrections")
+
+    struct Input: Codable {
+        let action: Correction
+        let record, reason: String
+        let version: UInt32
+        let patch: Patch?
+        let patient: String?
+    }
+
+    struct Output: Codable { let provenance: String }
+
+    /// Only the patch's schema. The handler takes the patch as sent, since decimals must be exact.
+    struct Patch: Codable, APIDescribed {
+        static var schema: JSONSchema? {
+            APISchema.list(
+                APISchema.standard("JSON Patch", "https://www.rfc-editor.org/rfc/rfc6902"))
+        }
+
+        init(from decoder: any Decoder) {}
     }
 }

@@ -74,7 +74,7 @@ final class OrderHandler: RouteHandler {
             var local: Identifier?
             do { local = try await records.requester(of: order) } catch let error as NodeError {
                 // The order's first version may be unreadable while this one is not.
-                handlers.logFailure("cannot read an order's requester", error)
+                FailureLog.note("reading an order's requester", error)
             }
             if let person = local ?? order.stored.sidecar.origin?.requester {
                 name = try await self.name(ofPerson: person)

@@ -2,6 +2,7 @@ import ConsoleKit
 import FHIRAPI
 package import HTTPKit
 import HTTPTypes
+import Hummingbird
 
 extension PatientIdentityFeature: EndpointProvider {
     /// Whoever may write a Patient may decide about its links.
@@ -26,12 +27,12 @@ extension PatientIdentityFeature: EndpointProvider {
                     schema: APISchema.number(0, IdentityHandler.offsetMax)),
             ]
         ) { try await IdentityHandler($0).linkQueue() },
-        .json(
+        Endpoint(
             LinkAPI.decide, name: "decidePatientLink", permission: staff, traits: .onRecords,
-            summary: "Links, merges or unlinks two Patients. A merge replaces patient with other.",
-            problems: [404, 409, 410, 412, 415, 422], bodyBytesMax: 4_096,
-            ignoring: .unknownFields
-        ) { try await IdentityHandler($0).decide($1) },
+            documentation: .json(
+                "Links, merges or unlinks two Patients. A merge replaces patient with other.",
+                LinkAPI.decide, problems: [404, 409, 410, 412, 415, 422])
+        ) { try .json(encoding: await IdentityHandler($0).decide()) },
         .json(
             LinkAPI.links, name: "patientLinks", permission: staff, traits: .onRecords,
             summary: "The Patients that are linked to one, or were unlinked from it.",

@@ -68,6 +68,8 @@ struct IdentityHandler: RouteHandler {
     static let offsetMax = 100_000
     /// Well within what clients and proxies wait.
     private static let queueWait = Duration.seconds(20)
+    /// Two ids and an action.
+    private static let decisionBytesMax = 4_096
 
     func linkQueue() async throws -> LinkAPI.Queue {
         let count = try number("count", in: 1...Self.pairsMax) ?? Self.pairsUsual
@@ -101,8 +103,12 @@ struct IdentityHandler: RouteHandler {
             })
     }
 
-    func decide(_ decision: LinkAPI.Decision) async throws -> LinkAPI.Links {
+    func decide() async throws -> LinkAPI.Links {
+        try requireNoQuery()
         try ContentNegotiation.requireJSONBody(call)
+        let decision = try await call.json(
+            LinkAPI.Decision.self, limitBytes: Self.decisionBytesMax, ignoring: .unknownFields
+        ) { $0 }
         try await LinkEditor(reader: reader).perform(
             decision.action, decision.patient, decision.other)
         return try await links(of: decision.patient)

@@ -19,16 +19,6 @@ extension BulkExportFeature: EndpointProvider {
         }
     }
 
-    private static let files = APISchema.list(
-        APISchema.object([
-            ("type", APISchema.string), ("url", APISchema.string), ("count", APISchema.count),
-        ]))
-    private static let manifest = APISchema.object([
-        ("transactionTime", APISchema.string), ("request", APISchema.string),
-        ("requiresAccessToken", APISchema.flag), ("output", files), ("deleted", files),
-        ("error", files),
-    ])
-
     private static let jobs = [
         Endpoint(
             .get, "/fhir/_export/{id}", name: "exportStatus",
@@ -36,7 +26,9 @@ extension BulkExportFeature: EndpointProvider {
             documentation: APIOperation(
                 summary:
                     "The progress of the caller's export, or its manifest once it is complete.",
-                answers: [(200, [(APIOperation.json, manifest)]), (202, [])],
+                answers: [
+                    (200, [(APIOperation.json, APISchema.of(ExportManifest.self))]), (202, []),
+                ],
                 problems: [404, 410, 500], form: .outcome)
         ) { try ExportHandler($0).exportStatus() },
         Endpoint(

@@ -26,7 +26,8 @@ struct ExportHandler: RouteHandler {
             var headers = HTTPFields()
             headers[.expires] = job.expiresMs.map { HTTPDate.format(Int64(clamping: $0)) }
             return Response.bytes(
-                manifest(job, files), mediaType: APIOperation.json, headers: headers)
+                try Response.jsonBytes(manifest(job, files)), mediaType: APIOperation.json,
+                headers: headers)
         }
     }
 
@@ -70,20 +71,29 @@ struct ExportHandler: RouteHandler {
                 workstation: try call.workstation() ?? call.accessContext.address))
     }
 
-    private func manifest(_ job: ExportJob, _ files: [ExportFile]) -> [UInt8] {
-        var manifest = JSONObject([
-            "transactionTime": Instant.format(Int64(clamping: job.transactionMs)),
-            "request": job.url, "requiresAccessToken": true,
-        ])
-        for section in ExportFile.Section.allCases {
-            let listed = files.filter { $0.section == section }.map { file in
-                let url = "\(call.statusURL(of: job))/\(file.name)"
-                return JSONObject(["type": file.type, "url": url, "count": file.lines])
+    private func manifest(_ job: ExportJob, _ files: [ExportFile]) -> ExportManifest {
+        func listed(_ section: ExportFile.Section) -> [ExportManifest.File] {
+            files.filter { $0.section == section }.map {
+                .init(type: $0.type, url: "\(call.statusURL(of: job))/\($0.name)", count: $0.lines)
             }
-            manifest.add(section.rawValue, JSONValue.keeping(listed))
         }
-        return manifest.bytes
+        return ExportManifest(
+            transactionTime: Instant.format(Int64(clamping: job.transactionMs)), request: job.url,
+            requiresAccessToken: true, output: listed(.output), deleted: listed(.deleted),
+            error: listed(.error))
     }
+}
+
+/// The status of a complete export, as FHIR Bulk Data Access defines it.
+struct ExportManifest: Codable {
+    struct File: Codable {
+        let type, url: String
+        let count: Int
+    }
+
+    let transactionTime, request: String
+    let requiresAccessToken: Bool
+    let output, deleted, error: [File]
 }
 
 extension ExportFile {

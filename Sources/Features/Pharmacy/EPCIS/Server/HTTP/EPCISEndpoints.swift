@@ -78,17 +78,9 @@ extension EPCISFeature: EndpointProvider {
 
     private static let document = APISchema.standard(
         "EPCIS 2.0", "https://ref.gs1.org/standards/epcis/")
+    private static let job = APISchema.of(CaptureJob.Document.self)
     private static let problem = APISchema.standard(
         "Problem details", "https://www.rfc-editor.org/rfc/rfc9457")
-
-    private static let job = APISchema.object([
-        ("captureID", APISchema.id), ("createdAt", APISchema.string),
-        ("finishedAt", APISchema.string),
-        ("running", APISchema.flag), ("success", APISchema.flag),
-        ("captureErrorBehaviour", APISchema.words(["rollback", "proceed"])),
-        ("storedEvents", APISchema.count), ("duplicateEvents", APISchema.count),
-        ("refusedEvents", APISchema.count), ("errors", APISchema.list(problem)),
-    ])
 
     private static func epcis(
         _ summary: String, _ schema: JSONSchema = document, status: Int = 200,

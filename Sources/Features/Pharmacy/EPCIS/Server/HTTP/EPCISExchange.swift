@@ -53,7 +53,7 @@ struct EPCISExchange: RouteHandler {
             try await repository.capture($0, by: try caller, behaviour: behaviour)
         }
         return response(
-            job.json, status: .accepted,
+            try Response.jsonBytes(job.document), status: .accepted,
             [.location: "/epcis/capture/\(job.id)", Self.behaviourField: behaviour.rawValue])
     }
 

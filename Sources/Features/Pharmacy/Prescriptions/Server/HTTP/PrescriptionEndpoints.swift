@@ -14,13 +14,13 @@ extension PrescriptionsFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = [api, pages, forms].flatMap { $0 }
 
     private static let api: [Endpoint] = [
-        .json(
+        Endpoint(
             PrescriptionAPI.token, name: "prescriptionToken", permission: .roles(holders),
             traits: .onRecords,
-            summary:
+            documentation: .json(
                 "A prescription's token, which is always the same, and the prescriber's warnings.",
-            problems: problems, bodyBytesMax: PrescriptionAPI.bodyBytesMax
-        ) { try await PrescriptionHandler($0).token($1) },
+                PrescriptionAPI.token, problems: problems)
+        ) { try await PrescriptionHandler($0).token() },
         Endpoint(
             PrescriptionAPI.status, name: "prescriptionStatus",
             permission: .roles(holders.union([.pharmacist])), traits: .onRecords,
@@ -28,20 +28,23 @@ extension PrescriptionsFeature: EndpointProvider {
                 "A prescription and what is left of it.", PrescriptionAPI.status, problems: problems
             )
         ) { try await PrescriptionHandler($0).status() },
-        .json(
+        Endpoint(
             PrescriptionAPI.cancel, name: "cancelPrescription", permission: doctors,
-            traits: .onRecords, summary: "Cancels what is left of a prescription.",
-            problems: problems, bodyBytesMax: PrescriptionAPI.bodyBytesMax
-        ) { try await PrescriptionHandler($0).cancel($1) },
+            traits: .onRecords,
+            documentation: .json(
+                "Cancels what is left of a prescription.", PrescriptionAPI.cancel,
+                problems: problems)
+        ) { try await PrescriptionHandler($0).cancel() },
         Endpoint(
             PrescriptionAPI.dispense, name: "dispensePrescription", permission: pharmacists,
             traits: .onRecords, documentation: dispensing
         ) { try await PrescriptionHandler($0).dispense() },
-        .json(
+        Endpoint(
             PrescriptionAPI.undo, name: "undoDispense", permission: pharmacists, traits: .onRecords,
-            summary: "Undoes a dispense, or this member's newest one for a token.",
-            problems: problems, bodyBytesMax: PrescriptionAPI.bodyBytesMax
-        ) { try await PrescriptionHandler($0).undo($1) },
+            documentation: .json(
+                "Undoes a dispense, or this member's newest one for a token.", PrescriptionAPI.undo,
+                problems: problems)
+        ) { try await PrescriptionHandler($0).undo() },
     ]
 
     private static var dispensing: APIOperation {

@@ -1,6 +1,5 @@
 import AccessPolicy
 import FHIR
-import FoundationEssentials
 import HTTPKit
 import HTTPTypes
 import Hummingbird
@@ -13,8 +12,8 @@ import RecordStore
 
 /// The routes of `PrescriptionAPI`.
 extension PrescriptionHandler {
-    func token(_ request: PrescriptionAPI.TokenRequest) async throws -> PrescriptionAPI.Reply {
-        try ContentNegotiation.requireJSONBody(call)
+    func token() async throws -> Response {
+        let request = try await body(PrescriptionAPI.TokenRequest.self)
         let stored = try await record(named: request.prescription)
         guard let found = try records.index.found(record: stored.row.record),
             mayHoldToken(of: found)
@@ -31,7 +30,7 @@ extension PrescriptionHandler {
         var reply = own.view.reply
         (reply.token, reply.prescription) = (own.source.token.text, stored.row.reference)
         reply.warnings = warnings.isEmpty ? nil : warnings
-        return reply
+        return try .json(encoding: reply)
     }
 
     func status() async throws -> Response {
@@ -46,18 +45,16 @@ extension PrescriptionHandler {
         let own = try pharmacy.fills(of: view.id).filter { $0.state.undoneMs == 0 }
         var reply = view.reply
         reply.dispenses = own.isEmpty ? nil : own.map { DispenseRecord.reference(of: $0.id) }
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        let json = try JSONDocument(parsing: [UInt8](encoder.encode(reply))).root
+        let json = try JSONDocument(parsing: Response.jsonBytes(reply)).root
         return .json(json.setting(["resource": view.order.json]).bytes, isFHIR: false)
     }
 
-    func cancel(_ request: PrescriptionAPI.Name) async throws -> PrescriptionAPI.Reply {
-        try ContentNegotiation.requireJSONBody(call)
+    func cancel() async throws -> Response {
+        let request = try await body(PrescriptionAPI.Name.self)
         let own = try await cancel(request.text)
         var reply = own.view.reply
         reply.prescription = own.source.found.row.reference
-        return reply
+        return try .json(encoding: reply)
     }
 
     func dispense() async throws -> Response {
@@ -75,8 +72,8 @@ extension PrescriptionHandler {
         return try .json(encoding: outcome.reply, status: outcome.isReplay ? .ok : .created)
     }
 
-    func undo(_ request: PrescriptionAPI.Undo) async throws -> PrescriptionAPI.Reply {
-        try ContentNegotiation.requireJSONBody(call)
+    func undo() async throws -> Response {
+        let request = try await body(PrescriptionAPI.Undo.self)
         let fill: Identifier?
         if let dispense = request.dispense {
             fill = DispenseRecord.fill(of: dispense)
@@ -87,7 +84,7 @@ extension PrescriptionHandler {
                 .first?.id
         }
         guard let fill else { throw Pharmacy.unknownDispense }
-        return try await pharmacy.undo(fill, as: pharmacist()).reply
+        return try .json(encoding: await pharmacy.undo(fill, as: pharmacist()).reply)
     }
 
     private func body<Input: Decodable & Sendable>(_ type: Input.Type) async throws -> Input {

@@ -30,13 +30,9 @@ extension PrescriptionHandler {
         func item(_ stored: StoredVersion, _ json: JSONView, badge: String? = nil) -> WorkItem {
             json.dispenseItem(path: "/pharmacy/dispenses/\(stored.row.fhirID)", badge: badge)
         }
-        var recalled = [WorkItem]()
         let affected = try Recalls.affecting(reader, upTo: ledger.nowMs).map(\.found)
             .filter { $0.data.share == nil }
-        try await reader.scan(affected) {
-            recalled.append(item($0, try $0.parsed(), badge: "Recalled"))
-            return true
-        }
+        let recalled = try await open(affected).map { item($0.stored, $0.json, badge: "Recalled") }
         let query = IndexQuery(
             type: DispenseRecord.type,
             clauses: [
@@ -44,7 +40,7 @@ extension PrescriptionHandler {
             ], sort: .lastUpdatedDescending, limit: Self.recentMax)
         let recent = try await open(query).filter { $0.stored.sidecar.origin == nil }
             .map { item($0.stored, $0.json) }
-        return { [recalled] html in
+        return { html in
             if !recalled.isEmpty {
                 html.section("Recalls: patients to contact", id: "recalled-dispenses") {
                     $0.worklist(recalled, empty: "")
@@ -141,12 +137,8 @@ extension PrescriptionHandler {
         if let memo = WireFillMemo(decrypting: fill.memo, of: id, records),
             let token = PrescriptionToken(bytes: [UInt8](memo.token))
         {
-            do {
-                redeemed = try await pharmacy.redeem(
-                    token, as: pharmacist(), version: memo.version, for: id)
-            } catch {
-                // The dispense must stay visible while the prescriber's member is offline.
-                handlers.logFailure("cannot fetch a dispense's prescription", error)
+            redeemed = await FailureLog.attempt("fetching a dispense's prescription") {
+                try await pharmacy.redeem(token, as: pharmacist(), version: memo.version, for: id)
             }
         }
         let recalledMs = try Identifier(fill.pack).flatMap {

@@ -142,18 +142,13 @@ extension PrescriptionHandler {
     }
 
     private func recallAlerts() async throws -> [String] {
-        var alerts = [String]()
         let affected = try Recalls.affecting(reader, upTo: ledger.nowMs).filter(\.isOwn)
-        try await reader.scan(affected.map(\.found)) { stored in
-            let json = try stored.parsed()
+        return try await open(affected.map(\.found)).map { _, json in
             let medicine = json["medicationCodeableConcept"]?.concept ?? "a medicine"
             let lot = json.pack("lot").map { " (lot \($0))" } ?? ""
-            alerts.append(
-                "Your pack of \(medicine)\(lot) has been recalled. Contact "
-                    + "\(json.pharmacyName ?? "your pharmacy") today for advice and a replacement.")
-            return true
+            return "Your pack of \(medicine)\(lot) has been recalled. Contact "
+                + "\(json.pharmacyName ?? "your pharmacy") today for advice and a replacement."
         }
-        return alerts
     }
 
     func prescriptionPage() async throws -> Response {
