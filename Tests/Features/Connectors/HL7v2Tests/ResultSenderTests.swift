@@ -68,6 +68,12 @@ import Testing
                 try await Feed.running(try sender(client)) {
                     try await doctor.wait(
                         "/fhir/Observation?patient.identifier=urn:oid:1.2.3%7C7", for: "5.10")
+                    // Results go in order, so this one would arrive before the correction.
+                    try await Feed.with(laboratory.node, laboratory.administrator.mllp) {
+                        try await $0.send(
+                            Messages.text(
+                                "ORU^R01", Messages.patient, "OBR|1||F1|GTT", "OBX|1|NM|N||1"))
+                    }
                     try await report("corrected", "4.9", at: laboratory)
                     try await doctor.wait("/fhir/Observation?status=corrected", for: "4.9", "a|b")
                 }
