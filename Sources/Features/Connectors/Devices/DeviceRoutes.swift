@@ -15,6 +15,14 @@ enum DeviceRoutes {
         .post, "/api/v1/device-alerts/{id}/acknowledge")
 }
 
+/// The body of an enrolment.
+struct Enrolment: Codable {
+    enum CodingKeys: String, CodingKey { case name, patient, publicKey = "public_key", policy }
+
+    let name, patient, publicKey: String
+    let policy: PolicyFields?
+}
+
 struct DeviceList: Codable { let devices: [DeviceEntry] }
 
 struct DeviceEntry: Codable {

@@ -3,7 +3,9 @@ import LedgerRuntime
 import NodeSupport
 
 /// Enrols devices, stores their readings by a filter policy, and raises alerts.
-package enum DevicesFeature: NodeFeature {
+package enum DevicesFeature: NodeFeature, SiteFileOwner {
+    package static let siteFiles = [SiteFile("mqtt.json", isSecret: true)]
+
     package static func open(_ context: NodeContext) throws {
         let service = DeviceService(context.access)
         context.services.add(service)

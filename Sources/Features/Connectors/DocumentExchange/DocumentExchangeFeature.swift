@@ -1,6 +1,6 @@
-import Intake
 package import FeatureKit
 import Identity
+import Intake
 import NodeSupport
 
 /// IHE MHD and XDS.b over the node's DocumentReference, List and Binary resources.

@@ -1,6 +1,6 @@
-import Intake
 package import FHIR
 package import FeatureKit
+import Intake
 import NodeSupport
 package import RecordStore
 package import SearchIndex

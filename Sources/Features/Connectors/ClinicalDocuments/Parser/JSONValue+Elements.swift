@@ -4,9 +4,8 @@ import FHIR
 /// are left out, as FHIR requires.
 extension JSONValue {
     static func element(_ members: KeyValuePairs<String, (any FHIRConvertible)?>) -> JSONValue {
-        var object = JSONObject()
-        for (name, value) in members { object.add(name, value?.fhir) }
-        return .object(object)
+        let kept = members.compactMap { name, part in part?.fhir.map { (name: name, value: $0) } }
+        return .object(JSONObject(members: kept))
     }
 
     var type: String { self["resourceType"]?.string ?? "" }

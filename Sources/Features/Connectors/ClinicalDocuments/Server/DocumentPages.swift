@@ -4,7 +4,6 @@ import ClinicalDocumentsParser
 package import ConsoleAssets
 package import ConsoleKit
 import FHIR
-import FHIRAPI
 package import HTTPKit
 import HTTPTypes
 import Hummingbird
@@ -47,8 +46,7 @@ extension ClinicalDocumentsFeature: PageContributor {
                 }
             }
         case .record(let stored, let patient) where stored.row.type == "DocumentReference":
-            let type = try stored.parsed().attachment?[
-                "contentType"]
+            let type = try stored.parsed().attachment?["contentType"]
             let bare = String(type?.string?.prefix { $0 != ";" } ?? "")
             guard (mediaTypes + ["text/xml", "application/xml"]).contains(bare) else { return nil }
             let path = "/patients/\(patient)/documents/\(stored.row.fhirID)"

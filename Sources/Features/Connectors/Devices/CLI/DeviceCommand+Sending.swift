@@ -2,6 +2,7 @@ import ArgumentParser
 import CLIKit
 import CairnClient
 import DevicesParser
+import FHIR
 import Identity
 import NodeSupport
 
@@ -69,10 +70,13 @@ extension DeviceCommand {
             let request = ClientRequest(
                 .post, "/api/v1/devices/\(device)/readings",
                 headers: [("Content-Type", "application/jose")], body: .bytes(message, digest: nil))
-            let answer = try await CairnHTTPClient.with(
-                server: try server.address(nil), credentials: .none
-            ) { try await $0.send(request) }
-            try AnswerPrinting.print(answer, asJSON: output.json)
+            try await CairnHTTPClient.with(server: try server.address(nil), credentials: .none) {
+                try await $0.show(.untyped(request), output) { counts in
+                    ["stored", "summarised", "dropped", "repeated", "alarms"].map {
+                        "\($0): \(counts[$0]?.integer ?? 0)"
+                    }
+                }
+            }
         }
     }
 }

@@ -34,15 +34,14 @@ struct Fields {
 
     func number(_ name: String) throws(DeviceInputError) -> Double? {
         guard let value = view[name] else { return nil }
-        guard let number = value.numberText.flatMap(Double.init),
-            abs(number) <= DeviceLimits.magnitudeMax
+        guard let number = value.double, abs(number) <= DeviceLimits.magnitudeMax
         else { throw error("\(name) must be a number between -1e15 and 1e15") }
         return number
     }
 
     func integer(_ name: String, in range: ClosedRange<Int>) throws(DeviceInputError) -> Int? {
         guard let value = view[name] else { return nil }
-        guard let number = value.numberText.flatMap({ Int($0) }), range.contains(number) else {
+        guard let number = value.integer, range.contains(number) else {
             throw error(
                 "\(name) must be a whole number from \(range.lowerBound) to \(range.upperBound)")
         }

@@ -93,7 +93,9 @@ final class AlertNotices: UrgentNoticeSource {
     /// `nil` while the record cannot be opened, which must not hold up other alerts.
     private func author(of row: VersionRow) async -> Identifier? {
         if let author = authors.withLock({ $0[row.record] }) { return author }
-        let author = try? await access.records.open(row).sidecar.author
+        let author = await FailureLog.attempt("reading the author of a device alert") {
+            try await access.records.open(row).sidecar.author
+        }
         authors.withLock { $0[row.record] = author }
         return author
     }

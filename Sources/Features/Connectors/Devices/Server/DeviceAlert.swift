@@ -1,7 +1,5 @@
 import DevicesParser
 import FHIR
-import LedgerCore
-import NodeSupport
 import RecordStore
 
 /// Why an alert is raised.

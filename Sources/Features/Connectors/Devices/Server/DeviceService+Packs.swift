@@ -135,7 +135,8 @@ extension DeviceService {
             try await write(
                 [cause.entry(device, nowMs: nowMs)], for: device, via: source, evidence: .zero)
         } catch let error as NodeError where !Self.transient.contains(error.code) {
-            // The message holds nothing to wait for, and the refusal is in the log.
+            // The message holds nothing to wait for.
+            FailureLog.note("raising an alert for a refused message", error)
         }
     }
 }

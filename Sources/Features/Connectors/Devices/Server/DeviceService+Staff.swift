@@ -3,6 +3,7 @@ import AccessPolicy
 import Contracts
 import DevicesParser
 import FHIR
+import Intake
 import LedgerCore
 import NodeSupport
 import RecordStore
@@ -34,7 +35,7 @@ extension DeviceService {
         }
         let members = EnrolledDevice.members(
             name: name, patient: owner.reference, keyPEM: keyPEM, policy: policy)
-        try await reader.write(transaction: [.putting("Device", id: id, members)])
+        _ = try await reader.commit([.putting("Device", id: id, members)])
         hasChanged.store(true, ordering: .releasing)
         return try await read(id, as: reader)
     }
@@ -53,7 +54,7 @@ extension DeviceService {
         }
         let entry = device.entry(
             status: policy == nil ? "inactive" : "active", policy: policy ?? device.policyText)
-        try await reader.write(transaction: [entry])
+        _ = try await reader.commit([entry])
         hasChanged.store(true, ordering: .releasing)
         return try await read(id, as: reader)
     }
@@ -108,7 +109,7 @@ extension DeviceService {
         let alert = try DeviceAlert(try await reader.read(type: "Task", id: id))
         guard alert.isAlert else { throw NodeError(.notFound, "this Task is no device alert") }
         guard alert.isOpen else { return alert }
-        try await reader.write(transaction: [alert.acknowledgement(by: clinician)])
+        _ = try await reader.commit([alert.acknowledgement(by: clinician)])
         return try DeviceAlert(try await reader.read(type: "Task", id: id))
     }
 }

@@ -4,6 +4,7 @@ import Contracts
 import FHIR
 import HTTPKit
 import Identity
+import Intake
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -41,10 +42,6 @@ final class DeviceService: Sendable {
             let device = try EnrolledDevice(try await records.open(row))
         else { return nil }
         return try await revocations.applied(to: device)
-    }
-
-    func active(_ id: String) async throws -> EnrolledDevice? {
-        try await enrolled(id).flatMap { $0.isActive ? $0 : nil }
     }
 
     /// When the last pack was stored, or the device last changed.
@@ -101,20 +98,11 @@ final class DeviceService: Sendable {
                 hint: "add a practitioner or nurse to the patient's care team")
         }
         do {
-            try await reader.write(transaction: entries)
+            _ = try await reader.commit(entries)
         } catch {
             try await reader.trail.settle(reader.request)
             throw error
         }
         try await reader.trail.settle(reader.request)
-    }
-}
-
-extension RecordReader {
-    /// Writes as the caller, all or nothing.
-    func write(transaction entries: [JSONObject]) async throws {
-        let bundle = JSONObject.transaction(entries)
-        _ = try await records.bundle(
-            bundle.bytes, WriteRequest(caller: request.caller, reader: self))
     }
 }

@@ -2,7 +2,6 @@ import DevicesParser
 import FHIR
 import Identity
 import LedgerCore
-import NodeSupport
 import RecordStore
 
 /// A version of a FHIR Device that names its patient, its public key and its policy.

@@ -1,7 +1,6 @@
 import DevicesParser
 import FHIR
 import LedgerCore
-import NodeSupport
 import RecordStore
 
 /// What became of a pack's readings. Each counts in one of the first four.
@@ -104,8 +103,7 @@ struct PackTransaction {
     private func stored(_ id: String) async throws -> ReadingSummary {
         guard let row = try records.index.current(type: "Observation", fhirID: id), !row.deleted
         else { return ReadingSummary() }
-        let observation = try await records.open(row).parsed()
-        return Series.summary(in: observation) ?? ReadingSummary()
+        return Series.summary(in: try await records.open(row).parsed()) ?? ReadingSummary()
     }
 
     var observationCount: Int { observations.count }

@@ -63,7 +63,6 @@ struct Series {
 
     /// Its value is the mean.
     func observation(_ summary: ReadingSummary) -> JSONObject {
-        var members = common
         let (first, last) = (summary.times.min() ?? 0, summary.times.max() ?? 0)
         let statistics = [
             ("minimum", quantity(summary.minimum)), ("maximum", quantity(summary.maximum)),
@@ -71,19 +70,17 @@ struct Series {
             ("count", JSONObject(["value": summary.times.count])),
         ]
         let system = Self.terminology + "observation-statistics"
-        members.add(
-            contentsOf: JSONObject([
-                "extension": [JSONObject.text(Self.timesExtension, summary.timesText)],
-                "effectivePeriod": JSONObject([
-                    "start": Instant.format(first), "end": Instant.format(last),
-                ]),
-                "valueQuantity": quantity(summary.mean),
-                "method": JSONObject.concept(system, "average", "Average"),
-                "component": statistics.map {
-                    JSONObject(["code": JSONObject.concept(system, $0, $0), "valueQuantity": $1])
-                },
-            ]))
-        return members
+        return common.adding([
+            "extension": [JSONObject.text(Self.timesExtension, summary.timesText)],
+            "effectivePeriod": JSONObject([
+                "start": Instant.format(first), "end": Instant.format(last),
+            ]),
+            "valueQuantity": quantity(summary.mean),
+            "method": JSONObject.concept(system, "average", "Average"),
+            "component": statistics.map {
+                JSONObject(["code": JSONObject.concept(system, $0, $0), "valueQuantity": $1])
+            },
+        ])
     }
 
     static func statistic(_ code: String, of observation: JSONView) -> Double? {

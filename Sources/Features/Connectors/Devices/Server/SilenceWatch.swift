@@ -79,7 +79,8 @@ struct SilenceWatch: PrimaryWorker {
     private func check(_ id: String, startMs: Int64) async throws -> Int64 {
         let turn = await service.turns.take([id])
         defer { turn.end() }
-        guard let device = try await service.active(id), let seconds = device.policy.silenceSeconds
+        guard let device = try await service.enrolled(id), device.isActive,
+            let seconds = device.policy.silenceSeconds
         else { return .max }
         let (silenceMs, nowMs) = (Int64(seconds) * 1_000, service.nowMs)
         let heardMs = try service.lastHeardMs(device)

@@ -25,7 +25,10 @@ struct MHDSearch {
     ]
 
     private static let known = additions.reduce(into: SearchParameters.standard) { known, one in
-        guard let expression = try? FHIRPathExpression(one.path) else { return }
+        let parsed = FailureLog.attempt("defining an MHD search parameter") {
+            try FHIRPathExpression(one.path)
+        }
+        guard let expression = parsed else { return }
         let parameter = SearchParameter(
             code: one.code, kind: one.kind, expression: expression, entryName: one.code)
         known.add(parameter, to: one.type, isIndexed: true)

@@ -1,4 +1,5 @@
 package import FHIRXML
+import ImagingParser
 
 /// The parameters of a stored query (ITI TF-2, 3.18.4.1.2.3).
 package struct QueryParameters {
@@ -95,7 +96,8 @@ package struct QueryParameters {
             return object.slots["urn:ihe:iti:xds:2013:referenceIdList"].contains(value)
         case "$XDSDocumentEntryAuthorPerson", "$XDSSubmissionSetAuthorPerson":
             return object[object.isDocument ? .documentAuthor : .setAuthor]
-                .flatMap { $0.slots["authorPerson"] }.contains { isLike(Array($0), Array(value)) }
+                .flatMap { $0.slots["authorPerson"] }
+                .contains { AttributeMatch.glob(Array($0), Array(value), any: "%", one: "_") }
         default: return true
         }
     }
@@ -103,26 +105,6 @@ package struct QueryParameters {
     private static func bound(_ name: String) -> (slot: String, isLower: Bool)? {
         if name.hasSuffix("From") { return times[String(name.dropLast(4))].map { ($0, true) } }
         return name.hasSuffix("To") ? times[String(name.dropLast(2))].map { ($0, false) } : nil
-    }
-
-    /// SQL's LIKE: `%` stands for any text, and `_` for one character.
-    private static func isLike(_ text: [Character], _ pattern: [Character]) -> Bool {
-        var (place, step) = (0, 0)
-        var resume: (place: Int, step: Int)?
-        while place < text.count {
-            if step < pattern.count, pattern[step] == "%" {
-                step += 1
-                resume = (place, step)
-            } else if step < pattern.count, pattern[step] == "_" || pattern[step] == text[place] {
-                (place, step) = (place + 1, step + 1)
-            } else if let last = resume {
-                (place, step) = (last.place + 1, last.step)
-                resume = (place, step)
-            } else {
-                return false
-            }
-        }
-        return pattern[step...].allSatisfy { $0 == "%" }
     }
 
     /// Reads `'text'`, a number, or a list of these in parentheses. A quote in a text is doubled.

@@ -32,7 +32,7 @@ struct Registered {
     var entryUUID: String { json.entryUUID ?? UUIDName.of(row.record.bytes) }
     var uniqueID: String { json.uniqueID ?? row.record.oid }
     var status: String { json["status"]?.string ?? "" }
-    var subject: String? { json["subject"]?["reference"]?.string }
+    var subject: String? { json.reference("subject")?.literal }
 }
 
 /// Documents and submission sets as one caller sees them. Every read is decided and audited.

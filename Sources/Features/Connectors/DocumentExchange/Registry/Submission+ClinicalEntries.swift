@@ -5,6 +5,7 @@ import ClinicalDocumentsParser
 import DocumentExchangeParser
 import FHIR
 import Identity
+import Intake
 import LedgerCore
 import NodeSupport
 import PatientIdentity
@@ -28,7 +29,7 @@ extension Submission {
             guard let format = ClinicalDocument.Format(recognising: head) else { continue }
             do {
                 guard let stored = try await registry.open(outcomes[place].row?.reference) else {
-                    throw DocumentRefusal(description: "you may not read the document")
+                    throw NodeError(.forbidden, "you may not read the document")
                 }
                 try await importEntries(of: try ClinicalDocument(bytes, format: format), stored)
             } catch {
@@ -53,7 +54,7 @@ extension Submission {
     private func importEntries(of document: ClinicalDocument, _ stored: Registered) async throws {
         let described = try JSONDocument(parsing: document.patient.bytes).root
         guard let patient = stored.subject, try fits(described, patient) else {
-            throw DocumentRefusal(description: "its header does not match the patient")
+            throw NodeError(.unprocessable, "its header does not match the patient")
         }
         let labels = stored.json.items("securityLabel").flatMap { $0.items("coding") }
             .filter { !Self.ordinary.contains($0["code"]?.string ?? "") }
@@ -70,9 +71,7 @@ extension Submission {
             && reader.records.provenances("entity", stored.row).isEmpty
         guard !writes.isEmpty || needsLink else { return }
         writes.append(provenance(of: targets, from: [stored.row.reference], labels: labels))
-        let bundle = JSONObject.transaction(writes)
-        _ = try await reader.records.bundle(
-            bundle.bytes, WriteRequest(caller: reader.request.caller, reader: reader))
+        _ = try await reader.commit(writes)
     }
 
     private func fits(_ header: JSONView, _ patient: String) throws -> Bool {
@@ -97,8 +96,4 @@ extension Submission {
         let meta = resource["meta"]?.setting(["security": security])
         return resource.setting(["meta": meta ?? JSONObject(["security": security])])
     }
-}
-
-private struct DocumentRefusal: Error, CustomStringConvertible {
-    let description: String
 }

@@ -64,7 +64,10 @@ struct SubmissionImporter: Importer {
         item.finish = { patient, reader in
             var submission = Submission(sent, reader, assigned: "Patient/\(patient)")
             // The document's page says if entries are missing. The documents are stored anyway.
-            do { if try await submission.prepare() { return } } catch is RegistryError { return }
+            do { if try await submission.prepare() { return } } catch {
+                if error is RegistryError { return }
+                return FailureLog.note("reading a replayed submission again", error)
+            }
             _ = await submission.importClinicalEntries(submission.storedOutcomes)
         }
         (item.authority, item.locks) = (.refers, Submission.locks(of: sent))

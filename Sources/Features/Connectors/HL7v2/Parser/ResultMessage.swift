@@ -187,6 +187,7 @@ package struct ResultMessage {
             .map { joined([text($0["value"])] + authority($0)) }
     }
 
+    /// When it was observed. `clinicalDate` would fall back to `issued`, which is OBR-22.
     private func effective(_ resource: FHIRValue) -> String {
         time(
             resource["effectiveDateTime"] ?? resource["effectiveInstant"]

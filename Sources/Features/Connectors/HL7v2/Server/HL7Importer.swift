@@ -63,7 +63,7 @@ struct HL7Importer: Importer {
             return Self.item(of: message, about: patient) { _ in throw problem }
         }
         var item = Self.item(of: message, about: mapped.patient) {
-            try await MessageTransaction(mapped, $0).entries()
+            try await MessageTransaction(message: mapped, context: $0).entries()
         }
         // Two messages about one new order or visit must not both create it.
         item.locks = mapped.patient.identifierValues.map { "hl7v2 \($0)" }

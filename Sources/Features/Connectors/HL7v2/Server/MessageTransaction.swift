@@ -12,16 +12,12 @@ import SearchIndex
 struct MessageTransaction {
     private typealias Stored = (row: VersionRow, resource: FHIRValue)
 
-    private let message: MappedMessage
-    private let context: ImportContext
+    let message: MappedMessage
+    let context: ImportContext
     private var reader: RecordReader { context.reader }
 
     /// Of one patient and type that share an identifier value: the tests of one order.
     private static let candidatesMax = 100
-
-    init(_ message: MappedMessage, _ context: ImportContext) {
-        (self.message, self.context) = (message, context)
-    }
 
     func entries() async throws -> [JSONObject] {
         let stored = try await findStored()

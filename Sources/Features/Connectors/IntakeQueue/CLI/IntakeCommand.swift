@@ -31,6 +31,11 @@ struct IntakeCommand: ParsableCommand {
             discussion: CommandStatus.discussion(examples: "  cairn intake \(name) \(example)"))
     }
 
+    /// The id in a `--patient` option. An empty one names nobody.
+    private static func id(of patient: String?) -> String? {
+        patient.map { String($0.trimmingPrefix("Patient/")) }.flatMap { $0.isEmpty ? nil : $0 }
+    }
+
     struct List: AsyncParsableCommand {
         static let configuration = IntakeCommand.configuration(
             "list", "List the imports that wait, the oldest first.", example: "--count 10")
@@ -100,8 +105,7 @@ struct IntakeCommand: ParsableCommand {
                 throw CommandFailure.usage("the file is empty", hint: "check --file")
             }
             let body = ReplayRequest(
-                patient: patient.map { String($0.trimmingPrefix("Patient/")) },
-                newPatient: newPatient, content: content)
+                patient: id(of: patient), newPatient: newPatient, content: content)
             let isDone = try await server.withClient { client, _ in
                 var isDone = true
                 for id in ids {
@@ -136,8 +140,7 @@ struct IntakeCommand: ParsableCommand {
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            let body = DiscardRequest(
-                reason: reason, patient: patient.map { String($0.trimmingPrefix("Patient/")) })
+            let body = DiscardRequest(reason: reason, patient: id(of: patient))
             try await server.withClient { client, _ in
                 for id in ids {
                     try await client.show(IntakeRoutes.discard.call(id, body: body), output) {

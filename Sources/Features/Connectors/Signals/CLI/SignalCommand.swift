@@ -156,8 +156,8 @@ struct SignalCommand: ParsableCommand {
                 type, id,
                 query: ["start": span.start, "duration": span.duration, "channel": channel])
             try await source.server.show(call, source.output) { rate in
-                let place =
-                    "in \(rate.channel.label ?? ""), from second \(rate.start.text) to \(rate.end.text)"
+                let span = "from second \(rate.start.text) to \(rate.end.text)"
+                let place = "in \(rate.channel.label ?? ""), \(span)"
                 guard let perMinute = rate.perMinute else {
                     return ["too few clear beats for a heart rate \(place)"]
                 }

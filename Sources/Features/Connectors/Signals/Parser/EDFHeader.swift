@@ -151,17 +151,9 @@ struct Fields {
             String(validating: bytes, as: UTF8.self)
             ?? String(decoding: bytes.map(UInt16.init), as: UTF16.self)
         // Each run of spaces and control characters becomes one space.
-        var (text, isApart) = (String.UnicodeScalarView(), false)
-        for scalar in decoded.unicodeScalars {
-            if scalar.properties.isWhitespace || scalar.properties.generalCategory == .control {
-                isApart = !text.isEmpty
-            } else {
-                if isApart { text.append(" ") }
-                text.append(scalar)
-                isApart = false
-            }
-        }
-        return String(text)
+        return decoded.unicodeScalars
+            .split { $0.properties.isWhitespace || $0.properties.generalCategory == .control }
+            .map { String($0) }.joined(separator: " ")
     }
 
     func text(_ offset: Int, _ width: Int) -> String {

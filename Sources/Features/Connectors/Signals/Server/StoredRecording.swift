@@ -1,6 +1,5 @@
 import AccessPolicy
 import FHIR
-import FHIRAPI
 import Intake
 import NodeSupport
 import RecordStore
@@ -64,7 +63,7 @@ extension RecordReader {
     private func recording(in file: StoredFile) async throws -> Recording {
         guard file.sidecar.form.isFile else {
             // A Binary that was sent as JSON has no ranges, and is small.
-            return try await Recording(BinaryResource.content(await opened(file.row).content).bytes)
+            return try await Recording(content(of: file))
         }
         return try await Recording(sizeBytes: file.sizeBytes) { try await bytes(of: file, in: $0) }
     }

@@ -3,7 +3,6 @@ import ConsoleKit
 import DevicesParser
 import FHIR
 import FeatureKit
-import FoundationEssentials
 import HTTPKit
 import HTTPTypes
 import Hummingbird
@@ -19,8 +18,8 @@ struct DeviceHandler: RouteHandler {
 
     func enrolDevice() async throws -> DeviceEntry {
         let body = try await deviceBody()
-        let names = ["name", "patient", "public_key", "policy"]
-        guard body.members.allSatisfy({ names.contains($0.key.string ?? "") }),
+        guard
+            body.members.allSatisfy({ Enrolment.CodingKeys(rawValue: $0.key.string ?? "") != nil }),
             let name = body["name"]?.string, let patient = body["patient"]?.string,
             let key = body["public_key"]?.string
         else {
@@ -106,11 +105,25 @@ extension JSONView {
 extension EnrolledDevice {
     fileprivate var answer: DeviceEntry {
         get throws {
-            let json = try JSONDocument(input: Array(policyText.utf8)).root.rawBytes
-            return DeviceEntry(
+            DeviceEntry(
                 id: id, name: name, patient: patient, status: isActive ? .active : .revoked,
-                policy: try JSONDecoder().decode(PolicyFields.self, from: Data(json)))
+                policy: PolicyFields(try JSONDocument(input: Array(policyText.utf8)).root))
         }
+    }
+}
+
+extension PolicyFields {
+    /// From a policy that `FilterPolicy` has accepted. `JSONDecoder` refuses some of its numbers.
+    fileprivate init(_ json: JSONView) {
+        let rules = json["rules"]?.elements.map {
+            Rule(
+                name: $0["name"]?.string ?? "", action: $0["action"]?.string,
+                unit: $0["unit"]?.string, loinc: $0["loinc"]?.string, below: $0["below"]?.double,
+                above: $0["above"]?.double, window: $0["window_seconds"]?.integer)
+        }
+        self.init(
+            default: json["default"]?.string, window: json["window_seconds"]?.integer,
+            silence: json["silence_seconds"]?.integer, rules: rules)
     }
 }
 

@@ -67,7 +67,7 @@ extension DeviceHandler {
             name = try patient.parsed()["name"]?.humanName
         } catch let error as NodeError where [.notFound, .gone, .forbidden].contains(error.code) {
             // The caller may read the device, but not its Patient.
-        }
+        } catch { FailureLog.note("reading the name of a device's patient", error) }
         return await page(title: device.name) { html in
             html.styleSheet("devices.css")
             html.element("p", [("class", "lead")]) { html in
@@ -75,11 +75,10 @@ extension DeviceHandler {
                 html.text(device.isActive ? "" : ". This device is revoked.")
             }
             if isOrphaned {
-                html.element(
-                    "p", [("class", "alert")],
+                html.paragraph(
                     "The responsible clinician may no longer write this patient's records. "
                         + (author == nil ? "Readings are refused. " : "A colleague stands in. ")
-                        + "Set the policy again to take over.")
+                        + "Set the policy again to take over.", style: "alert")
             }
             for alert in alerts { html.deviceAlert(alert, mayAcknowledge: treats) }
             let ids = alerts.map(\.row.fhirID).joined(separator: " ")

@@ -19,17 +19,14 @@ extension DevicesFeature: EndpointProvider {
     private static let writeProblems = [404, 409, 410, 412, 413, 415, 422]
     private static let policy = APISchema.of(PolicyFields.self)
     private static let device = [(APIOperation.json, APISchema.of(DeviceEntry.self))]
-    private static let enrolment = APISchema.object([
-        ("name", APISchema.string), ("patient", APISchema.string), ("public_key", APISchema.string),
-        ("policy?", policy),
-    ])
+    private static let enrolment = APISchema.of(Enrolment.self)
 
     private static let devices: [Endpoint] = [
         Endpoint(
             DeviceRoutes.enrol, name: "enrolDevice", permission: clinicians, traits: .onRecords,
             documentation: APIOperation(
-                summary:
-                    "Enrols a device for a patient, with its public key in PEM and a filter policy.",
+                summary: "Enrols a device for a patient, with its public key in PEM and a filter "
+                    + "policy.",
                 body: [(APIOperation.json, enrolment)], answers: [(201, device)],
                 problems: writeProblems)
         ) { try .json(encoding: await DeviceHandler($0).enrolDevice(), status: .created) },
@@ -65,8 +62,8 @@ extension DevicesFeature: EndpointProvider {
         .json(
             DeviceRoutes.chart, name: "deviceChart", permission: readers,
             traits: [.onRecords, .stream],
-            summary:
-                "The numbers among a device's last 500 Observations, and the ids of its open alerts.",
+            summary: "The numbers among a device's last 500 Observations, and the ids of its "
+                + "open alerts.",
             query: [
                 .init(
                     name: "after", summary: "An earlier cursor: only what was written since.",

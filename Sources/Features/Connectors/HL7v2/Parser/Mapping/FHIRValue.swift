@@ -1,6 +1,8 @@
 package import FHIR
 
 /// A value of a `Draft`: JSON with placeholders, which are resolved when the message is stored.
+///
+/// `JSONValue` has no links, and could not tell HL7's null from a stored `null`.
 package enum FHIRValue: JSONWritable, Equatable {
     case string(String)
     /// A number or a boolean, as JSON has it.
@@ -90,11 +92,7 @@ package enum FHIRValue: JSONWritable, Equatable {
     }
 
     /// The JSON text of a resolved value.
-    package var json: [UInt8] {
-        var writer = JSONWriter()
-        write(to: &writer)
-        return writer.bytes
-    }
+    package var json: [UInt8] { jsonValue.bytes }
 
     /// Appends the JSON of a resolved value.
     package func write(to writer: inout JSONWriter) {

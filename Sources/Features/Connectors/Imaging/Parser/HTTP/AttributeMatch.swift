@@ -75,14 +75,18 @@ package struct AttributeMatch: Sendable {
         Array(text.lowercased().reversed().drop { $0 == "^" }.reversed())
     }
 
-    /// Returns to the last `*` only, so its time is at most the product of the lengths.
-    private static func glob(_ text: [Character], _ pattern: [Character]) -> Bool {
+    /// Whether a text matches a pattern in which `any` stands for any text, and `one` for one
+    /// character. It returns to the last `any` only, so its time is at most the product of the
+    /// lengths.
+    package static func glob(
+        _ text: [Character], _ pattern: [Character], any: Character = "*", one: Character = "?"
+    ) -> Bool {
         var (at, next) = (0, 0)
         var star: (pattern: Int, text: Int)?
         while at < text.count {
-            if next < pattern.count, pattern[next] == "*" {
+            if next < pattern.count, pattern[next] == any {
                 (star, next) = ((next, at), next + 1)
-            } else if next < pattern.count, pattern[next] == "?" || pattern[next] == text[at] {
+            } else if next < pattern.count, pattern[next] == one || pattern[next] == text[at] {
                 (at, next) = (at + 1, next + 1)
             } else if let last = star {
                 (star, at, next) = ((last.pattern, last.text + 1), last.text + 1, last.pattern + 1)
@@ -90,6 +94,6 @@ package struct AttributeMatch: Sendable {
                 return false
             }
         }
-        return pattern[next...].allSatisfy { $0 == "*" }
+        return pattern[next...].allSatisfy { $0 == any }
     }
 }

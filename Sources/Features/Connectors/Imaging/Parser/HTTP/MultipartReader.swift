@@ -117,9 +117,8 @@ package struct MultipartWriter: Sendable {
     }
 
     /// What precedes a part.
-    package func head(_ contentType: String, location: String? = nil) -> [UInt8] {
-        let more = location.map { "Content-Location: \($0)\r\n" } ?? ""
-        return Array("--\(boundary)\r\nContent-Type: \(contentType)\r\n\(more)\r\n".utf8)
+    package func head(_ contentType: String) -> [UInt8] {
+        Array("--\(boundary)\r\nContent-Type: \(contentType)\r\n\r\n".utf8)
     }
 
     /// What precedes a part that others name by its `Content-ID`.

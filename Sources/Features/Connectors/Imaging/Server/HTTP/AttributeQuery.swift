@@ -3,10 +3,8 @@ import NodeSupport
 
 /// The parameters of a QIDO-RS request (PS3.18 section 8.3.4).
 struct AttributeQuery {
-    enum Level: Int, Comparable {
+    enum Level: Comparable {
         case study, series, instance
-
-        static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 
         /// The highest level that has an attribute.
         init(of tag: DICOMTag) {
@@ -55,7 +53,8 @@ struct AttributeQuery {
                     if field == "all" {
                         included = nil
                     } else {
-                        try include(field.prefix { $0 != "." })
+                        let tag = try Self.tag(String(field.prefix { $0 != "." }))
+                        included?.insert(tag)
                     }
                 }
             default: try match(name, value, level)
@@ -66,11 +65,6 @@ struct AttributeQuery {
     /// Whether attributes match all keys of one level.
     func matches(_ attributes: Attributes, at level: Level) -> Bool {
         matches.allSatisfy { Level(of: $0.tag) != level || $0.matches(attributes.values($0.tag)) }
-    }
-
-    private mutating func include(_ name: Substring) throws {
-        let tag = try Self.tag(String(name))
-        included?.insert(tag)
     }
 
     private mutating func match(_ name: String, _ value: String, _ level: Level) throws {

@@ -2,7 +2,6 @@ import ConsoleKit
 package import HTTPKit
 import HTTPTypes
 import Hummingbird
-import Identity
 
 extension ImagingFeature: EndpointProvider {
     package static let standardAPI: StandardAPI? = StandardAPI(
@@ -48,9 +47,7 @@ extension ImagingFeature: EndpointProvider {
     ].map { path, name, level in
         Endpoint(
             .get, path, name: name, permission: readers, traits: reading, documentation: qido(level)
-        ) {
-            try await DICOMwebExchange($0).search(level)
-        }
+        ) { try await DICOMwebExchange($0).search(level) }
     }
 
     private static let retrieving = [(study, "Study"), (series, "Series"), (instance, "Instance")]
@@ -89,9 +86,7 @@ extension ImagingFeature: EndpointProvider {
         Endpoint(
             .get, path + "/rendered", name: name, permission: readers, traits: reading,
             documentation: rendered
-        ) {
-            try await DICOMwebExchange($0).rendered()
-        }
+        ) { try await DICOMwebExchange($0).rendered() }
     }
 
     private static let viewer = Endpoint.page(

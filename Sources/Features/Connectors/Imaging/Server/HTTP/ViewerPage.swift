@@ -3,7 +3,6 @@ import AccessPolicy
 package import ConsoleAssets
 package import ConsoleKit
 import FHIR
-import FHIRAPI
 package import HTTPKit
 import Hummingbird
 import ImagingParser
@@ -181,8 +180,7 @@ extension HTML {
             html.element("h3") {
                 $0.element("a", [("href", path)], report["code"]?.concept ?? "Report")
             }
-            html.element(
-                "p", [("class", "quiet")], facts.compactMap { $0 }.joined(separator: " · "))
+            html.paragraph(facts.compactMap { $0 }.joined(separator: " · "), style: "quiet")
             for text in texts { html.element("p", text) }
             if let conclusion = report["conclusion"]?.filled {
                 html.element("p") { $0.element("strong", conclusion) }

@@ -25,7 +25,7 @@ struct Attributes: JSONWritable, Sendable {
         .sopClass, .sopInstance, .instanceNumber, .rows, .columns, .bitsAllocated, .numberOfFrames,
     ]
 
-    init() {}
+    init(byTag: [DICOMTag: JSONView] = [:]) { self.byTag = byTag }
 
     init(json: [UInt8]) {
         for (key, value) in (try? JSONDocument(parsing: json))?.root.members.map({ $0 }) ?? [] {
@@ -70,15 +70,11 @@ struct Attributes: JSONWritable, Sendable {
 
     /// With the other's attributes, which win.
     func adding(_ other: Attributes) -> Attributes {
-        var all = self
-        all.byTag.merge(other.byTag) { $1 }
-        return all
+        Attributes(byTag: byTag.merging(other.byTag) { $1 })
     }
 
     func keeping(_ tags: Set<DICOMTag>) -> Attributes {
-        var kept = self
-        kept.byTag = byTag.filter { tags.contains($0.key) }
-        return kept
+        Attributes(byTag: byTag.filter { tags.contains($0.key) })
     }
 
     var bytes: [UInt8] { jsonValue.bytes }

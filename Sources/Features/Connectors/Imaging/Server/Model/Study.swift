@@ -1,6 +1,5 @@
 import FHIR
 import ImagingParser
-import NodeSupport
 import RecordStore
 
 /// An ImagingStudy, with the instances whose files this node has.
@@ -94,16 +93,12 @@ struct InstanceFile: Sendable {
 
 extension InstanceFile {
     init?(_ json: JSONView) {
-        let parts = json.items("extension")
-        func part(_ name: StaticString) -> JSONView? {
-            parts.first { $0["url"]?.isString(name) == true }
-        }
-        let attachment = part("content")?["valueAttachment"]
+        let attachment = json.extensions("content").first?["valueAttachment"]
         guard let content = attachment?["url"]?.string,
             let syntax = attachment?["contentType"]?.utf8.dropFirst(Self.typePrefix.utf8.count),
             DICOMFile.isUID(syntax),
-            let metadata = part("metadata")?["valueAttachment"]?["url"]?.string,
-            let digest = part("digest")?["valueString"]?.string
+            let metadata = json.extensions("metadata").first?["valueAttachment"]?["url"]?.string,
+            let digest = json.extensions("digest").first?["valueString"]?.string
         else { return nil }
         self.init(
             content: content, metadata: metadata,

@@ -99,20 +99,16 @@ struct InstanceStore: Sendable {
         let files = instances.map { ($0, content: RandomUUID.urn()) }
         guard let update = StudyUpdate(study, adding: files) else { return }
         let binary = JSONObject(["contentType": InstanceFile.mediaType])
+        let provenance = reader.records.provenance(
+            of: [study.patient, study.row.reference].compactMap { $0 }, importer.format.activity,
+            by: reader.request.caller.person,
+            entities: update.contents.map { .source($0, display: Self.source) })
         // Files first. The next request reads the study, which has its whole pack checked.
         let entries =
             try update.contents.map { JSONObject.creating("Binary", binary, fullURL: $0) }
             + update.entries(patient: study.patient ?? "")
-            + [provenance(of: study, update.contents)]
+            + [.creating("Provenance", provenance)]
         let contents = Dictionary(uniqueKeysWithValues: files.map { ($1, $0.bytes) })
         _ = try await reader.commit(entries, files: contents)
-    }
-
-    private func provenance(of study: Study, _ files: [String]) -> JSONObject {
-        let members = reader.records.provenance(
-            of: [study.patient, study.row.reference].compactMap { $0 }, importer.format.activity,
-            by: reader.request.caller.person,
-            entities: files.map { .source($0, display: Self.source) })
-        return .creating("Provenance", members)
     }
 }

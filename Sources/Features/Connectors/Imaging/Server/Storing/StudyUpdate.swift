@@ -114,9 +114,7 @@ struct StudyUpdate {
     ) throws -> [JSONView] {
         var groups = Dictionary(grouping: new, by: uid)
         func made(_ old: JSONView?, _ uid: String?) throws -> JSONView? {
-            try groups.removeValue(forKey: uid ?? "").map {
-                try make(old, $0).parsed()
-            }
+            try groups.removeValue(forKey: uid ?? "").map { try make(old, $0).parsed() }
         }
         return try old.map { try made($0, $0["uid"]?.string) ?? $0 }
             + new.compactMap { try made(nil, uid($0)) }

@@ -58,17 +58,18 @@ extension IntakeQueueFeature: EndpointProvider {
                 "What a replay would read: the original, or its last correction.",
                 "application/octet-stream", APISchema.binary, problems: [404, 410])
         ) { try await IntakeHandler($0).content() },
-        .json(
+        Endpoint(
             IntakeRoutes.replay, name: "replayIntakeItem", permission: staff, traits: .onRecords,
-            summary:
+            documentation: .json(
                 "Imports an item again: for a chosen or new patient, or with content in base64.",
-            problems: writeProblems, bodyBytesMax: IntakeService.fileBytesMax
-        ) { try await IntakeHandler($0).replay($1) },
-        .json(
+                IntakeRoutes.replay, problems: writeProblems)
+        ) { try await IntakeHandler($0).json(IntakeHandler.replay) },
+        Endpoint(
             IntakeRoutes.discard, name: "discardIntakeItem", permission: staff, traits: .onRecords,
-            summary: "Takes an item out of the queue. It stays on record with the reason.",
-            problems: writeProblems
-        ) { try await IntakeHandler($0).discard($1) },
+            documentation: .json(
+                "Takes an item out of the queue. It stays on record with the reason.",
+                IntakeRoutes.discard, problems: writeProblems)
+        ) { try await IntakeHandler($0).json(IntakeHandler.discard) },
     ]
 
     private static let pages: [Endpoint] =

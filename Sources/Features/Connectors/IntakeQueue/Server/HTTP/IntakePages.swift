@@ -52,9 +52,7 @@ extension IntakeHandler {
             html.worklist(
                 items,
                 empty: "Nothing waits. An import that cannot be matched or mapped appears here.")
-            if more {
-                html.paragraph("More appear once these are resolved.", style: "quiet")
-            }
+            if more { html.paragraph("More appear once these are resolved.", style: "quiet") }
         }
     }
 

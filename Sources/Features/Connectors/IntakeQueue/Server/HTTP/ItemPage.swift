@@ -30,8 +30,13 @@ extension IntakeHandler {
         let input = try await node.intake.input(of: item, reader)
         let importer = node.intake.importer(named: item.format)
         let text = importer?.format.isText == true ? EditableText(input.bytes) : nil
-        let described = try await importer?.readable(input).map {
-            try JSONDocument(parsing: $0.patient).root
+        // The item can be replayed or discarded without this, so a failure must not hide the page.
+        let described = await FailureLog.attempt("reading the patient of a queued import") {
+            () -> JSONView? in
+            guard let importer, input.large == nil || importer.format.readsRanges,
+                let read = try await importer.readable(input)
+            else { return nil }
+            return try JSONDocument(parsing: read.patient).root
         }
         let form = Form(
             item.title, action: "/intake/\(item.id)",
@@ -60,7 +65,7 @@ extension IntakeHandler {
         let patient = described.map(words(about:))
         return { html in
             let state = item.state == .discarded ? "Discarded: " : ""
-            html.element("p", [("class", "lead")], state + item.reason)
+            html.paragraph(state + item.reason, style: "lead")
             if let patient { html.element("p", "Sent for: \(patient)") }
             html.element("p", [("class", "quiet")]) { html in
                 html.text("\(item.origin), received ")

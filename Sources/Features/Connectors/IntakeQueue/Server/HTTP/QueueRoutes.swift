@@ -52,28 +52,34 @@ struct IntakeHandler: RouteHandler {
         return Response.file(mediaType: Response.octets, status: .ok, headers: [:], body: body)
     }
 
-    func replay(_ request: ReplayRequest) async throws -> ImportResult {
+    /// Answers a request with a JSON body. Its `Content-Type` is checked before it is read.
+    func json<Input: Decodable, Output: Encodable & Sendable>(
+        _ handle: (Self) -> (Input) async throws -> Output
+    ) async throws -> Response {
+        try requireNoQuery()
         try ContentNegotiation.requireJSONBody(call)
+        let limit = GatewayLimits.jsonBodyBytesMax
+        return try .json(encoding: await call.json(Input.self, limitBytes: limit, handle(self)))
+    }
+
+    func replay(_ request: ReplayRequest) async throws -> ImportResult {
         let content = request.content.flatMap(Base64.decode)
         guard request.content == nil || content?.isEmpty == false else {
             throw NodeError(.unprocessable, "content must be base64, and not empty")
         }
         let correction = Correction(
             patient: request.patient, createsPatient: request.newPatient == true, content: content)
-        return ImportResult(
-            .success(
-                try await node.intake.replay(call.argument(0), correction, as: try reader.forQueue))
-        )
+        let outcome = try await node.intake.replay(
+            call.argument(0), correction, as: reader.forQueue)
+        return ImportResult(.success(outcome))
     }
 
     func discard(_ request: DiscardRequest) async throws -> QueueEntry {
-        try ContentNegotiation.requireJSONBody(call)
         guard let reason = request.reason.flatMap(Self.plain) else {
             throw NodeError(.unprocessable, "give a reason of one line, up to 500 bytes")
         }
-        return QueueEntry(
-            try await node.intake.discard(
-                call.argument(0), because: reason, patient: request.patient, as: try reader.forQueue
-            ))
+        let item = try await node.intake.discard(
+            call.argument(0), because: reason, patient: request.patient, as: reader.forQueue)
+        return QueueEntry(item)
     }
 }

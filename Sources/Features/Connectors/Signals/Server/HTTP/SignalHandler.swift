@@ -3,7 +3,6 @@ import FHIR
 import HTTPKit
 import HTTPTypes
 import Hummingbird
-import Identity
 import Intake
 import NodeSupport
 import RecordStore

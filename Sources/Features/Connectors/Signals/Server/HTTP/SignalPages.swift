@@ -3,7 +3,6 @@ import AccessPolicy
 package import ConsoleAssets
 package import ConsoleKit
 import FHIR
-import FHIRAPI
 package import HTTPKit
 import Hummingbird
 import Identity

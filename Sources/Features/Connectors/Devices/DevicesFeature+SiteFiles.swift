@@ -1,5 +1,0 @@
-package import FeatureKit
-
-extension DevicesFeature: SiteFileOwner {
-    package static let siteFiles = [SiteFile("mqtt.json", isSecret: true)]
-}
