@@ -96,7 +96,9 @@ extension InsuranceService {
             let batches = try await exchange.batches(
                 after: answer, for: try Identifier(field: insurer, of: "insurer"))
             let _: Bool = try await ask(insurer, .copies, batches)
-        } catch let error as NodeError where progress != nil || error.code != .unavailable {}
+        } catch let error as NodeError where progress != nil || error.code != .unavailable {
+if error.code == .damaged { FailureLog.note("sending a claim's records", error) }
+}
     }
 
     /// At the insurer, once its ledger has the shares.
@@ -117,7 +119,10 @@ extension InsuranceService {
         }
         return await withTaskGroup(of: (Int, ClaimReport?).self) { group in
             for (place, submission) in batch.enumerated() {
-                group.addTask { (place, try? await self.receive(submission, from: provider)) }
+                group.addTask {
+let report = await logged("adjudicating a claim", expecting: .notFound, .badRequest, .unprocessable) { try await self.receive(submission, from: provider) }
+return (place, report)
+}
             }
             var reports = [ClaimReport?](repeating: nil, count: batch.count)
             for await (place, report) in group { reports[place] = report }

@@ -136,8 +136,12 @@ extension InsuranceService {
             throw Self.missing(isPolicy: false)
         }
         var report: ClaimReport?
-        // After a failure the worker tries again, and reports it.
-        if waits { report = try? await update(id, claim, reader) }
+        if waits {
+// After a failure the worker tries again.
+report = await logged("sending a claim", expecting: .unavailable, .conflict) {
+try await update(id, claim, reader)
+}
+}
         if report == nil { report = try await store.read(id.fileName(isInsurers: false)) }
         let newest = try await self.entry(id)
         isDone = report?.revision == newest.revision

@@ -53,7 +53,11 @@ extension InsuranceService {
     /// At the provider. A claim that cannot be read is left out, and so stays withheld.
     func permittedBills(_ ids: [String], for asker: Identifier) async -> [String: Bool] {
         var answer = [String: Bool]()
-        for id in ids.prefix(Self.listMax) { answer[id] = try? await permitsBill(id, to: asker) }
+        for id in ids.prefix(Self.listMax) {
+answer[id] = await logged("checking consent to a bill", expecting: .notFound, .gone) {
+try await permitsBill(id, to: asker)
+}
+}
         return answer
     }
 

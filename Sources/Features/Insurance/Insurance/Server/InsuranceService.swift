@@ -313,3 +313,14 @@ func readable<Value>(_ read: () throws -> Value) throws -> Value {
         throw NodeError(.badRequest, error.description)
     }
 }
+
+/// Like `try?`, but logs a failure unless it is a `NodeError` with one of the expected codes.
+func logged<Value>(
+    _ what: StaticString, expecting codes: NodeError.Code..., body: () async throws -> Value
+) async -> Value? {
+    await FailureLog.attempt(what) {
+        do { return try await body() } catch let error as NodeError where codes.contains(error.code) {
+            return nil
+        }
+    }
+}

@@ -116,6 +116,7 @@ final class PeerExchange: Sendable {
                 }
             } catch let error as NodeError where [.unavailable, .storageFull].contains(error.code) {
                 // They can be read while nothing can be written, and stay marked as new.
+FailureLog.note("marking peer messages as read", error)
             }
         }
         let all =
@@ -187,7 +188,11 @@ final class PeerExchange: Sendable {
     /// `nil` for any failure, whose words would name the member.
     private func ask(_ member: String, _ question: Question) async -> Answer? {
         guard let id = Identifier(hex: member) else { return nil }
-        guard id != access.member else { return try? await answer(question, of: member) }
+        guard id != access.member else {
+return await FailureLog.attempt("answering a peer-support request") {
+try await answer(question, of: member)
+}
+}
         return try? await access.services[MemberCalls.self].ask(id, Self.callName, question)
             as Answer
     }

@@ -1,5 +1,6 @@
 import HTTPKit
 import NodeSupport
+import Studies
 
 /// The JSON API of trials.
 enum TrialRoutes {
@@ -12,18 +13,18 @@ enum TrialRoutes {
 }
 
 struct PublishRequest: Codable, Sendable {
-    @Lenient var study: String?
+    @SingleText var study: String?
     @LenientList var criteria: [String] = []
     @LenientList var exclude: [String] = []
     /// The file in base64.
-    let `protocol`: String?
+    @SingleText var `protocol`: String?
 }
 
 struct InviteRequest: Codable, Sendable { @LenientList var patients: [String] = [] }
 
 struct Invited: Codable, Sendable { let invited: [String] }
 
-struct DeclineRequest: Codable, Sendable { @Lenient var patient: String? }
+struct DeclineRequest: Codable, Sendable { @SingleText var patient: String? }
 
 /// A trial, as the API gives it to one caller. It counts no patients.
 struct TrialReport: Codable, Sendable {

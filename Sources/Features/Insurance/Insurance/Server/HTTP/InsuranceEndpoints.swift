@@ -143,7 +143,7 @@ extension InsuranceFeature: EndpointProvider {
         .json(
             Routes.request, name: "requestPolicy", permission: staff, traits: [.onRecords],
             summary: "Requests a policy for a patient. The insurer and the patient then sign it.",
-            problems: problems
+problems: problems, bodyBytesMax: InsurancePlan.bytesMax
         ) { try await InsuranceHandler($0).request($1) },
         .json(
             Routes.policy, name: "readPolicy", permission: parties, traits: [.onRecords],
@@ -151,11 +151,11 @@ extension InsuranceFeature: EndpointProvider {
         ) { try await InsuranceHandler($0).policy() },
         .json(
             Routes.issue, name: "issuePolicy", permission: officers, traits: [.onRecords],
-            summary: "Signs a policy for the insurer.", problems: problems
+            summary: "Signs a policy for the insurer.", problems: problems, bodyBytesMax: InsurancePlan.bytesMax
         ) { context, _ in try await InsuranceHandler(context).issue() },
         .json(
             Routes.end, name: "endPolicy", permission: parties, traits: [.onRecords],
-            summary: "Ends a policy today, or declines a request.", problems: problems
+            summary: "Ends a policy today, or declines a request.", problems: problems, bodyBytesMax: InsurancePlan.bytesMax
         ) { context, _ in try await InsuranceHandler(context).end() },
     ]
 }

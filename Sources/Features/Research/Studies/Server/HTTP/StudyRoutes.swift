@@ -15,30 +15,30 @@ enum StudyRoutes {
 }
 
 struct ProposalRequest: Codable, Sendable {
-    @Lenient var title: String?
-    @Lenient var purpose: String?
-    @Lenient var budget: String?
+    @SingleText var title: String?
+    @SingleText var purpose: String?
+    @SingleText var budget: String?
     @LenientList var types: [String] = []
     @LenientList var sensitive: [String] = []
-    @Lenient var start: String?
-    @Lenient var end: String?
+    @SingleText var start: String?
+    @SingleText var end: String?
     @LenientList var members: [String] = []
-    var `protocol`: String?
+    @SingleText var `protocol`: String?
 }
 
 struct ActionRequest: Codable, Sendable {
-    @Lenient var study: String?
-    let action: String?
+    @SingleText var study: String?
+    @SingleText var action: String?
 }
 
 struct VoteRequest: Codable, Sendable {
-    var policy: String?
-    @Lenient var yearlyBudget: String?
+    @SingleText var policy: String?
+    @SingleText var yearlyBudget: String?
 }
 
 struct ChoiceRequest: Codable, Sendable {
-    let answer: String?
-    @Lenient var study: String?
+    @SingleText var answer: String?
+    @SingleText var study: String?
 }
 
 struct FormsRequest: Codable, Sendable {
@@ -46,8 +46,8 @@ struct FormsRequest: Codable, Sendable {
     static let patientsMax = 1_000
 
     @LenientList var patients: [String] = []
-    let answer: String?
-    @Lenient var study: String?
+    @SingleText var answer: String?
+    @SingleText var study: String?
 }
 
 /// A command for the caller to sign, in hexadecimal, with what it means.
