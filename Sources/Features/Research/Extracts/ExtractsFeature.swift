@@ -5,19 +5,16 @@ import NodeSupport
 
 /// De-identified tables for approved studies. Each member de-identifies its own records, and the
 /// researcher's node runs views on the result.
-package enum ExtractsFeature: NodeFeature {
+package enum ExtractsFeature: NodeFeature, StoreOwner {
     package static let requiredServices: [any Sendable.Type] = [
         MemberCalls.self, StudyService.self,
     ]
+    package static let stores = [ExtractPermits.declaration]
 
     package static func open(_ context: NodeContext) throws {
         context.services.add(try ExtractSource(context))
         context.services.add(ExtractService(context))
     }
-}
-
-extension ExtractsFeature: StoreOwner {
-    package static let stores = [ExtractPermits.declaration]
 }
 
 extension CairnNode {

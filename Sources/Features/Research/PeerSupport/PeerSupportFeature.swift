@@ -3,22 +3,16 @@ package import FeatureKit
 import NodeSupport
 
 /// Patients with the same condition find and write to each other, under pseudonyms.
-package enum PeerSupportFeature: NodeFeature {
+package enum PeerSupportFeature: NodeFeature, StoreOwner, NoticeKindProvider {
     package static let requiredServices: [any Sendable.Type] = [MemberCalls.self]
+    package static let stores = [PeerStore.formerProfiles, PeerStore.formerMessages]
+    package static let noticeKinds: [Notice.Kind] = [.peerMessage]
 
     package static func open(_ context: NodeContext) throws {
         let store = try PeerStore(context)
         context.services.add(store)
         context.services.add(PeerExchange(context, store))
     }
-}
-
-extension PeerSupportFeature: StoreOwner {
-    package static let stores = [PeerStore.formerProfiles, PeerStore.formerMessages]
-}
-
-extension PeerSupportFeature: NoticeKindProvider {
-    package static let noticeKinds: [Notice.Kind] = [.peerMessage]
 }
 
 extension Notice.Kind {

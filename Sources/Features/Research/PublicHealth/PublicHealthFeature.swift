@@ -4,10 +4,14 @@ package import FeatureKit
 import NodeSupport
 
 /// Case reports and syndromic surveillance.
-package enum PublicHealthFeature: NodeFeature {
+package enum PublicHealthFeature: NodeFeature, StoreOwner, NoticeKindProvider {
     package static let requiredServices: [any Sendable.Type] = [
         MemberCalls.self, ShareExchange.self,
     ]
+    package static let stores = [
+        ReportingDuties.store, CaseRegister.store, CaseReceiver.legacyStore, Surveillance.store,
+    ]
+    package static let noticeKinds: [Notice.Kind] = [.caseReported, .outbreakSuspected]
 
     package static func open(_ context: NodeContext) throws {
         let duties = try ReportingDuties(context)
@@ -19,16 +23,6 @@ package enum PublicHealthFeature: NodeFeature {
         context.services.add(SyndromeCounter(context, duties))
         context.services.add(try Surveillance(context, duties))
     }
-}
-
-extension PublicHealthFeature: StoreOwner {
-    package static let stores = [
-        ReportingDuties.store, CaseRegister.store, CaseReceiver.legacyStore, Surveillance.store,
-    ]
-}
-
-extension PublicHealthFeature: NoticeKindProvider {
-    package static let noticeKinds: [Notice.Kind] = [.caseReported, .outbreakSuspected]
 }
 
 extension CairnNode {

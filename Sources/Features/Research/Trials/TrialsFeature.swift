@@ -5,10 +5,12 @@ package import FeatureKit
 import NodeSupport
 
 /// Members screen their own patients for a trial, and their clinicians invite them.
-package enum TrialsFeature: NodeFeature {
+package enum TrialsFeature: NodeFeature, StoreOwner, NoticeKindProvider {
     package static let requiredServices: [any Sendable.Type] = [
         Invitations.self, MemberCalls.self, StudyService.self,
     ]
+    package static let stores = [TrialRegistry.declaration, Invitations.formerFolder]
+    package static let noticeKinds: [Notice.Kind] = [.trialInvitation]
 
     package static func open(_ context: NodeContext) throws {
         let (registry, invitations) = try (TrialRegistry(context), Invitations(context))
@@ -16,14 +18,6 @@ package enum TrialsFeature: NodeFeature {
         context.services.add(invitations)
         context.services.add(Screening(context, invitations))
     }
-}
-
-extension TrialsFeature: StoreOwner {
-    package static let stores = [TrialRegistry.declaration, Invitations.formerFolder]
-}
-
-extension TrialsFeature: NoticeKindProvider {
-    package static let noticeKinds: [Notice.Kind] = [.trialInvitation]
 }
 
 extension Notice.Kind {

@@ -112,6 +112,20 @@ struct StudyFlowTests {
         #expect(String(reflecting: error).contains(words), "\(String(reflecting: error))")
     }
 
+    @Test func textFieldTakesAListOfOneValue() async throws {
+        try await with { stage in
+            let path = "/api/v1/studies"
+            let one = try await stage.researcher.post(
+                path, json: #"{"title":["Gout"],"purpose":"Age","budget":[1],"protocol":[]}"#)
+            #expect(one.status == 200, "\(one.text)")
+            #expect(one.text.contains("Gout"))
+            let two = try await stage.researcher.post(
+                path, json: #"{"title":["Gout","Flu"],"purpose":"Age"}"#)
+            #expect(two.status == 400)
+            #expect(two.text.contains("title takes one value"))
+        }
+    }
+
     @Test func eachChoiceAppliesToTheNextQuery() async throws {
         try await with { stage in
             let (study, hospital) = (try await stage.approvedStudy(), stage.hospital)

@@ -161,10 +161,8 @@ struct ClaimCommand: ParsableCommand {
         func run() async throws {
             var lines: [String: Lenient] = [:]
             for parts in line.map({ $0.split(separator: "=").map(String.init) }) {
-                guard lines.updateValue(Lenient(wrappedValue: parts[1]), forKey: parts[0]) == nil
-                else {
-                    throw ValidationError("--line names line \(parts[0]) twice")
-                }
+                let earlier = lines.updateValue(Lenient(wrappedValue: parts[1]), forKey: parts[0])
+                if earlier != nil { throw ValidationError("--line names line \(parts[0]) twice") }
             }
             guard amount?.isEmpty != true else { throw ValidationError("--amount is empty") }
             let body = DecisionRequest(

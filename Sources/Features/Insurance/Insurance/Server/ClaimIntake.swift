@@ -300,12 +300,9 @@ struct ClaimIntake {
             default: targets[text] = base?.resource(text) ?? text
             }
         }
-        var object = JSONObject()
-        for (key, value) in resource.members {
-            guard let name = key.string, !dropping.contains(name) else { continue }
-            object.add(name, Rewritten(value: value, targets: targets))
+        return resource.changing {
+            dropping.contains($0) ? nil : Rewritten(value: $1, targets: targets)
         }
-        return object
     }
 }
 

@@ -97,8 +97,8 @@ extension InsuranceService {
                 after: answer, for: try Identifier(field: insurer, of: "insurer"))
             let _: Bool = try await ask(insurer, .copies, batches)
         } catch let error as NodeError where progress != nil || error.code != .unavailable {
-if error.code == .damaged { FailureLog.note("sending a claim's records", error) }
-}
+            if error.code == .damaged { FailureLog.note("sending a claim's records", error) }
+        }
     }
 
     /// At the insurer, once its ledger has the shares.
@@ -120,9 +120,11 @@ if error.code == .damaged { FailureLog.note("sending a claim's records", error) 
         return await withTaskGroup(of: (Int, ClaimReport?).self) { group in
             for (place, submission) in batch.enumerated() {
                 group.addTask {
-let report = await logged("adjudicating a claim", expecting: .notFound, .badRequest, .unprocessable) { try await self.receive(submission, from: provider) }
-return (place, report)
-}
+                    let report = await logged(
+                        "adjudicating a claim", expecting: .notFound, .badRequest, .unprocessable
+                    ) { try await self.receive(submission, from: provider) }
+                    return (place, report)
+                }
             }
             var reports = [ClaimReport?](repeating: nil, count: batch.count)
             for await (place, report) in group { reports[place] = report }

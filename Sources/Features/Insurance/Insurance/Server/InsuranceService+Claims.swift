@@ -245,19 +245,8 @@ extension InsuranceService {
 
     // MARK: Steps
 
-    /// The patient asks an officer to look at a decision again.
-    @discardableResult
-    func appeal(_ reader: RecordReader, _ id: String, text: String) async throws -> ClaimView {
-        try await object(reader, id, text: text, isDispute: false)
-    }
-
-    /// The patient says that they never received the service.
-    @discardableResult
-    func dispute(_ reader: RecordReader, _ id: String, text: String) async throws -> ClaimView {
-        try await object(reader, id, text: text, isDispute: true)
-    }
-
-    private func object(_ reader: RecordReader, _ id: String, text: String, isDispute: Bool)
+    /// The patient appeals against a decision, or disputes a service that they never received.
+    func object(_ reader: RecordReader, _ id: String, text: String, isDispute: Bool)
         async throws -> ClaimView
     {
         let view = try await claim(reader, id)

@@ -83,9 +83,9 @@ extension InsuranceService {
     private func writes(in id: Digest) throws -> [RecordsCommand.Write] {
         if let last = lastImport.withLock({ $0 }), last.id == id { return last.writes }
         let intent: Intent?
-        do { intent = try records.reader.accepted(id)?.transaction.intent } catch let error
-            as NodeError where error.code == .gone
-        {
+        do {
+            intent = try records.reader.accepted(id)?.transaction.intent
+        } catch let error as NodeError where error.code == .gone {
             // It lies before the snapshot that this node began with.
             return []
         }

@@ -72,8 +72,7 @@ extension InsuranceService {
                 "a policy's start and end must be dates such as 2027-01-31, in order"
             )
         }
-        let text =
-            request.patient.hasPrefix("Patient/") ? request.patient : "Patient/" + request.patient
+        let text = "Patient/" + request.patient.trimmingPrefix("Patient/")
         guard let patient = try reader.cited(text), patient.data.share == nil,
             let subject = patient.data.subject
         else { throw NodeError(.notFound, "this member has no Patient with this id") }

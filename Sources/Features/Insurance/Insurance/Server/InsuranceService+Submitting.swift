@@ -78,8 +78,7 @@ extension InsuranceService {
     }
 
     private static func validate(_ claim: JSONObject, number: Int) throws {
-        let issues = ResourceValidator().validate(
-            try claim.parsed(), expectedType: "Claim")
+        let issues = ResourceValidator().validate(try claim.parsed(), expectedType: "Claim")
         guard issues.contains(where: \.isError) else { return }
         throw NodeError(
             .unprocessable, "claim \(number) is not valid FHIR R4; none was submitted",
@@ -137,11 +136,11 @@ extension InsuranceService {
         }
         var report: ClaimReport?
         if waits {
-// After a failure the worker tries again.
-report = await logged("sending a claim", expecting: .unavailable, .conflict) {
-try await update(id, claim, reader)
-}
-}
+            // After a failure the worker tries again.
+            report = await logged("sending a claim", expecting: .unavailable, .conflict) {
+                try await update(id, claim, reader)
+            }
+        }
         if report == nil { report = try await store.read(id.fileName(isInsurers: false)) }
         let newest = try await self.entry(id)
         isDone = report?.revision == newest.revision
@@ -195,11 +194,10 @@ try await update(id, claim, reader)
         if let found = try reader.cited(related.reference("claim")?.literal) {
             return [found.row]
         }
-        guard
-            let identifier = IdentifierView(
-                related["claim"]?["identifier"] ?? related["reference"]),
-            let value = identifier.value
-        else { return [] }
+        let named = related["claim"]?["identifier"] ?? related["reference"]
+        guard let identifier = IdentifierView(named), let value = identifier.value else {
+            return []
+        }
         let text = (identifier.system.map { $0 + "|" } ?? "") + value
         let search = try records.index.condition(type: "Claim", [("identifier", text)], base: nil)
         return try await reader.list(matching: search).map(\.row)

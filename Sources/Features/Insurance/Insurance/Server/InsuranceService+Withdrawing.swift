@@ -54,10 +54,10 @@ extension InsuranceService {
     func permittedBills(_ ids: [String], for asker: Identifier) async -> [String: Bool] {
         var answer = [String: Bool]()
         for id in ids.prefix(Self.listMax) {
-answer[id] = await logged("checking consent to a bill", expecting: .notFound, .gone) {
-try await permitsBill(id, to: asker)
-}
-}
+            answer[id] = await logged("checking consent to a bill", expecting: .notFound, .gone) {
+                try await permitsBill(id, to: asker)
+            }
+        }
         return answer
     }
 

@@ -61,9 +61,7 @@ final class InsuranceService: Sendable {
     var disclosures: Disclosures { exchange.disclosures }
     var people: PeopleDirectory { PeopleDirectory(state: state) }
 
-    static func day(_ ms: UInt64) -> String {
-        FHIRTime.date(Int64(clamping: ms))
-    }
+    static func day(_ ms: UInt64) -> String { FHIRTime.date(Int64(clamping: ms)) }
 
     static func salt() -> String {
         var random = SystemRandomNumberGenerator()
@@ -319,7 +317,8 @@ func logged<Value>(
     _ what: StaticString, expecting codes: NodeError.Code..., body: () async throws -> Value
 ) async -> Value? {
     await FailureLog.attempt(what) {
-        do { return try await body() } catch let error as NodeError where codes.contains(error.code) {
+        do { return try await body() } catch let error as NodeError where codes.contains(error.code)
+        {
             return nil
         }
     }

@@ -120,15 +120,15 @@ package final class SecureSums: Sendable {
     ) async -> [Identifier: Answer] {
         await withTaskGroup(of: (Identifier, Answer?).self) { group in
             for member in members {
-group.addTask {
-do { return (member, try await ask(member)) } catch {
-if member == self.own, (error as? NodeError)?.code != .forbidden {
-FailureLog.note("computing this member's part of a sum", error)
-}
-return (member, nil)
-}
-}
-}
+                group.addTask {
+                    do { return (member, try await ask(member)) } catch {
+                        if member == self.own, (error as? NodeError)?.code != .forbidden {
+                            FailureLog.note("computing this member's part of a sum", error)
+                        }
+                        return (member, nil)
+                    }
+                }
+            }
             return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
         }
     }

@@ -108,7 +108,8 @@ extension Criterion.Parameter {
 }
 
 extension String {
-    var trimmedBlanks: String {
+    /// Without white space at either end.
+    package var trimmedBlanks: String {
         String(drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
     }
 }

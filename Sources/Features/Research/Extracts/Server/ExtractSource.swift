@@ -13,6 +13,43 @@ import StudiesContract
 import Synchronization
 import Threads
 
+/// Asks a member whether it would contribute to an extract now. It answers `true`, or refuses.
+struct PermitQuestion: Codable, Sendable {
+    static let call = "extracts.permit"
+
+    let study: String
+    /// The asking node's newest block.
+    let height: UInt64
+}
+
+/// Asks a member for de-identified resources.
+struct PageQuestion: Codable, Sendable {
+    static let call = "extracts.page"
+
+    /// Where a page starts.
+    struct Cursor: Codable, Sendable, Equatable {
+        /// The place among the extract's patients.
+        var patient = 0
+        /// The pseudonym of the patient's last record that was sent.
+        var after = ""
+    }
+
+    let permit: PermitQuestion
+    /// The extract's id.
+    let extract: String
+    let types: [String]
+    var cursor = Cursor()
+}
+
+/// A member's answer to a `PageQuestion`.
+struct ExtractPage: Codable, Sendable {
+    /// NDJSON.
+    let resources: Data
+    /// Those whose records start on this page.
+    let patients: Int
+    let next: PageQuestion.Cursor?
+}
+
 /// This member's part of extracts. Only what a `Deidentifier` wrote leaves it.
 final class ExtractSource: MemberCallHandler {
     /// An extract whose use is in the audit log.
@@ -137,5 +174,34 @@ final class ExtractSource: MemberCallHandler {
         let session = Session(id: id, subjects: subjects, endMs: nowMs + Self.sessionMs)
         sessions.withLock { $0 = $0.suffix(Self.sessionsMax - 1) + [session] }
         return subjects
+    }
+}
+
+/// For which studies this member's officers allow extracts, and each study's pseudonym key.
+final class ExtractPermits: Sendable {
+    struct Permit: Codable, Sendable {
+        /// Outlives a stop, so that a later extract has the same pseudonyms.
+        let secret: Data
+        let isAllowed: Bool
+        /// Who decided last, and when.
+        let officer: String
+        let atMs: UInt64
+    }
+
+    static let declaration = StoreDeclaration("study-extracts")
+
+    private let permits: FeatureStore<Permit>
+
+    init(_ context: NodeContext) throws { permits = try FeatureStore(Self.declaration, context) }
+
+    func permit(of study: Identifier) throws -> Permit? { try permits.read(study) }
+
+    func set(_ isAllowed: Bool, for study: Identifier, by officer: Identifier, atMs: UInt64) throws
+    {
+        try permits.update(study) { permit in
+            permit = Permit(
+                secret: permit?.secret ?? Data((0..<32).map { _ in UInt8.random(in: 0...255) }),
+                isAllowed: isAllowed, officer: "\(officer)", atMs: atMs)
+        }
     }
 }

@@ -68,9 +68,7 @@ struct FitCommand: AsyncParsableCommand {
             epsilon: epsilon, rounds: rounds)
         try await server.show(ModelRoutes.fit.call(body: request), output) { model in
             let (spent, left) = (model.privacy.epsilonSpent ?? 0, model.privacy.epsilonLeft ?? 0)
-            return model.lines + [
-                "privacy budget: \(spent.exact) spent, \(left.exact) left"
-            ]
+            return model.lines + ["privacy budget: \(spent.exact) spent, \(left.exact) left"]
         }
     }
 }

@@ -95,7 +95,7 @@ extension Variable {
     init(_ text: String, isDrug: Bool = false) throws {
         let head = text.prefix { $0 != "?" && $0 != "=" }
         let isNamed = text.dropFirst(head.count).first == "="
-        let body = Self.trimmed(isNamed ? text.dropFirst(head.count + 1) : text[...])
+        let body = (isNamed ? String(text.dropFirst(head.count + 1)) : text).trimmedBlanks
         guard !body.isEmpty else {
             throw NodeError(.badRequest, "a variable is empty", hint: Self.syntax)
         }
@@ -104,12 +104,8 @@ extension Variable {
             ? try Self.indicator(
                 Self.drugTypes.map { "\($0)?code=\(body)&status:not=\(Self.untaken)" }, name: body)
             : try Self.read(body)
-        let given = isNamed ? Self.trimmed(head) : ""
+        let given = isNamed ? String(head).trimmedBlanks : ""
         self.init(name: Self.shortened(given.isEmpty ? read.name : given), source: read.source)
-    }
-
-    private static func trimmed(_ text: Substring) -> String {
-        String(text.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
     }
 
     private static func shortened(_ name: String) -> String {

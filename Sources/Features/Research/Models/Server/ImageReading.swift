@@ -36,6 +36,11 @@ struct ImageReading: Codable, Sendable {
         try stored.requireOwn()
         let identity = Digest.sha256(try canonicalJSON([program, version, manufacturer ?? ""]))
         let certainty = confidence.map { " (confidence \((100 * $0).significant)%)" } ?? ""
+        let components = confidence.map {
+            let code = JSONObject.concept(SecondOpinion.system, "confidence", "Confidence")
+            let quantity = JSONObject(["value": JSONValue.number($0.significant)])
+            return [JSONObject(["code": code, "valueQuantity": quantity])]
+        }
         return SecondOpinion(
             software: .init(
                 id: "\(identity)", name: "\(program) \(version)", version: version,
@@ -45,16 +50,7 @@ struct ImageReading: Codable, Sendable {
             sources: [stored.row.reference],
             result: JSONObject([
                 "valueString": finding, "derivedFrom": [JSONObject.reference(stored.row.reference)],
-                "component": confidence.map {
-                    [
-                        JSONObject([
-                            "code": JSONObject.concept(
-                                SecondOpinion.system, "confidence", "Confidence"),
-                            "valueQuantity": JSONObject(["value": JSONValue.number($0.significant)]
-                            ),
-                        ])
-                    ]
-                },
+                "component": components,
             ]))
     }
 

@@ -116,7 +116,7 @@ final class PeerExchange: Sendable {
                 }
             } catch let error as NodeError where [.unavailable, .storageFull].contains(error.code) {
                 // They can be read while nothing can be written, and stay marked as new.
-FailureLog.note("marking peer messages as read", error)
+                FailureLog.note("marking peer messages as read", error)
             }
         }
         let all =
@@ -189,10 +189,10 @@ FailureLog.note("marking peer messages as read", error)
     private func ask(_ member: String, _ question: Question) async -> Answer? {
         guard let id = Identifier(hex: member) else { return nil }
         guard id != access.member else {
-return await FailureLog.attempt("answering a peer-support request") {
-try await answer(question, of: member)
-}
-}
+            return await FailureLog.attempt("answering a peer-support request") {
+                try await answer(question, of: member)
+            }
+        }
         return try? await access.services[MemberCalls.self].ask(id, Self.callName, question)
             as Answer
     }

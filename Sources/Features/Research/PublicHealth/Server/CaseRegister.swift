@@ -160,7 +160,7 @@ final class CaseRegister: Sendable {
             if let found = try record(of: one) { filed = try await open(found) }
         } catch let error as NodeError where error.code == .damaged {
             // It is listed as unavailable, and hides no other report.
-FailureLog.note("opening a case report", error)
+            FailureLog.note("opening a case report", error)
         }
         let end = filed == nil ? try retraction(of: one) : nil
         let isAmended = one.isAmended || filed?.amendedMs != nil

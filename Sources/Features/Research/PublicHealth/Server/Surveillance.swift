@@ -56,16 +56,11 @@ final class Surveillance: Sendable {
         let today = Int64(CivilDate.dayNumber(ms: access.clock()))
         let firstDay = today + 1 - Int64(Dashboard.countedDays)
         let members = try duties.reporters()
-        let answers = try await withThrowingTaskGroup(
-            of: (name: String, parts: [DailyCounts]?).self
-        ) { group in
+        typealias Answer = (name: String, parts: [DailyCounts]?)
+        let answers = try await withThrowingTaskGroup(of: Answer.self) { group in
             for member in members {
-                group.addTask {
-                    (
-                        try self.duties.name(of: member),
-                        await self.counts(of: member, from: firstDay)
-                    )
-                }
+                let name = try duties.name(of: member)
+                group.addTask { (name, await self.counts(of: member, from: firstDay)) }
             }
             return try await group.reduce(into: []) { $0.append($1) }.sorted { $0.name < $1.name }
         }

@@ -114,8 +114,7 @@ struct StudyCommand: ParsableCommand {
                 return "\(Digest.sha256(bytes))"
             }
             let body = ProposalRequest(
-                title: name ?? title, purpose: purpose, budget: budget,
-                types: types,
+                title: name ?? title, purpose: purpose, budget: budget, types: types,
                 sensitive: sensitive, start: start, end: end, members: members, protocol: digest)
             try await options.server.withClient { client, wallet in
                 let signed = try await client.sign(

@@ -66,10 +66,7 @@ enum ResearchToken {
         -> Identifier
     {
         let digest = Digest.sha256(prefix + subject.bytes + scope)
-        guard let token = Identifier(digest.bytes[..<Identifier.size]) else {
-            throw MalformedBytes("token", .tooMany)
-        }
-        return token
+        return try Identifier(field: digest.bytes.prefix(Identifier.size), of: "token")
     }
 }
 

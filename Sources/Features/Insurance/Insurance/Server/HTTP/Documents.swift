@@ -1,6 +1,7 @@
 import FHIR
 import FoundationEssentials
 import HTTPKit
+import Hummingbird
 
 /// A claim in the API. Empty texts and lists are left out.
 struct ClaimDocument: Codable, Sendable {
@@ -85,10 +86,8 @@ extension ClaimDocument {
                 "reference": $0.reference, "verified": $0.isVerified, "resource": try? $0.json.json,
             ])
         }
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return try encoder.encode(document).json.setting(["cited": cited, "claim": view.resource])
-            .bytes
+        let plain = try Data(Response.jsonBytes(document)).json
+        return plain.setting(["cited": cited, "claim": try view.resource]).bytes
     }
 }
 

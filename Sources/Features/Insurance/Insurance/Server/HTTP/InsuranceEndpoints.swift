@@ -97,13 +97,13 @@ extension InsuranceFeature: EndpointProvider {
         Endpoint(
             Routes.appeal, name: "appealClaim", permission: patients, traits: [.onRecords],
             documentation: .json("Appeals against a decision.", Routes.appeal, problems: problems)
-        ) { try await InsuranceHandler($0).appeal() },
+        ) { try await InsuranceHandler($0).object(isDispute: false) },
         Endpoint(
             Routes.dispute, name: "disputeClaim", permission: patients, traits: [.onRecords],
             documentation: .json(
                 "Disputes a service that the patient never received.", Routes.dispute,
                 problems: problems)
-        ) { try await InsuranceHandler($0).dispute() },
+        ) { try await InsuranceHandler($0).object(isDispute: true) },
         Endpoint(
             .get, "/api/v1/claims/{id}/proofs/{n}", name: "proveClaim", permission: officers,
             traits: [.onRecords],
@@ -143,7 +143,7 @@ extension InsuranceFeature: EndpointProvider {
         .json(
             Routes.request, name: "requestPolicy", permission: staff, traits: [.onRecords],
             summary: "Requests a policy for a patient. The insurer and the patient then sign it.",
-problems: problems, bodyBytesMax: InsurancePlan.bytesMax
+            problems: problems, bodyBytesMax: InsurancePlan.bytesMax
         ) { try await InsuranceHandler($0).request($1) },
         .json(
             Routes.policy, name: "readPolicy", permission: parties, traits: [.onRecords],
@@ -151,11 +151,13 @@ problems: problems, bodyBytesMax: InsurancePlan.bytesMax
         ) { try await InsuranceHandler($0).policy() },
         .json(
             Routes.issue, name: "issuePolicy", permission: officers, traits: [.onRecords],
-            summary: "Signs a policy for the insurer.", problems: problems, bodyBytesMax: InsurancePlan.bytesMax
+            summary: "Signs a policy for the insurer.", problems: problems,
+            bodyBytesMax: InsurancePlan.bytesMax
         ) { context, _ in try await InsuranceHandler(context).issue() },
         .json(
             Routes.end, name: "endPolicy", permission: parties, traits: [.onRecords],
-            summary: "Ends a policy today, or declines a request.", problems: problems, bodyBytesMax: InsurancePlan.bytesMax
+            summary: "Ends a policy today, or declines a request.", problems: problems,
+            bodyBytesMax: InsurancePlan.bytesMax
         ) { context, _ in try await InsuranceHandler(context).end() },
     ]
 }

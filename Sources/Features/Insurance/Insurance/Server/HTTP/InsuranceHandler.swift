@@ -84,15 +84,9 @@ struct InsuranceHandler: RouteHandler {
         try await step { (_: NoFields) in try await service.cancel(reader, id) }
     }
 
-    func appeal() async throws -> Response {
+    func object(isDispute: Bool) async throws -> Response {
         try await step { (body: StatementRequest) in
-            try await service.appeal(reader, id, text: body.text ?? "")
-        }
-    }
-
-    func dispute() async throws -> Response {
-        try await step { (body: StatementRequest) in
-            try await service.dispute(reader, id, text: body.text ?? "")
+            try await service.object(reader, id, text: body.text ?? "", isDispute: isDispute)
         }
     }
 

@@ -71,7 +71,7 @@ extension InsuranceHandler {
             list("Recent visits", "visits", visits, empty: "No visit to bill."),
             list("Recent dispenses", "dispenses", try await dispenses([("patient", id)])),
         ]
-        return await page("Billing: \(patient.personName)", sections.compactMap { $0 })
+        return await page("Billing: \(patient.personName)", sections)
     }
 
     /// A choice of insurer, which starts at that of the patient's policy.

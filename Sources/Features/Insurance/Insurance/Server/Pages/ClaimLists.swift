@@ -8,11 +8,12 @@ import LedgerCore
 /// Each role's lists of claims.
 extension InsuranceHandler {
     /// What waits for the caller.
-    func home() async throws -> [PageSection] {
+    func home() async throws -> [PageSection?] {
         if isOfficer {
             let requests = try await service.policies(reader).filter { $0.actions.contains(.issue) }
-            return try await officerWork()
-                + [list("Policies to issue", "to-issue", requests.map(item))].compactMap { $0 }
+            return try await officerWork() + [
+                list("Policies to issue", "to-issue", requests.map(item))
+            ]
         }
         var sections: [PageSection?] = []
         if isInsured {
@@ -23,7 +24,7 @@ extension InsuranceHandler {
             sections.append(
                 list("Payments to confirm", "to-confirm", try await claims([.paid]).map(item)))
         }
-        return sections.compactMap { $0 }
+        return sections
     }
 
     func claimsPage() async throws -> Response {
@@ -35,7 +36,7 @@ extension InsuranceHandler {
             let closed = (done + approved).sorted { $0.submittedMs > $1.submittedMs }
             let recent = list(
                 "Decided", "decided", closed.map(item), empty: "No claim has been decided yet.")
-            return await page("Claims", try await officerWork() + [recent].compactMap { $0 })
+            return await page("Claims", try await officerWork() + [recent])
         }
         let open = ClaimStatus.queue.union([.submitted, .approved, .partial])
         let sections: [PageSection?] = [
@@ -53,7 +54,7 @@ extension InsuranceHandler {
                 empty: "No claim is open."),
             list("Closed", "closed", try await claims([.settled, .cancelled]).map(item)),
         ]
-        return await page("Billing", sections.compactMap { $0 })
+        return await page("Billing", sections)
     }
 
     func insurancePage() async throws -> Response {
@@ -65,16 +66,16 @@ extension InsuranceHandler {
                 "Bills sent to your insurer", "claims", try await claims([]).map(item),
                 empty: "When somebody bills your insurer, you will see here who pays what."),
         ]
-        return await page("Insurance", sections.compactMap { $0 })
+        return await page("Insurance", sections)
     }
 
-    private func officerWork() async throws -> [PageSection] {
+    private func officerWork() async throws -> [PageSection?] {
         let queue = try await claims(ClaimStatus.queue).sorted { $0.submittedMs < $1.submittedMs }
         let payable = try await claims([.approved, .partial]).filter { $0.actions.contains(.pay) }
         return [
             list("Claims to review", "queue", queue.map(item), empty: "Nothing waits for review."),
             list("Claims to pay", "to-pay", payable.map(item), empty: "No payment is due."),
-        ].compactMap { $0 }
+        ]
     }
 
     func claims(_ status: Set<ClaimStatus>, patient: String? = nil) async throws -> [ClaimView] {

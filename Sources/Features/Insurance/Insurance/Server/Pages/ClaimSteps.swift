@@ -37,8 +37,10 @@ extension InsuranceHandler {
                     hint: "The patient and the provider will read it.")
             ]
         let statement = claim.events.last { $0.kind == .appealed || $0.kind == .disputed }?.text
-        var form = form("Decide", "decide", claim, "", fields, button: "Save decision")
-        form.introduction = { html in
+        let form = Form(
+            "Decide", action: claim.path + "/decide", fields: fields, button: "Save decision",
+            cancel: claim.path
+        ) { html in
             html.styleSheet("insurance.css")
             html.insuranceFacts([
                 ("Patient", claim.patientName), ("Provider", claim.provider),
@@ -47,9 +49,7 @@ extension InsuranceHandler {
             html.claimLines(claim, isForPatient: false)
         }
         return try await answer(form) { values in
-            let review = try Self.review(of: lines, in: claim, values)
-            try await service.decide(reader, id, review)
-            return claim.path
+            try await service.decide(reader, id, Self.review(of: lines, in: claim, values)).path
         }
     }
 
@@ -88,10 +88,8 @@ extension InsuranceHandler {
             "\(claim.insurer) pays \(claim.money(claim.due)) to \(claim.provider). "
             + "Make the transfer at your bank; this records it."
         let fields = [Field("reference", "Reference of the transfer", isRequired: true)]
-        return try await answer(form("Pay", "pay", claim, sentence, fields, button: "Sign payment"))
-        {
+        return try await step("Pay", "pay", claim, sentence, fields, button: "Sign payment") {
             try await service.pay(reader, id, reference: $0["reference"] ?? "")
-            return claim.path
         }
     }
 
@@ -102,11 +100,9 @@ extension InsuranceHandler {
         let sentence =
             "\(claim.provider) has received \(claim.money(claim.paid)) from \(claim.insurer)"
             + "\(reference)."
-        return try await answer(
-            form("Confirm payment", "confirm", claim, sentence, button: "Sign receipt")
-        ) { _ in
+        return try await step("Confirm payment", "confirm", claim, sentence, button: "Sign receipt")
+        { _ in
             try await service.confirmPayment(reader, id)
-            return claim.path
         }
     }
 
@@ -114,11 +110,9 @@ extension InsuranceHandler {
         let claim = try await claim(for: .cancel, "cancelled")
         let sentence =
             "\(claim.insurer) will not pay this claim. Its services can then be billed again."
-        return try await answer(
-            form("Cancel claim", "cancel", claim, sentence, button: "Cancel claim")
-        ) { _ in
+        return try await step("Cancel claim", "cancel", claim, sentence, button: "Cancel claim") {
+            _ in
             try await service.cancel(reader, id)
-            return claim.path
         }
     }
 
@@ -126,11 +120,8 @@ extension InsuranceHandler {
         let claim = try await claim(for: .appeal, "appealed")
         let sentence = "An officer of \(claim.insurer) will look at the decision again."
         let fields = [Field("text", "Why is the decision wrong?", .lines, isRequired: true)]
-        return try await answer(
-            form("Appeal", "appeal", claim, sentence, fields, button: "Send appeal")
-        ) {
-            try await service.appeal(reader, id, text: $0["text"] ?? "")
-            return claim.path
+        return try await step("Appeal", "appeal", claim, sentence, fields, button: "Send appeal") {
+            try await service.object(reader, id, text: $0["text"] ?? "", isDispute: false)
         }
     }
 
@@ -139,11 +130,9 @@ extension InsuranceHandler {
         let sentence =
             "Tell \(claim.insurer) if \(claim.provider) billed something that you never received."
         let fields = [Field("text", "What did you not receive?", .lines, isRequired: true)]
-        return try await answer(
-            form("Dispute a bill", "dispute", claim, sentence, fields, button: "Send")
-        ) {
-            try await service.dispute(reader, id, text: $0["text"] ?? "")
-            return claim.path
+        return try await step("Dispute a bill", "dispute", claim, sentence, fields, button: "Send")
+        {
+            try await service.object(reader, id, text: $0["text"] ?? "", isDispute: true)
         }
     }
 
@@ -159,11 +148,12 @@ extension InsuranceHandler {
         return claim
     }
 
-    private func form(
+    /// Shows or takes the form of a step, and returns to the claim.
+    private func step(
         _ title: String, _ step: String, _ claim: ClaimView, _ sentence: String,
-        _ fields: [Field] = [], button: String
-    ) -> Form {
-        Form(
+        _ fields: [Field] = [], button: String, submit: (FormValues) async throws -> ClaimView
+    ) async throws -> Response {
+        let form = Form(
             title, action: "\(claim.path)/\(step)", fields: fields, button: button,
             cancel: claim.path
         ) { html in
@@ -172,6 +162,7 @@ extension InsuranceHandler {
                 [claim.patientName, claim.title].filter { !$0.isEmpty }.joined(separator: " · "),
                 style: "quiet")
         }
+        return try await answer(form) { try await submit($0).path }
     }
 }
 

@@ -132,10 +132,10 @@ extension InsuranceHandler {
     var isBilling: Bool { !InsurancePages.billing.isDisjoint(with: caller.roles) }
     var isInsured: Bool { !InsurancePages.insured.isDisjoint(with: caller.roles) }
 
-    func page(_ title: String, _ sections: [PageSection]) async -> Response {
+    func page(_ title: String, _ sections: [PageSection?]) async -> Response {
         await page(title: title) { html in
             html.styleSheet("insurance.css")
-            for section in sections { section(&html) }
+            for section in sections { section?(&html) }
         }
     }
 
@@ -173,7 +173,7 @@ extension InsuranceFeature: PageContributor {
         guard pages.isOfficer || pages.isBilling || pages.isInsured else { return nil }
         switch slot {
         case .home where try hasInsurer(handlers):
-            let sections = try await pages.home()
+            let sections = try await pages.home().compactMap { $0 }
             guard !sections.isEmpty else { return nil }
             return { html in
                 for section in sections { section(&html) }

@@ -67,7 +67,7 @@ extension InsuranceHandler {
                 empty: "Requests from your patients' hospitals and practices appear here."),
             list("Issued", "issued", policies.filter { !$0.actions.contains(.issue) }.map(item)),
         ]
-        return await page("Policies", sections.compactMap { $0 })
+        return await page("Policies", sections)
     }
 
     func policyPage() async throws -> Response {
@@ -131,10 +131,7 @@ extension InsuranceHandler {
                 "This ends the policy of \(policy.patientName) with \(policy.insurer). "
                     + "It cannot be undone.", style: "lead")
         }
-        return try await answer(form) { _ in
-            _ = try await service.endPolicy(reader, id)
-            return policy.path
-        }
+        return try await answer(form) { _ in try await service.endPolicy(reader, id).path }
     }
 
     /// Staff request a policy, so that an insurer cannot probe for patients.

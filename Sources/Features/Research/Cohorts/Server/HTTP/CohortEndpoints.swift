@@ -1,9 +1,15 @@
-import ConsoleKit
+package import ConsoleAssets
+package import ConsoleKit
+import FHIR
 import FeatureKit
 package import HTTPKit
 import HTTPTypes
+import Hummingbird
+package import Identity
 import LedgerCore
 import NodeSupport
+import Studies
+import StudiesContract
 
 extension CohortsFeature: EndpointProvider {
     static let count = Route<CohortRequest, CohortResult>(.post, "/api/v1/cohorts/count")
@@ -22,4 +28,113 @@ extension CohortsFeature: EndpointProvider {
             pagePath, name: "cohortForm", permission: .roles([.researcher]), traits: [],
             summary: "Build a cohort query, and see its result in charts."
         ) { try await CohortHandler($0).cohortPage() }
+}
+
+extension CohortsFeature: PageContributor {
+    package static let assets = [
+        "cohorts.css": Asset.File(PackageResources.cohorts_css, "text/css; charset=utf-8")
+    ]
+
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        caller.holds(.researcher) ? [PageLink("Cohorts", pagePath)] : []
+    }
+}
+
+struct CohortHandler: RouteHandler {
+    let context: RouteContext
+
+    /// GET and POST /cohorts
+    func cohortPage() async throws -> Response {
+        let (caller, title) = (try caller, "Cohorts")
+        let studies = try node.studies.studies(of: caller.person).filter { $0.status == .active }
+        guard !studies.isEmpty else {
+            return await page(title: title) { html in
+                html.paragraph(
+                    "You have no active study. Once a member approves one, you can count its "
+                        + "patients here.", style: "quiet")
+            }
+        }
+        let form = Form(
+            title, action: CohortsFeature.pagePath, fields: QueryBuilder.fields(studies),
+            button: "Count patients")
+        func show(_ result: CohortResult?, draft: FormValues?) async -> Response {
+            await page(title: title) { html in
+                html.styleSheet("cohorts.css")
+                if let result { html.result(result) }
+                html.section("Query", id: "query") { form.write(&$0, draft: draft) }
+            }
+        }
+        guard call.head.method == .post else { return await show(nil, draft: nil) }
+        return try await answer(form: form) { values in
+            let request = QueryBuilder.request(values, nowMs: Int64(clock()))
+            return await show(try await node.cohorts.count(request, by: caller), draft: values)
+        }
+    }
+}
+
+/// Turns a form into FHIR searches.
+private enum QueryBuilder {
+    private static let codeFields = [
+        (name: "diagnosis", label: "Diagnosis codes", type: "Condition", example: "44054006"),
+        (
+            name: "medication", label: "Prescribed drug codes", type: "MedicationRequest",
+            example: "860975"
+        ),
+    ]
+
+    static func fields(_ studies: [Study]) -> [Field] {
+        let options = studies.map { ("\($0.id)", $0.title) }
+        let genders = Breakdown.gender.groups(regions: []).map {
+            ($0, $0.prefix(1).uppercased() + $0.dropFirst())
+        }
+        let age = Field.Kind.integer(0...130, unit: "years")
+        let cohort =
+            [
+                Field("study", "Study", .select(options), initial: options.first?.0 ?? ""),
+                Field("gender", "Gender", .select(genders)),
+            ]
+            + codeFields.map {
+                Field($0.name, $0.label, hint: "Any of these, with commas, such as \($0.example).")
+            }
+        return cohort + [
+            Field("youngest", "Age from", age), Field("oldest", "Age up to", age),
+            Field(
+                "criteria", "Further criteria", .lines,
+                hint: "One FHIR search on each line, such as Encounter?class=EMER."),
+            Field(
+                "exclude", "Exclusions", .lines,
+                hint: "One on each line, such as Condition?code=59621000."),
+            Field(
+                "by", "Break down by",
+                .checkboxes(Breakdown.allCases.map { ($0.rawValue, $0.title) })),
+            Field(
+                "measure", "Mean and histogram of",
+                .select(Measure.known.map { ($0.measure.code, $0.title) })),
+            Field("regions", "Regions", hint: "With commas. If empty, the large ones are shown."),
+        ]
+    }
+
+    static func request(_ values: FormValues, nowMs: Int64) -> CohortRequest {
+        func lines(_ name: String) -> [String] {
+            values[name]?.split(whereSeparator: \.isNewline).map(String.init) ?? []
+        }
+        var criteria = lines("criteria")
+        for field in codeFields {
+            guard let codes = values[field.name]?.split(whereSeparator: { $0 == "," || $0 == " " })
+            else { continue }
+            criteria.append("\(field.type)?code=" + codes.joined(separator: ","))
+        }
+        if let gender = values["gender"] { criteria.append("Patient?gender=\(gender)") }
+        let today = FHIRTime.date(nowMs).replacing("-02-29", with: "-02-28")
+        for (name, prefix, more) in [("youngest", "le", 0), ("oldest", "gt", 1)] {
+            guard let age = values[name].flatMap({ Int($0) }), let year = Int(today.prefix(4))
+            else { continue }
+            criteria.append("Patient?birthdate=\(prefix)\(year - age - more)\(today.dropFirst(4))")
+        }
+        return CohortRequest(
+            study: values["study"], criteria: criteria, exclude: lines("exclude"),
+            by: values.list("by"),
+            regions: values["regions"]?.split(separator: ",").map(String.init),
+            measure: values["measure"])
+    }
 }

@@ -91,11 +91,8 @@ struct ModelHandler: RouteHandler {
         let entries = opinion.entries(by: try await author(), nowMs: Int64(clock()))
         let outcome = try await records.bundle(JSONObject.transaction(entries).bytes, request)
         func reference(_ place: Int) -> String? {
-            if case .written(let written) = outcome.entries[place] {
-                written.row?.reference
-            } else {
-                nil
-            }
+            guard case .written(let written) = outcome.entries[place] else { return nil }
+            return written.row?.reference
         }
         return RecordedOpinion(
             statement: opinion.statement, notice: SecondOpinion.notice, device: reference(0),

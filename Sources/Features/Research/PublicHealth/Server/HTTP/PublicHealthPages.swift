@@ -119,9 +119,7 @@ extension PublicHealthHandler {
 
     private func sign(
         _ acts: [ConsentContractCommand], _ title: String, _ sentence: String, detail: String
-    )
-        async throws -> Response
-    {
+    ) async throws -> Response {
         try await signaturePage(
             SignatureRequest(
                 title: title, sentence: sentence, detail: detail,

@@ -35,7 +35,8 @@ extension StudiesFeature: EndpointProvider {
         ) { try StudyHandler($0).read() },
         .json(
             StudyRoutes.act, name: "prepareStudyAction", permission: forActions,
-            summary: "Prepares to approve, decline or close a study." + toSign, problems: problems, bodyBytesMax: bodyBytesMax
+            summary: "Prepares to approve, decline or close a study." + toSign, problems: problems,
+            bodyBytesMax: bodyBytesMax
         ) { try StudyHandler($0).act($1) },
         .json(
             StudyRoutes.policy, name: "readResearchPolicy", permission: .ownPeople,
@@ -44,7 +45,7 @@ extension StudiesFeature: EndpointProvider {
         .json(
             StudyRoutes.vote, name: "prepareResearchVote", permission: .roles([.administrator]),
             summary: "Prepares this member's vote for opt-in or opt-out, or for a yearly budget."
-+ toSign, problems: problems, bodyBytesMax: bodyBytesMax
+                + toSign, problems: problems, bodyBytesMax: bodyBytesMax
         ) { try StudyHandler($0).vote($1) },
     ]
 
@@ -59,7 +60,7 @@ extension StudiesFeature: EndpointProvider {
             StudyRoutes.choose, name: "prepareResearchChoice", permission: forChoices,
             traits: [.onRecords],
             summary: "Prepares a patient's choice: in, out, default, enrol or withdraw." + toSign,
-problems: problems, bodyBytesMax: bodyBytesMax
+            problems: problems, bodyBytesMax: bodyBytesMax
         ) { try await StudyHandler($0).choose($1) },
         .json(
             StudyRoutes.forms, name: "recordResearchForms", permission: .roles(recorders),

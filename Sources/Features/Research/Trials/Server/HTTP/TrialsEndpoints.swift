@@ -43,11 +43,13 @@ extension TrialsFeature: EndpointProvider {
         ) { try await TrialHandler($0).candidates() },
         .json(
             TrialRoutes.invite, name: "inviteToTrial", permission: clinicians, traits: [.onRecords],
-            summary: "Invites candidates.", problems: problems, bodyBytesMax: bodyBytesMax, ignoring: .unknownParameters
+            summary: "Invites candidates.", problems: problems, bodyBytesMax: bodyBytesMax,
+            ignoring: .unknownParameters
         ) { try await TrialHandler($0).invite($1) },
         .json(
             TrialRoutes.decline, name: "declineTrial", permission: patients, traits: [.onRecords],
-            summary: "Declines an invitation.", problems: problems, bodyBytesMax: bodyBytesMax, ignoring: .unknownParameters
+            summary: "Declines an invitation.", problems: problems, bodyBytesMax: bodyBytesMax,
+            ignoring: .unknownParameters
         ) { try await TrialHandler($0).decline($1) },
         Endpoint(
             .get, "/api/v1/trials/{id}/protocol", name: "readTrialProtocol", permission: .ownPeople,
