@@ -26,7 +26,6 @@ struct LinkCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (asJSON, person) = (output.json, person)
         let options = server
         try await options.withClient { client, wallet in
             let address = try options.address(wallet)
@@ -36,7 +35,7 @@ struct LinkCommand: AsyncParsableCommand {
                 let seconds = root["expiresInSeconds"]?.integer
             else { throw ClientError.unexpected(what: "it contains no link") }
             let link = "\(address)\(path)"
-            guard asJSON else { return Output.line(link) }
+            guard output.json else { return Output.line(link) }
             Output.report(["link": link, "person": whom, "expiresInSeconds": seconds])
         }
     }

@@ -23,10 +23,9 @@ struct TokenCommand: AsyncParsableCommand {
     @OptionGroup package var output: OutputOptions
 
     func run() async throws {
-        let asJSON = output.json
         try await server.withClient { client, _ in
             let (token, seconds) = try await client.token()
-            guard asJSON else { return Output.line(token) }
+            guard output.json else { return Output.line(token) }
             Output.report(["token": token, "expiresInSeconds": seconds])
         }
     }

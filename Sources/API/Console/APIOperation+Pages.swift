@@ -34,5 +34,4 @@ extension APIOperation {
             ],
             problems: [404, 410, 416])
     }
-
 }

@@ -113,7 +113,7 @@ struct RecordPanel: Codable {
         init(_ attachment: JSONView) {
             title = attachment["title"]?.filled ?? ""
             mediaType = attachment["contentType"]?.filled ?? ""
-            size = attachment["size"]?.numberText.flatMap { Int($0) }
+            size = attachment["size"]?.integer
             // Data inside of the record is checked with it.
             let isInside = attachment["data"] != nil
             let isHere = RecordFiles.binary(attachment) != nil

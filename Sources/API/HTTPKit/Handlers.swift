@@ -60,14 +60,6 @@ package struct Handlers: Sendable {
         logger.warning("\(message)", metadata: ["error": "\(code)"])
     }
 
-    /// The result of a read that a page can do without; `nil` if it fails, which is logged.
-    package func logging<Value>(_ what: String, _ read: () throws -> Value?) -> Value? {
-        do { return try read() } catch {
-            logFailure("\(what) could not be read", error)
-            return nil
-        }
-    }
-
     package func answer(_ call: Call) async throws -> Response {
         if call.endpoint.traits.contains(.onRecords), let sealed = node.sealedRecords {
             throw sealed

@@ -53,7 +53,6 @@ struct DiscloseCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (record, out, asJSON) = (record, out, output.json)
         let version = version.map { "&version=\($0)" } ?? ""
         let paths = only.flatMap { $0.split(separator: ",").map(String.init) }
         try await server.withClient { client, _ in
@@ -62,7 +61,7 @@ struct DiscloseCommand: AsyncParsableCommand {
                 ClientRequest(.get, "/api/v1/proofs/\(record)?opening=true\(version)"))
             let made = try DiscloseCommand.make(answer.body, only: paths)
             try FileWriting.write(made.file, to: out, isPrivate: true)
-            guard asJSON else {
+            guard output.json else {
                 return Output.line(
                     "\(out): \(made.shown) elements shown, \(made.hidden) hidden, "
                         + "\(made.file.count) bytes")

@@ -248,6 +248,6 @@ struct FileImports: Sendable {
     }
 
     private static func number(_ object: JSONView, _ name: String) -> Int {
-        object[name]?.numberText.flatMap { Int($0) } ?? 0
+        object[name]?.integer ?? 0
     }
 }

@@ -102,17 +102,16 @@ struct LabelRenewCommand: AsyncParsableCommand {
     @OptionGroup package var output: OutputOptions
 
     func run() async throws {
-        let asJSON = output.json
         try await server.withClient { client, _ in
             var (last, count) = ("", 0)
             repeat {
                 let root = try await client.answer(to: Relabelling.call(.report(["after": last])))
                 let lines = Relabelling.lines(root)
-                if !asJSON { for line in lines { Output.line(line) } }
+                if !output.json { for line in lines { Output.line(line) } }
                 count += lines.count
                 last = root["last"]?.string ?? ""
             } while !last.isEmpty
-            guard asJSON else { return Output.error("\(count) relabelled\n") }
+            guard output.json else { return Output.error("\(count) relabelled\n") }
             Output.report(["relabelled": count])
         }
     }

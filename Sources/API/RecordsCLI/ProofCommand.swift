@@ -123,14 +123,13 @@ struct ProofCommand: AsyncParsableCommand {
 
     func run() async throws {
         guard let target = try request() else { return }
-        let (out, asJSON, withContent) = (out, output.json, withContent)
         try await server.withClient { client, _ in
             let answer = try await client.send(ClientRequest(.get, target))
             guard (try? ProofFile.read(answer.body)) != nil else {
                 throw ClientError.unexpected(what: "the body is not a valid proof")
             }
             try FileWriting.write(answer.body, to: out, isPrivate: withContent)
-            guard asJSON else { return Output.line("\(out): \(answer.body.count) bytes") }
+            guard output.json else { return Output.line("\(out): \(answer.body.count) bytes") }
             Output.report(["file": out, "bytes": answer.body.count])
         }
     }

@@ -55,7 +55,6 @@ struct PutCommand: AsyncParsableCommand {
         let sent = FileSender.File(
             path: file, mediaType: type ?? MediaType.of(name: name, head: head), id: id)
         let display = PutDisplay(file: file, isSilent: output.json)
-        let (resume, asJSON) = (resume, output.json)
         let answer = try await server.withClient { client, wallet in
             let network = try await client.discover()
             guard network.network == wallet.network else {
@@ -75,7 +74,9 @@ struct PutCommand: AsyncParsableCommand {
         guard parts.count == 5 else {
             throw ClientError.unexpected(what: "the Location header of the stored file is missing")
         }
-        guard asJSON else { return Output.line("\(parts[1])/\(parts[2]), version \(parts[4])") }
+        guard output.json else {
+            return Output.line("\(parts[1])/\(parts[2]), version \(parts[4])")
+        }
         Output.report([
             "resource": "\(parts[1])/\(parts[2])", "version": parts[4],
             "transaction": answer.header("cairn-transaction") ?? "",

@@ -55,10 +55,9 @@ struct SearchCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (query, all, asJSON) = (query, all, output.json)
         try await server.withClient { client, _ in
             var target: String? = query.hasPrefix("?") ? "/fhir\(query)" : "/fhir/\(query)"
-            var pages = SearchPages(isBundle: asJSON)
+            var pages = SearchPages(isBundle: output.json)
             while let page = target {
                 let response = try await client.send(
                     ClientRequest(

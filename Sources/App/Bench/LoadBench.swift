@@ -10,6 +10,7 @@ enum LoadBench {
     private static let perBundle = 200
     /// Bundles that are made ahead per second measured.
     private static let bundlesPerSecond = 40
+    private static let connections = 4
 
     static func run(seconds: Int, folder: BenchFolder) async throws -> BenchResult {
         let bundles = (0..<seconds * bundlesPerSecond).map(BenchBundle.init)
@@ -20,50 +21,19 @@ enum LoadBench {
         let measured = try await CairnHTTPClient.with(
             server: try server.address(), credentials: .wallet(wallet)
         ) { client in
-            try await measure(bundles, client: client, wallet: wallet, seconds: seconds)
+            try await Workers.run(connections, seconds: seconds) { worker, round in
+                let index = round * connections + worker
+                guard index < bundles.count else { return nil }
+                try await post(bundles[index].bytes, client: client, wallet: wallet)
+                return perBundle
+            }
         }
         return BenchResult(
-            name: "load", value: Double(measured.resources) / measured.seconds,
+            name: "load", value: Double(measured.done) / measured.seconds,
             unit: "resources/s", bound: bound, boundName: "parsing and validating, all cores",
             p50Ms: measured.latencies.percentile(0.5), p99Ms: measured.latencies.percentile(0.99),
             fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
-            sample: measured.resources, seconds: measured.seconds)
-    }
-
-    private struct Measured: Sendable {
-        var resources = 0
-        var latencies = Latencies()
-        var seconds = 0.0
-    }
-
-    private static func measure(
-        _ bundles: [BenchBundle], client: CairnHTTPClient, wallet: Wallet, seconds: Int
-    ) async throws -> Measured {
-        let clock = ContinuousClock()
-        let start = clock.now
-        let deadline = start + .seconds(seconds)
-        return try await withThrowingTaskGroup(of: Measured.self) { group in
-            for worker in 0..<4 {
-                group.addTask {
-                    var measured = Measured()
-                    for index in stride(from: worker, to: bundles.count, by: 4) {
-                        let begun = clock.now
-                        if begun > deadline { break }
-                        try await post(bundles[index].bytes, client: client, wallet: wallet)
-                        measured.latencies.add(clock.now - begun)
-                        measured.resources += perBundle
-                    }
-                    return measured
-                }
-            }
-            var total = Measured()
-            for try await part in group {
-                total.resources += part.resources
-                total.latencies.add(part.latencies)
-            }
-            total.seconds = (clock.now - start).totalSeconds
-            return total
-        }
+            sample: measured.done, seconds: measured.seconds)
     }
 
     private static func post(

@@ -16,7 +16,6 @@ struct NetworkContractsCommand: AsyncParsableCommand {
     @OptionGroup package var output: OutputOptions
 
     func run() async throws {
-        let (channel, output) = (channel, output)
         try await server.withClient { client, _ in
             let status = try await client.contracts(channel: channel.channel)
             guard !output.json else { return Output.json(Self.json(status)) }
@@ -114,7 +113,6 @@ struct NetworkActivateCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (acting, after, unknown) = (acting, after, unknown)
         let named = versions.compactMap(Self.parsed)
         let release = release ?? Installation.release
         try await acting.server.withClient { client, wallet in
@@ -156,7 +154,6 @@ struct NetworkCancelCommand: AsyncParsableCommand {
     @OptionGroup package var acting: Acting
 
     func run() async throws {
-        let acting = acting
         try await acting.server.withClient { client, wallet in
             let status = try await client.contracts(channel: acting.channel.channel)
             guard let pending = status.pending else {
@@ -182,7 +179,6 @@ struct NetworkPauseCommand: AsyncParsableCommand {
     @OptionGroup package var acting: Acting
 
     func run() async throws {
-        let (acting, contract) = (acting, contract)
         try await acting.server.withClient { client, wallet in
             let status = try await client.contracts(channel: acting.channel.channel)
             try await acting.act(Act.pause(contract), status, client, wallet)
@@ -202,7 +198,6 @@ struct NetworkResumeCommand: AsyncParsableCommand {
     @OptionGroup package var acting: Acting
 
     func run() async throws {
-        let (acting, contract) = (acting, contract)
         try await acting.server.withClient { client, wallet in
             let status = try await client.contracts(channel: acting.channel.channel)
             try await acting.act(Act.resume(contract), status, client, wallet)

@@ -54,7 +54,6 @@ struct NetworkAuthoritiesCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (attribute, members, acting) = (attribute, members, acting)
         try await acting.server.withClient { client, wallet in
             let channel = acting.channel.channel
             let status = try await client.contracts(channel: channel)

@@ -66,7 +66,6 @@ struct NetworkInviteCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (wait, yes, acting) = (wait, yes, acting)
         try await acting.server.withClient { client, wallet in
             let (url, invitation, expiresMs) = try await client.invite()
             if acting.output.json {
@@ -97,7 +96,6 @@ struct NetworkRequestsCommand: AsyncParsableCommand {
     @OptionGroup package var output: OutputOptions
 
     func run() async throws {
-        let output = output
         try await server.withClient { client, _ in
             let requests = try await client.joinRequests()
             guard output.json else {
@@ -137,7 +135,6 @@ struct NetworkAdmitCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (member, yes, acting) = (member, yes, acting)
         try await acting.server.withClient { client, wallet in
             let requests = try await client.joinRequests()
             guard let request = requests.first(where: { "\($0.member)" == member }) else {

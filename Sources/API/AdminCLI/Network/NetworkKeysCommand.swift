@@ -29,13 +29,12 @@ struct NetworkKeysCommand: AsyncParsableCommand {
     @OptionGroup package var output: OutputOptions
 
     func run() async throws {
-        let asJSON = output.json
         try await server.withClient { client, _ in
             // Drop the log's own key, which verifiers do not trust.
             let keys = try await client.discover().checkpointKeys.filter {
                 (try? NoteKey(text: $0))?.algorithm == .cosignature
             }
-            guard asJSON else {
+            guard output.json else {
                 for key in keys { Output.line(key) }
                 return await Self.printQuorum(client)
             }

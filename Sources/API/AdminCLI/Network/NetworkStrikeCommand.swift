@@ -32,7 +32,6 @@ struct NetworkStrikeCommand: AsyncParsableCommand {
     @OptionGroup package var acting: Acting
 
     func run() async throws {
-        let (member, yes, acting) = (member, yes, acting)
         try await acting.server.withClient { client, wallet in
             let channel = acting.channel.channel
             let status = try await client.contracts(channel: channel)

@@ -31,7 +31,6 @@ struct OrderingShowCommand: AsyncParsableCommand {
     @OptionGroup package var output: OutputOptions
 
     func run() async throws {
-        let (channel, output) = (channel, output)
         try await server.withClient { client, _ in
             let rules = try await client.ordering(channel: channel.channel)
             guard !output.json else { return Output.json(Self.json(rules)) }
@@ -82,7 +81,6 @@ struct OrderingEtcdCommand: AsyncParsableCommand {
     func run() async throws {
         let urls = try EtcdEndpoints.parse(
             endpoints.split(separator: ",", omittingEmptySubsequences: false).map(String.init))
-        let (check, acting) = (check, acting)
         try await acting.server.withClient { client, wallet in
             let status = try await client.contracts(channel: acting.channel.channel)
             try status.requireConsensusCommands()
@@ -123,7 +121,6 @@ struct NetworkQuorumCommand: AsyncParsableCommand {
     @OptionGroup package var acting: Acting
 
     func run() async throws {
-        let (quorum, acting) = (quorum, acting)
         try await acting.server.withClient { client, wallet in
             let status = try await client.contracts(channel: acting.channel.channel)
             try status.requireConsensusCommands()

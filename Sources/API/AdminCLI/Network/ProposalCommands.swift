@@ -17,7 +17,6 @@ struct NetworkProposalsCommand: AsyncParsableCommand {
     @OptionGroup package var output: OutputOptions
 
     func run() async throws {
-        let (channel, output) = (channel, output)
         try await server.withClient { client, _ in
             let proposals = try await client.proposals(channel: channel.channel)
             guard output.json else {
@@ -144,7 +143,6 @@ struct NetworkSubmitCommand: AsyncParsableCommand {
 
     func run() async throws {
         let act = try ActFile.read(file)
-        let output = output
         try await server.withClient { client, _ in
             _ = try await client.submit([StampedIntent(act)], channel: act.intent.channel)
             output.tell("done, transaction \(act.id)", [("transaction", "\(act.id)")])

@@ -39,7 +39,6 @@ struct PersonApplicationsCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (person, end, output) = (person, end, output)
         try await server.withClient { client, wallet in
             let id = person == "me" ? "\(wallet.person)" : person
             let path = "/api/v1/people/\(id)/applications"

@@ -18,7 +18,7 @@ struct PersonListCommand: AsyncParsableCommand {
                 "\($0["attribute"]?.string ?? "?") (\($0["memberName"]?.string ?? "?"))"
             }
             let words = (roles + attributes).joined(separator: ", ")
-            let keys = person["keys"].map { Array($0.elements) } ?? []
+            let keys = person.items("keys")
             let valid = keys.count { !($0["revoked"]?.bool ?? false) }
             return "\(person["id"]?.string ?? "?")  \(words)  " + Counted.text(valid, "key")
         }

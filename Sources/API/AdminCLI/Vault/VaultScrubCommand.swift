@@ -23,16 +23,15 @@ struct VaultScrubCommand: AsyncParsableCommand {
     private static let pauseMilliseconds = 300
 
     func run() async throws {
-        let asJSON = output.json
         try await server.withClient { client, _ in
             let began = try await client.beginScrub()
-            let progress = PercentDisplay(what: "checked", isSilent: asJSON)
+            let progress = PercentDisplay(what: "checked", isSilent: output.json)
             while true {
                 let answer = try await client.send(ClientRequest(.get, "/api/v1/storage"))
                 let root = try JSONDocument(parsing: answer.body).root
                 if let ended = root["lastScrub"], ended["beganMs"]?.numberText == "\(began)" {
                     progress.clear()
-                    return try Self.tell(ended, asJSON: asJSON)
+                    return try Self.tell(ended, asJSON: output.json)
                 }
                 progress.show(
                     root["scrub"]?["percent"]?.numberText ?? "0", problem: root["problem"]?.string)
@@ -55,7 +54,7 @@ struct VaultScrubCommand: AsyncParsableCommand {
                         + (finding["mended"]?.bool == true ? "repaired" : "not repaired"))
             }
             func count(_ name: String) -> Int {
-                scrub[name]?.numberText.flatMap { Int($0) } ?? 0
+                scrub[name]?.integer ?? 0
             }
             Output.line(
                 "\(Counted.text(count("fragments"), "fragment")): \(count("missing")) missing, "
