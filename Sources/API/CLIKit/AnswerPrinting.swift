@@ -1,18 +1,8 @@
-package import CairnClient
+import CairnClient
 package import FHIR
 
-/// Prints a JSON answer of the ledger's API: as it is for scripts, as `name: value` lines for
-/// people.
-package enum AnswerPrinting {
-    package static func print(_ response: ClientResponse, asJSON: Bool) throws {
-        let root = try JSONDocument(parsing: response.body).root
-        if asJSON {
-            Output.json(response.body)
-        } else {
-            for line in lines(root, indent: 0) { Output.line(line) }
-        }
-    }
-
+/// A JSON answer as `name: value` lines.
+enum AnswerPrinting {
     static func lines(_ view: JSONView, indent: Int) -> [String] {
         let space = String(repeating: " ", count: indent)
         var lines = [String]()

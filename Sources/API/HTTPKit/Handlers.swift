@@ -54,12 +54,6 @@ package struct Handlers: Sendable {
     package var records: Records { node.records }
     package var tokens: TokenIssuer { node.secrets.issuer }
 
-    /// Logs an error that a page can do without: only its code, as its text may name a patient.
-    package func logFailure(_ message: String, _ error: any Error) {
-        let code = (error as? NodeError).map { "\($0.code)" } ?? "\(type(of: error))"
-        logger.warning("\(message)", metadata: ["error": "\(code)"])
-    }
-
     package func answer(_ call: Call) async throws -> Response {
         if call.endpoint.traits.contains(.onRecords), let sealed = node.sealedRecords {
             throw sealed

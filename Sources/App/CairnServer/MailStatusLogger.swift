@@ -5,7 +5,7 @@ import Logging
 /// Logs mail that failed or was dropped, without addresses or patient data.
 struct MailStatusLogger {
     let logger: Logger
-    var logged = MailFailures()
+    var logged = (attempts: 0, reason: "", dropped: 0)
     var repeatAt = ContinuousClock.now
 
     /// Between two lines with the same reason: in an outage every queued mail is retried.
