@@ -82,7 +82,7 @@ final class StateStory {
             return try tip.isSealed && store.head()?.height == tip.height
         }
         var entries: [[UInt8]: [UInt8]] = [:]
-        try store.forEachStateEntry { key, value in
+        try store.forEach(.state, from: []) { key, value in
             entries[key] = value
             return .continue
         }

@@ -70,23 +70,13 @@ final class CrashingStore: LedgerStore {
         steps.remove(at: commits[commits.count - 1])
     }
 
-    func value(for stateKey: [UInt8]) throws -> [UInt8]? { try memory.value(for: stateKey) }
+    func get(_ kind: LedgerKind, _ key: [UInt8]) -> [UInt8]? {
+        kind == .transaction && mutant == .doubleApply ? nil : memory.get(kind, key)
+    }
 
     func values(for stateKeys: [[UInt8]]) throws -> [[UInt8]?] {
         try memory.values(for: stateKeys)
     }
-
-    func stateNode(_ key: [UInt8]) throws -> [UInt8]? { try memory.stateNode(key) }
-
-    func tile(level: UInt8, index: UInt64) throws -> [UInt8]? {
-        try memory.tile(level: level, index: index)
-    }
-
-    func transaction(_ id: Digest) throws -> TransactionPlace? {
-        mutant == .doubleApply ? nil : try memory.transaction(id)
-    }
-
-    func block(_ height: UInt64) throws -> BlockPlace? { try memory.block(height) }
 
     func head() throws -> AppliedHead? { try memory.head() }
 
@@ -109,12 +99,6 @@ final class CrashingStore: LedgerStore {
     }
 
     func prune(below height: UInt64) throws { try memory.prune(below: height) }
-
-    func header(_ height: UInt64) throws -> [UInt8]? { try memory.header(height) }
-
-    func proven(_ id: Digest) throws -> [UInt8]? { try memory.proven(id) }
-
-    func height(ofBlock hash: Digest) throws -> UInt64? { try memory.height(ofBlock: hash) }
 
     func stateMoment() throws -> StateMoment { try memory.stateMoment() }
 

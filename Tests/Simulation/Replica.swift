@@ -78,11 +78,11 @@ struct Replica {
     /// there, and nothing be missing.
     private func compareNodes(with other: any LedgerStore) throws {
         var left: [ByteKey: [UInt8]] = [:]
-        try other.forEachStateNode { name, bytes in
+        try other.forEach(.node, from: []) { name, bytes in
             left[ByteKey(name)] = bytes
             return .continue
         }
-        try store.forEachStateNode { name, bytes in
+        try store.forEach(.node, from: []) { name, bytes in
             guard left.removeValue(forKey: ByteKey(name)) == bytes else {
                 throw Violation("the state's tree is not what a replay leads to")
             }

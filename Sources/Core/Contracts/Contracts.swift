@@ -186,8 +186,7 @@ package enum Contracts {
     package static func command<Message: SwiftProtobuf.Message>(_ bytes: [UInt8]) throws -> Message
     {
         do {
-            return try Wire.decode(
-                Message.self, from: bytes, what: "command", limitBytes: WireLimit.intentBytes)
+            return try Wire.command(Message.self, from: bytes)
         } catch {
             throw Refusal(.malformed)
         }

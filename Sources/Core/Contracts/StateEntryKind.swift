@@ -25,9 +25,7 @@ package struct StateEntryKind: Sendable, Equatable {
     ) {
         (self.rawValue, self.prefix, self.idBytes) = (rawValue, prefix, idBytes)
         self.describe = { bytes, timeMs in
-            let value = try? Wire.decode(
-                Value.self, from: bytes, what: "state entry", limitBytes: WireLimit.transactionBytes
-            )
+            let value = try? Wire.entry(Value.self, from: bytes)
             return value.map { describe($0, timeMs) }
         }
     }

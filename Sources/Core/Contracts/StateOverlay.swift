@@ -53,7 +53,7 @@ package struct StateOverlay {
         _ key: StateKey, as type: Message.Type
     ) throws -> Message? {
         if !key.isShared || memo.hasWrittenShared, let written = written[key.key] {
-            return try written.value.map { try decode($0) }
+            return try written.value.map { try Wire.entry(type, from: $0) }
         }
         if key.isShared {
             if let known = memo.entries[key.key] as? Message { return known }
@@ -65,7 +65,7 @@ package struct StateOverlay {
             if key == .contracts || key == .authorities { memo.absent.insert(key.key) }
             return nil
         }
-        let message: Message = try decode(bytes)
+        let message: Message = try Wire.entry(type, from: bytes)
         if key.isShared { memo.entries[key.key] = message }
         return message
     }
@@ -74,13 +74,10 @@ package struct StateOverlay {
     func value<Message: SwiftProtobuf.Message>(
         _ key: StateKey, as type: Message.Type, applied: [UInt8]?
     ) throws -> Message? {
-        if let written = written[key.key] { return try written.value.map { try decode($0) } }
-        return try applied.map { try decode($0) }
-    }
-
-    private func decode<Message: SwiftProtobuf.Message>(_ bytes: [UInt8]) throws -> Message {
-        try Wire.decode(
-            Message.self, from: bytes, what: "state entry", limitBytes: WireLimit.transactionBytes)
+        if let written = written[key.key] {
+            return try written.value.map { try Wire.entry(type, from: $0) }
+        }
+        return try applied.map { try Wire.entry(type, from: $0) }
     }
 
     /// Writes an entry.

@@ -47,7 +47,7 @@ package enum SecretFile {
         return try readAll(descriptor, path: path)
     }
 
-    /// Whether a file has secret keys, which would be lost with it.
+    /// Whether a file has secret keys, which would be lost with it; `false` if it cannot be read.
     package static func hasKeys(_ path: String) -> Bool {
         guard let bytes = try? read(path, closed: 0) else { return false }
         return [NodeKeys.format, OfflineKey.format, WalletFile.format].contains {

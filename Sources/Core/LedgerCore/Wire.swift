@@ -72,6 +72,20 @@ package enum Wire {
         return message
     }
 
+    /// Decodes the command of an intent.
+    package static func command<Message: SwiftProtobuf.Message>(
+        _ type: Message.Type, from bytes: [UInt8]
+    ) throws(MalformedBytes) -> Message {
+        try decode(type, from: bytes, what: "command", limitBytes: WireLimit.intentBytes)
+    }
+
+    /// Decodes the value of a state entry.
+    package static func entry<Message: SwiftProtobuf.Message>(
+        _ type: Message.Type, from bytes: [UInt8]
+    ) throws(MalformedBytes) -> Message {
+        try decode(type, from: bytes, what: "state entry", limitBytes: WireLimit.transactionBytes)
+    }
+
     /// The one encoding of a message.
     package static func encode(_ message: some SwiftProtobuf.Message) -> [UInt8] {
         // Serialization of proto3 messages without required or Any fields has no failing path; an
@@ -84,11 +98,7 @@ package enum Wire {
 extension SwiftProtobuf.Message {
     /// Decodes the command of an intent; `nil` if it is not a canonical message of this type.
     package init?(command bytes: [UInt8]) {
-        let limit = WireLimit.intentBytes
-        guard
-            let message = try? Wire.decode(
-                Self.self, from: bytes, what: "command", limitBytes: limit)
-        else { return nil }
+        guard let message = try? Wire.command(Self.self, from: bytes) else { return nil }
         self = message
     }
 }

@@ -20,9 +20,7 @@ extension Index {
 
     /// - Parameter freeBytes: returns the free space on a folder's disk.
     func erase(_ records: [Identifier], freeBytes: (_ folder: String) -> Int?) throws {
-        guard let writer else {
-            throw DatabaseError(resultCode: .SQLITE_READONLY, message: "read-only copy")
-        }
+        let writer = try requireWriter()
         try IndexError.naming {
             let bytes = try writer.write { db in
                 let height = try Int64.fetchOne(

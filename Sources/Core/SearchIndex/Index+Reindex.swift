@@ -93,24 +93,19 @@ extension Index {
     package func reindex(
         _ rows: [ReindexedRow], meta: (key: String, value: [UInt8]), completesReading: Bool = false
     ) throws {
-        guard let writer else {
-            throw DatabaseError(resultCode: .SQLITE_READONLY, message: "read-only copy")
-        }
-        try IndexError.naming {
-            try writer.write { db in
-                let newest = try db.cachedStatement(sql: IndexRow.select + "WHERE r.record = ?")
-                let unchanged = try rows.filter { reindexed in
-                    let row = reindexed.row
-                    return try Row.fetchOne(newest, arguments: [Data(row.record.bytes)])
-                        .map { try IndexRow($0, type: row.type) } == row
-                }
-                var writer = try IndexWriter(db, names)
-                try writer.replace(unchanged)
-                let set = "INSERT OR REPLACE INTO meta (key, value) VALUES (?, ?)"
-                try db.execute(sql: set, arguments: ["app." + meta.key, Data(meta.value)])
-                if completesReading {
-                    try db.execute(sql: set, arguments: ["reading", IndexSchema.reading])
-                }
+        try write { db in
+            let newest = try db.cachedStatement(sql: IndexRow.select + "WHERE r.record = ?")
+            let unchanged = try rows.filter { reindexed in
+                let row = reindexed.row
+                return try Row.fetchOne(newest, arguments: [Data(row.record.bytes)])
+                    .map { try IndexRow($0, type: row.type) } == row
+            }
+            var writer = try IndexWriter(db, names)
+            try writer.replace(unchanged)
+            let set = "INSERT OR REPLACE INTO meta (key, value) VALUES (?, ?)"
+            try db.execute(sql: set, arguments: ["app." + meta.key, Data(meta.value)])
+            if completesReading {
+                try db.execute(sql: set, arguments: ["reading", IndexSchema.reading])
             }
         }
     }

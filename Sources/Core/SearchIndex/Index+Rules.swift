@@ -152,7 +152,7 @@ extension Index {
     /// Replaces the rules of each source and subject, in one transaction. Unchanged rules are not
     /// rewritten, because every start sets all rules again.
     package func setRules(_ all: [SourcedRules]) throws {
-        try change { db in
+        try write { db in
             let deletion = try db.cachedStatement(
                 sql: "DELETE FROM rules WHERE source = ? AND subject = ?")
             let known = try db.cachedStatement(
@@ -213,7 +213,7 @@ extension Index {
 
     /// Deletes all rules from a source, and the `RuleReaders` of subjects left without rules.
     package func removeRules(from source: Digest) throws {
-        try change { db in
+        try write { db in
             let subjects = try Data.fetchAll(
                 db, sql: "SELECT DISTINCT subject FROM rules WHERE source = ?",
                 arguments: [Data(source.bytes)])
@@ -235,12 +235,5 @@ extension Index {
                     arguments: [RuleReaders.source, bytes])
             }
         }
-    }
-
-    private func change(_ body: (Database) throws -> Void) throws {
-        guard let writer else {
-            throw DatabaseError(resultCode: .SQLITE_READONLY, message: "read-only copy")
-        }
-        try IndexError.naming { try writer.write(body) }
     }
 }

@@ -37,18 +37,13 @@ extension Index {
     /// Adds copies of other members' records, outside any block. The applied height is unchanged,
     /// so it does not reveal whether a power loss undid this.
     package func add(_ versions: [IndexableVersion]) throws {
-        guard let writer else {
-            throw DatabaseError(resultCode: .SQLITE_READONLY, message: "read-only copy")
-        }
-        try IndexError.naming {
-            try writer.write { db in
-                let height = try Int64.fetchOne(
-                    db, sql: "SELECT value FROM meta WHERE key = 'applied_height'")
-                var batch = IndexBatch(appliedHeight: UInt64(clamping: height ?? 0))
-                batch.versions = versions
-                var writer = try IndexWriter(db, names)
-                try writer.apply(batch)
-            }
+        try write { db in
+            let height = try Int64.fetchOne(
+                db, sql: "SELECT value FROM meta WHERE key = 'applied_height'")
+            var batch = IndexBatch(appliedHeight: UInt64(clamping: height ?? 0))
+            batch.versions = versions
+            var writer = try IndexWriter(db, names)
+            try writer.apply(batch)
         }
     }
 }

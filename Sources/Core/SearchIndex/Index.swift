@@ -106,16 +106,24 @@ package final class Index: Sendable {
 
     /// Applies a batch. Throws `IndexError.identityConflict` where it contradicts the index.
     package func apply(_ batch: IndexBatch) throws {
+        if !batch.versions.isEmpty { hasNewVersions.store(true, ordering: .relaxed) }
+        try write { db in
+            var writer = try IndexWriter(db, names)
+            try writer.apply(batch)
+        }
+    }
+
+    /// Writes in one transaction.
+    func write(_ body: (Database) throws -> Void) throws {
+        let writer = try requireWriter()
+        try IndexError.naming { try writer.write(body) }
+    }
+
+    func requireWriter() throws -> DatabasePool {
         guard let writer else {
             throw DatabaseError(resultCode: .SQLITE_READONLY, message: "read-only copy")
         }
-        if !batch.versions.isEmpty { hasNewVersions.store(true, ordering: .relaxed) }
-        try IndexError.naming {
-            try writer.write { db in
-                var writer = try IndexWriter(db, names)
-                try writer.apply(batch)
-            }
-        }
+        return writer
     }
 
     /// Reads as of one commit.

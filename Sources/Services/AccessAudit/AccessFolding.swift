@@ -21,6 +21,7 @@ package struct AccessFolding {
         self.begunAt = begunAt
     }
 
+    /// Takes the next batch, and folds the waiting ones when they are many or may be committed.
     package mutating func add(_ batch: AccessJournal.Batch) throws {
         waiting.append(batch)
         count += batch.receipts.count

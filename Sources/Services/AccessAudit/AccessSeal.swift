@@ -29,6 +29,7 @@ package struct AccessSeal: Sendable {
         }
     }
 
+    /// Encrypts a batch under a fresh salt, bound to its network and number.
     package func seal(_ batch: [UInt8], number: UInt64) throws -> [UInt8] {
         let salt = SymmetricKey(size: .bits128).withUnsafeBytes { [UInt8]($0) }
         let sealed = try roots().first.flatMap { root in

@@ -42,9 +42,8 @@ extension RecordReader {
     /// error or the patient objects.
     package func requireMayShare(_ intent: Intent) throws {
         guard intent.contract == Contracts.Name.sharing.rawValue,
-            case .share(let share)? = try Wire.decode(
-                WireSharingCommand.self, from: intent.command, what: "command",
-                limitBytes: WireLimit.intentBytes
+            case .share(let share)? = try Wire.command(
+                WireSharingCommand.self, from: intent.command
             ).command
         else { return }
         // Terms that name their signer belong to a consent or similar, not a share.

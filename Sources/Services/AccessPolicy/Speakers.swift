@@ -90,9 +90,7 @@ extension Records {
     /// - Parameter stamps: the intent's signatures.
     package func requireSpeaker(_ intent: Intent, _ stamps: [EStamp]) async throws {
         guard intent.contract == Contracts.Name.basis.rawValue else { return }
-        let command = try Wire.decode(
-            WireBasisCommand.self, from: intent.command, what: "command",
-            limitBytes: WireLimit.intentBytes)
+        let command = try Wire.command(WireBasisCommand.self, from: intent.command)
         switch command.command {
         case .open(let basis) where basis.isPatientsWord:
             guard let terms = try vault.keystore.shareTerms(basis.terms) else {

@@ -15,9 +15,7 @@ extension LedgerState {
         of custodian: Identifier, _ body: (_ id: Digest, _ basis: WireBasisState) throws -> Void
     ) throws {
         try entries(prefix: StateKey.basisPrefix) { key, value in
-            let basis = try Wire.decode(
-                WireBasisState.self, from: value, what: "state entry",
-                limitBytes: WireLimit.transactionBytes)
+            let basis = try Wire.entry(WireBasisState.self, from: value)
             guard Identifier(basis.custodian) == custodian, let id = Digest(key.dropFirst()) else {
                 return
             }

@@ -22,9 +22,7 @@ extension LedgerState {
         var found = [(id: Digest, share: WireShareState)]()
         try entries(prefix: StateKey.sharePrefix) { key, value in
             // Filter first: other members may have millions, too many to look up their members.
-            let entry = try Wire.decode(
-                WireShareState.self, from: value, what: "state entry",
-                limitBytes: WireLimit.transactionBytes)
+            let entry = try Wire.entry(WireShareState.self, from: value)
             guard [entry.custodian, entry.grantee].contains(member.bytes.field),
                 let id = Digest(key.dropFirst()), let share = try share(id)
             else { return }

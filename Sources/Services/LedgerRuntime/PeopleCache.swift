@@ -31,9 +31,7 @@ final class PeopleCache: Sendable {
 
         /// Whether an encoded person belongs to this group.
         func has(_ entry: [UInt8]) -> Bool {
-            let person = try? Wire.decode(
-                WirePersonState.self, from: entry, what: "person",
-                limitBytes: WireLimit.transactionBytes)
+            let person = try? Wire.entry(WirePersonState.self, from: entry)
             guard let person else { return false }
             return switch self {
             case .staff: person.roles.contains { !Group.patients.contains($0) }

@@ -66,9 +66,7 @@ package final class LedgerEventCache: Sendable {
         var found = [One]()
         if let block = try reader.block(height) {
             let atMs = try Header(bytes: block.headerBytes).timeMs
-            for bytes in try Batch(bytes: block.batchBytes).submissions {
-                // What did not decode was left out when the block was made, and is left out here.
-                guard let submission = try? Submission(bytes: bytes) else { continue }
+            for submission in try Batch(bytes: block.batchBytes).decodedSubmissions {
                 for transaction in submission.transactions {
                     do {
                         found += try read(transaction, at: height).map {
@@ -126,9 +124,7 @@ package final class LedgerEventCache: Sendable {
 
     /// The id of the intent that a transaction proposes.
     private func proposal(_ transaction: UnverifiedTransaction) throws -> Digest? {
-        let command = try Wire.decode(
-            WireApprovalsCommand.self, from: transaction.intent.command, what: "command",
-            limitBytes: WireLimit.intentBytes)
+        let command = try Wire.command(WireApprovalsCommand.self, from: transaction.intent.command)
         guard case .propose(let propose) = command.command else { return nil }
         return Intent.id(of: [UInt8](propose.intent))
     }
@@ -138,9 +134,7 @@ package final class LedgerEventCache: Sendable {
         _ transaction: UnverifiedTransaction, at height: UInt64
     ) throws -> Intent? {
         if let intent = transaction.proposed { return intent }
-        let command = try Wire.decode(
-            WireApprovalsCommand.self, from: transaction.intent.command, what: "command",
-            limitBytes: WireLimit.intentBytes)
+        let command = try Wire.command(WireApprovalsCommand.self, from: transaction.intent.command)
         guard let id = Digest(command.approve.intent), let kept = try reader.state.proposal(id)
         else { return nil }
         if kept.standing == .pending { return try Intent(bytes: [UInt8](kept.intent)) }
@@ -149,17 +143,13 @@ package final class LedgerEventCache: Sendable {
             let former = try reader.state.store.formerValue(
                 of: StateTree.path(of: StateKey.proposal(id).bytes), after: height - 1)
         else { return nil }
-        let before = try Wire.decode(
-            WireProposalState.self, from: former, what: "state entry",
-            limitBytes: WireLimit.transactionBytes)
+        let before = try Wire.entry(WireProposalState.self, from: former)
         return before.intent.isEmpty ? nil : try Intent(bytes: [UInt8](before.intent))
     }
 
     /// The proposal that an approval carried out.
     private func carriedOut(_ transaction: UnverifiedTransaction) throws -> Digest? {
-        let command = try Wire.decode(
-            WireApprovalsCommand.self, from: transaction.intent.command, what: "command",
-            limitBytes: WireLimit.intentBytes)
+        let command = try Wire.command(WireApprovalsCommand.self, from: transaction.intent.command)
         guard let id = Digest(command.approve.intent), let kept = try reader.state.proposal(id),
             kept.standing == .run, Digest(kept.decided) == transaction.id
         else { return nil }
@@ -173,9 +163,7 @@ package final class LedgerEventCache: Sendable {
             return .network(Intent.id(of: intent.bytes))
         }
         guard intent.contract == Contracts.Name.people.rawValue else { return nil }
-        let command = try Wire.decode(
-            WirePeopleCommand.self, from: intent.command, what: "command",
-            limitBytes: WireLimit.intentBytes)
+        let command = try Wire.command(WirePeopleCommand.self, from: intent.command)
         func found(_ key: WirePublicKey, of person: Identifier?) throws -> What? {
             guard let person else { return nil }
             return .recovery(key: try PublicKey(key).id, of: person)

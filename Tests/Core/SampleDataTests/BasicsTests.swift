@@ -45,14 +45,6 @@ struct BasicsTests {
         #expect(Decimal(value, digits: digits).text == text)
     }
 
-    @Test func base64IsBase64() {
-        var random = SeededGenerator(seed: 4)
-        for count in 0..<50 {
-            let bytes = random.bytes(count)
-            #expect(Base64.text(bytes) == Data(bytes).base64EncodedString())
-        }
-    }
-
     @Test func uuidsAreNumbersToo() throws {
         let uuid = SampleUUID(high: 0, low: 0)
         #expect(uuid.text == "00000000-0000-8000-8000-000000000000")

@@ -112,7 +112,7 @@ struct CommitStream {
         var stream = CommitStream(seed: 2)
         for _ in 0..<300 { try store.commit(stream.next()) }
         var keys = [[UInt8]]()
-        try store.forEachStateEntry { key, value in
+        try store.forEach(.state, from: []) { key, value in
             keys.append(key)
             let found = try store.value(for: key)
             #expect(found == value)
@@ -121,26 +121,32 @@ struct CommitStream {
         #expect(keys.count > 50)
         #expect(zip(keys, keys.dropFirst()).allSatisfy { $0.lexicographicallyPrecedes($1) })
         var rest = [[UInt8]]()
-        try store.forEachStateEntry(from: keys[20]) { key, _ in
+        try store.forEach(.state, from: keys[20]) { key, _ in
             rest.append(key)
             return rest.count == 10 ? .stop : .continue
         }
         #expect(rest == Array(keys[20..<30]))
         var heights = [UInt64]()
-        try store.forEachBlock(from: 250) { height, place in
+        try store.forEach(.block, from: LedgerEntry.blockKey(250)) { key, value in
+            let (height, place) = (
+                key.bigEndian(UInt64.self, at: 0), try LedgerEntry.blockPlace(value)
+            )
             heights.append(height)
             #expect(place.position.offset == height * 100)
             return .continue
         }
         #expect(heights == Array(250..<300))
         var last: (UInt8, UInt64)?
-        try store.forEachTile { level, index, _ in
+        try store.forEach(.tile, from: []) { key, _ in
+            let (level, index) = (key[0], key.bigEndian(UInt64.self, at: 1))
             if let last { #expect(last < (level, index)) }
             last = (level, index)
             return .continue
         }
         var transactions = 0
-        try store.forEachTransaction { id, place in
+        try store.forEach(.transaction, from: []) { key, value in
+            let id = try #require(Digest(key))
+            let place = try LedgerEntry.transactionPlace(value)
             transactions += 1
             let found = try store.transaction(id)
             #expect(found == place)

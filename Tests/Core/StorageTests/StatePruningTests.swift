@@ -72,7 +72,7 @@ import Testing
 
     private func pages(of store: any LedgerStore) throws -> [[UInt8]: [UInt8]] {
         var found: [[UInt8]: [UInt8]] = [:]
-        try store.forEachStateNode { name, bytes in
+        try store.forEach(.node, from: []) { name, bytes in
             if PageName.split(name) != nil { found[name] = bytes }
             return .continue
         }

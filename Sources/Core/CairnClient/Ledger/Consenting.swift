@@ -30,11 +30,8 @@ extension CairnHTTPClient {
     package func prepareConsent(
         _ consent: [UInt8], statute: String? = nil
     ) async throws -> (command: WireOpenBasis, subject: String) {
-        let answer = try await send(
-            ClientRequest(
-                .post, statute.map { "/api/v1/duties?statute=\($0)" } ?? "/api/v1/consents",
-                headers: [("Content-Type", "application/json")],
-                body: .bytes(consent, digest: nil)))
+        let answer = try await post(
+            json: consent, to: statute.map { "/api/v1/duties?statute=\($0)" } ?? "/api/v1/consents")
         guard let root = answer.json,
             let bytes = root["command"]?.string.flatMap({ Hex.decode($0) }),
             let command = WireOpenBasis(command: bytes)

@@ -45,18 +45,18 @@ package struct ContractsStatus: Sendable {
             }
             return number
         }
-        func versions(_ view: JSONView?) throws -> [(name: String, version: UInt32)] {
-            try JSONView.list(view).map {
+        func versions(_ rows: [JSONView]) throws -> [(name: String, version: UInt32)] {
+            try rows.map {
                 ($0["name"]?.string ?? "", UInt32(clamping: try number($0["newest"])))
             }
         }
         height = try number(root["height"])
         members = Int(clamping: try number(root["members"]))
-        roll = JSONView.list(root["roll"]).compactMap { member in
+        roll = root.items("roll").compactMap { member in
             let id = member["id"]?.string.flatMap { Identifier(hex: $0) }
             return id.map { ($0, member["name"]?.string ?? "") }
         }
-        contracts = try JSONView.list(root["contracts"]).map { row in
+        contracts = try root.items("contracts").map { row in
             Row(
                 name: row["name"]?.string ?? "",
                 oldest: UInt32(clamping: try number(row["oldest"])),
@@ -66,13 +66,13 @@ package struct ContractsStatus: Sendable {
         pending = try root["pending"].map {
             Pending(
                 height: try number($0["height"]), release: $0["release"]?.string ?? "",
-                versions: try versions($0["versions"]))
+                versions: try versions($0.items("versions")))
         }
         program = Dictionary(
-            try versions(root["program"]).map { ($0.name, $0.version) },
+            try versions(root.items("program")).map { ($0.name, $0.version) },
             uniquingKeysWith: { first, _ in first })
-        authorities = JSONView.list(root["authorities"]).map { name in
-            let members = JSONView.list(name["members"]).compactMap(\.string)
+        authorities = root.items("authorities").map { name in
+            let members = name.items("members").compactMap(\.string)
             return (name["attribute"]?.string ?? "", members.compactMap { Identifier(hex: $0) })
         }
     }
@@ -115,7 +115,7 @@ package struct Proposal: Sendable {
         }
         policy = root["policy"]?.string
         reason = root["reason"]?.string
-        stamps = JSONView.list(root["stamps"]).map {
+        stamps = root.items("stamps").map {
             ($0["person"]?.string ?? "", $0["refusal"]?.string)
         }
     }
@@ -129,9 +129,7 @@ extension CairnHTTPClient {
 
     /// All proposals that the ledger keeps.
     package func proposals(channel: String) async throws -> [Proposal] {
-        try JSONView.list(try await ledger(channel, "proposals")["proposals"]).map {
-            try Proposal($0)
-        }
+        try await ledger(channel, "proposals").items("proposals").map { try Proposal($0) }
     }
 
     /// One proposal, by the id of its intent.
@@ -151,10 +149,11 @@ extension CairnHTTPClient {
         }
         return root
     }
-}
 
-extension JSONView {
-    fileprivate static func list(_ view: JSONView?) -> [JSONView] {
-        view.map { Array($0.elements) } ?? []
+    /// Posts a JSON body.
+    func post(json body: [UInt8], to target: String) async throws -> ClientResponse {
+        let headers = [("Content-Type", "application/json")]
+        return try await send(
+            ClientRequest(.post, target, headers: headers, body: .bytes(body, digest: nil)))
     }
 }

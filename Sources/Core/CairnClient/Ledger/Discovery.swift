@@ -30,10 +30,7 @@ extension CairnHTTPClient {
 
     /// A bearer token in the name of the wallet's person, and how long it is good for.
     package func token() async throws -> (token: String, expiresInSeconds: Int) {
-        let request = ClientRequest(
-            .post, "/api/v1/tokens", headers: [("Content-Type", "application/json")],
-            body: .bytes(Array("{}".utf8), digest: nil))
-        let response = try await send(request)
+        let response = try await post(json: Array("{}".utf8), to: "/api/v1/tokens")
         guard let root = response.json,
             let token = root["access_token"]?.string
         else { throw ClientError.unexpected(what: "access_token is missing") }

@@ -50,10 +50,7 @@ extension CairnHTTPClient {
         guard let entry = report.state, entry.key == StateEntryKind.key.key(key.bytes) else {
             throw ClientError.unexpected(what: "the proof is not for the requested key")
         }
-        let state = try? entry.value.map {
-            try Wire.decode(
-                WireKeyState.self, from: $0, what: "key", limitBytes: WireLimit.transactionBytes)
-        }
+        let state = try? entry.value.map { try Wire.entry(WireKeyState.self, from: $0) }
         guard let state, Identifier(state.person) == person else { return .unknown }
         return state.revoked ? .revoked : .inForce
     }

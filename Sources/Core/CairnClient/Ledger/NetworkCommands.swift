@@ -33,9 +33,7 @@ extension CairnHTTPClient {
         return try requests.elements.map { entry in
             guard let member = entry["member"]?.string.flatMap({ Identifier(hex: $0) }),
                 let admit = entry["admit"]?.string.flatMap({ Base64.decode($0) }),
-                let decoded = try? Wire.decode(
-                    WireAdmitMember.self, from: admit, what: "request",
-                    limitBytes: WireLimit.intentBytes),
+                let decoded = WireAdmitMember(command: admit),
                 [UInt8](decoded.member.id) == member.bytes
             else { throw ClientError.unexpected(what: "a join request is malformed") }
             // Show fields of the command to be signed, not the node's description of it.

@@ -29,10 +29,6 @@ extension CairnHTTPClient {
     /// Throws unless the node can use an etcd cluster with its own certificates.
     package func checkEtcd(_ endpoints: [String]) async throws {
         let body = JSONObject(["endpoints": JSONValue.keeping(endpoints)])
-        _ = try await send(
-            ClientRequest(
-                .post, "/api/v1/network/etcd-check",
-                headers: [("Content-Type", "application/json")],
-                body: .bytes(body.bytes, digest: nil)))
+        _ = try await post(json: body.bytes, to: "/api/v1/network/etcd-check")
     }
 }

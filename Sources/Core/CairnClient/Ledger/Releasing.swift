@@ -49,10 +49,7 @@ extension CairnHTTPClient {
         let body = JSONObject([
             "record": record, "card": String(decoding: card.bytes, as: UTF8.self),
         ])
-        let answer = try await send(
-            ClientRequest(
-                .post, "/api/v1/releases", headers: [("Content-Type", "application/json")],
-                body: .bytes(body.bytes, digest: nil)))
+        let answer = try await post(json: body.bytes, to: "/api/v1/releases")
         guard let root = answer.json,
             let holder = root["holder"]?.string.flatMap({ Identifier(hex: $0) }),
             let terms = root["terms"]?.string.flatMap({ Digest(hex: $0) })

@@ -43,8 +43,7 @@ enum RequiredRole {
     }
 
     private static func people(_ bytes: [UInt8]) -> String {
-        let command: WirePeopleCommand? = try? Contracts.command(bytes)
-        return switch command?.command {
+        switch WirePeopleCommand(command: bytes)?.command {
         case .plan: "only the person themselves can plan their recovery"
         case .recover: "this requires the signatures that the person's recovery plan names"
         case .authorities: "\(administrator) at more than half of the members"
@@ -53,8 +52,7 @@ enum RequiredRole {
     }
 
     private static func basis(_ bytes: [UInt8]) -> String {
-        let command: WireBasisCommand? = try? Contracts.command(bytes)
-        switch command?.command {
+        switch WireBasisCommand(command: bytes)?.command {
         case .open(let basis):
             return switch Capacity(rawValue: basis.capacity) {
             case .patient: "this requires the patient role"

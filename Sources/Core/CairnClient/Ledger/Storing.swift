@@ -1,18 +1,6 @@
 import FHIR
 
 extension CairnHTTPClient {
-    /// Where the encrypted fragments of a record, or of a patient's records, are stored.
-    ///
-    /// - Parameter query: `record` or `subject`, as the API takes it.
-    package func storagePlaces(
-        of query: (name: String, value: String)
-    ) async throws -> ClientResponse {
-        try await send(
-            ClientRequest(
-                .get,
-                "/api/v1/storage/places?\(query.name)=\(RequestTarget.segment(query.value))"))
-    }
-
     /// Starts a scrub of all fragments, and returns its start time in ms since 1970.
     package func beginScrub() async throws -> Int {
         let answer = try await send(ClientRequest(.post, "/api/v1/storage/scrub"))

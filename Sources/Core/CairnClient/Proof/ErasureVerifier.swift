@@ -30,9 +30,7 @@ package struct ErasureVerifier: Sendable {
         let report = try proofs.verify(proof)
         guard let entry = report.state, entry.key == StateKey.erasure(id).bytes,
             let value = entry.value,
-            let state = try? Wire.decode(
-                WireErasureState.self, from: value, what: "erasure",
-                limitBytes: WireLimit.transactionBytes)
+            let state = try? Wire.entry(WireErasureState.self, from: value)
         else { throw ErasureRefusal(.notProven, "the proof is not for erasure \(id)") }
         guard state.standing == .done else {
             throw ErasureRefusal(.notDone, "the ledger does not record the erasure as completed")

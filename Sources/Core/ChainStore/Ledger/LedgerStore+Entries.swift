@@ -1,54 +1,48 @@
-package import KeyValue
+import KeyValue
 package import LedgerCore
 import struct Crypto.SHA256
 
-/// Ordered iteration by type, and digests, for comparing two stores.
+/// Typed lookups, and digests for comparing two stores.
 extension LedgerStore {
+    /// The value of a state entry.
+    package func value(for stateKey: [UInt8]) throws -> [UInt8]? { try get(.state, stateKey) }
+
+    /// A page of the state tree.
+    package func stateNode(_ key: [UInt8]) throws -> [UInt8]? { try get(.node, key) }
+
+    /// A tile of the log.
+    package func tile(level: UInt8, index: UInt64) throws -> [UInt8]? {
+        try get(.tile, LedgerEntry.tileKey(level: level, index: index))
+    }
+
+    /// Where an accepted transaction lies.
+    package func transaction(_ id: Digest) throws -> TransactionPlace? {
+        try get(.transaction, id.bytes).map(LedgerEntry.transactionPlace)
+    }
+
+    /// Where a block lies.
+    package func block(_ height: UInt64) throws -> BlockPlace? {
+        try get(.block, LedgerEntry.blockKey(height)).map(LedgerEntry.blockPlace)
+    }
+
+    /// The header of a block before the snapshot that a node began with.
+    package func header(_ height: UInt64) throws -> [UInt8]? {
+        try get(.header, LedgerEntry.blockKey(height))
+    }
+
+    /// A membership transaction from before the node's initial snapshot, as the snapshot supplied
+    /// it.
+    package func proven(_ id: Digest) throws -> [UInt8]? { try get(.proven, id.bytes) }
+
+    /// The height of the block with that hash.
+    package func height(ofBlock hash: Digest) throws -> UInt64? {
+        try get(.blockHash, hash.bytes).map(LedgerEntry.height)
+    }
+
     package func lookUp(
         entries: [[UInt8]], transactions: [Digest]
     ) throws -> (entries: [[UInt8]?], isAccepted: [Bool]) {
         (try values(for: entries), try transactions.map { try transaction($0) != nil })
-    }
-
-    package func forEachStateEntry(
-        from start: [UInt8] = [], _ visit: ([UInt8], [UInt8]) throws -> ScanStep
-    ) throws {
-        try forEach(.state, from: start, visit)
-    }
-
-    package func forEachStateNode(
-        from start: [UInt8] = [], _ visit: ([UInt8], [UInt8]) throws -> ScanStep
-    ) throws {
-        try forEach(.node, from: start, visit)
-    }
-
-    package func forEachTile(
-        _ visit: (_ level: UInt8, _ index: UInt64, _ bytes: [UInt8]) throws -> ScanStep
-    ) throws {
-        try forEach(.tile, from: []) { key, value in
-            guard key.count == 9 else { throw LedgerStoreError.entryMalformed(kind: .tile) }
-            return try visit(key[0], key.bigEndian(UInt64.self, at: 1), value)
-        }
-    }
-
-    package func forEachTransaction(
-        _ visit: (Digest, TransactionPlace) throws -> ScanStep
-    ) throws {
-        try forEach(.transaction, from: []) { key, value in
-            guard let id = Digest(key) else {
-                throw LedgerStoreError.entryMalformed(kind: .transaction)
-            }
-            return try visit(id, LedgerEntry.transactionPlace(value))
-        }
-    }
-
-    package func forEachBlock(
-        from height: UInt64 = 0, _ visit: (UInt64, BlockPlace) throws -> ScanStep
-    ) throws {
-        try forEach(.block, from: LedgerEntry.blockKey(height)) { key, value in
-            guard key.count == 8 else { throw LedgerStoreError.entryMalformed(kind: .block) }
-            return try visit(key.bigEndian(UInt64.self, at: 0), LedgerEntry.blockPlace(value))
-        }
     }
 
     /// SHA-256 over all entries of a kind in order, each as key length, key, value length, value

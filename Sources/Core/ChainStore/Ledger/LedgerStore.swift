@@ -13,7 +13,8 @@ package import LedgerCore
 /// - The caller MUST NOT commit a height before the chain has made it durable.
 /// - Reads MAY come from any threads at once; there is one writer.
 package protocol LedgerStore: Sendable {
-    func value(for stateKey: [UInt8]) throws -> [UInt8]?
+    /// The stored value of one entry; see `LedgerEntry` for the typed ones.
+    func get(_ kind: LedgerKind, _ key: [UInt8]) throws -> [UInt8]?
     /// In the order of the keys, all as of one commit.
     func values(for stateKeys: [[UInt8]]) throws -> [[UInt8]?]
     /// The values of state entries, and whether transactions were accepted, each in the order
@@ -21,18 +22,6 @@ package protocol LedgerStore: Sendable {
     func lookUp(
         entries: [[UInt8]], transactions: [Digest]
     ) throws -> (entries: [[UInt8]?], isAccepted: [Bool])
-    func stateNode(_ key: [UInt8]) throws -> [UInt8]?
-    func tile(level: UInt8, index: UInt64) throws -> [UInt8]?
-    func transaction(_ id: Digest) throws -> TransactionPlace?
-    func block(_ height: UInt64) throws -> BlockPlace?
-    /// The header of a block before the snapshot that a node began with.
-    func header(_ height: UInt64) throws -> [UInt8]?
-    /// A membership transaction from before the node's initial snapshot, as the snapshot supplied
-    /// it.
-    func proven(_ id: Digest) throws -> [UInt8]?
-
-    /// The height of the block with that hash.
-    func height(ofBlock hash: Digest) throws -> UInt64?
 
     /// The height and the opaque head of the last commit; `nil` before the first.
     func head() throws -> AppliedHead?
@@ -153,15 +142,6 @@ package struct StateMoment: Sendable {
         @Sendable (_ visit: (_ key: [UInt8], _ value: [UInt8]) throws -> Void) throws -> Void
     /// Releases the snapshot.
     package let release: @Sendable () -> Void
-
-    init(
-        forEach:
-            @escaping @Sendable (_ visit: ([UInt8], [UInt8]) throws -> Void) throws -> Void,
-        release: @escaping @Sendable () -> Void
-    ) {
-        self.forEach = forEach
-        self.release = release
-    }
 }
 
 /// Everything that applying one block changes. `nil` deletes.

@@ -1,5 +1,5 @@
 package import KeyValue
-package import LedgerCore
+import LedgerCore
 import Synchronization
 
 /// The ledger's state in memory, for verification and simulation. Answers by hash table; sorts a
@@ -56,34 +56,8 @@ package final class MemoryLedgerStore: LedgerStore {
         }
     }
 
-    package func value(for stateKey: [UInt8]) throws -> [UInt8]? { get(.state, stateKey) }
-
     package func values(for stateKeys: [[UInt8]]) throws -> [[UInt8]?] {
         state.withLock { state in stateKeys.map { state.tables[.state]?[ByteKey($0)] } }
-    }
-
-    package func stateNode(_ key: [UInt8]) throws -> [UInt8]? { get(.node, key) }
-
-    package func tile(level: UInt8, index: UInt64) throws -> [UInt8]? {
-        get(.tile, LedgerEntry.tileKey(level: level, index: index))
-    }
-
-    package func transaction(_ id: Digest) throws -> TransactionPlace? {
-        try get(.transaction, id.bytes).map(LedgerEntry.transactionPlace)
-    }
-
-    package func block(_ height: UInt64) throws -> BlockPlace? {
-        try get(.block, LedgerEntry.blockKey(height)).map(LedgerEntry.blockPlace)
-    }
-
-    package func header(_ height: UInt64) throws -> [UInt8]? {
-        get(.header, LedgerEntry.blockKey(height))
-    }
-
-    package func proven(_ id: Digest) throws -> [UInt8]? { get(.proven, id.bytes) }
-
-    package func height(ofBlock hash: Digest) throws -> UInt64? {
-        try get(.blockHash, hash.bytes).map(LedgerEntry.height)
     }
 
     package func head() throws -> AppliedHead? { state.withLock { $0.head } }
@@ -153,7 +127,7 @@ package final class MemoryLedgerStore: LedgerStore {
         return state.withLock { $0.tables[kind] ?? [:] } == there
     }
 
-    private func get(_ kind: LedgerKind, _ key: [UInt8]) -> [UInt8]? {
+    package func get(_ kind: LedgerKind, _ key: [UInt8]) -> [UInt8]? {
         state.withLock { $0.tables[kind]?[ByteKey(key)] }
     }
 }

@@ -65,8 +65,6 @@ package final class RocksLedgerStore: LedgerStore {
         return options
     }
 
-    package func value(for stateKey: [UInt8]) throws -> [UInt8]? { try get(.state, stateKey) }
-
     package func values(for stateKeys: [[UInt8]]) throws -> [[UInt8]?] {
         try store.get(many: stateKeys.map { RocksLedgerStore.key(.state, $0) })
     }
@@ -81,30 +79,6 @@ package final class RocksLedgerStore: LedgerStore {
             Array(found.prefix(entries.count)),
             found.dropFirst(entries.count).map { $0 != nil }
         )
-    }
-
-    package func stateNode(_ key: [UInt8]) throws -> [UInt8]? { try get(.node, key) }
-
-    package func tile(level: UInt8, index: UInt64) throws -> [UInt8]? {
-        try get(.tile, LedgerEntry.tileKey(level: level, index: index))
-    }
-
-    package func transaction(_ id: Digest) throws -> TransactionPlace? {
-        try get(.transaction, id.bytes).map(LedgerEntry.transactionPlace)
-    }
-
-    package func block(_ height: UInt64) throws -> BlockPlace? {
-        try get(.block, LedgerEntry.blockKey(height)).map(LedgerEntry.blockPlace)
-    }
-
-    package func header(_ height: UInt64) throws -> [UInt8]? {
-        try get(.header, LedgerEntry.blockKey(height))
-    }
-
-    package func proven(_ id: Digest) throws -> [UInt8]? { try get(.proven, id.bytes) }
-
-    package func height(ofBlock hash: Digest) throws -> UInt64? {
-        try get(.blockHash, hash.bytes).map(LedgerEntry.height)
     }
 
     package func head() throws -> AppliedHead? { applied.withLock { $0 } }
@@ -179,7 +153,7 @@ package final class RocksLedgerStore: LedgerStore {
         }
     }
 
-    private func get(_ kind: LedgerKind, _ key: [UInt8]) throws -> [UInt8]? {
+    package func get(_ kind: LedgerKind, _ key: [UInt8]) throws -> [UInt8]? {
         try store.get(RocksLedgerStore.key(kind, key))
     }
 

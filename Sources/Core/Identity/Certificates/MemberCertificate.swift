@@ -89,14 +89,6 @@ package struct ValidatedLeaf: Hashable, Sendable {
     /// The node's host names and addresses.
     package let hostNames: [HostName]
 
-    init(
-        certificate: MemberCertificate, publicKey: P256.Signing.PublicKey, hostNames: [HostName]
-    ) {
-        self.certificate = certificate
-        self.publicKey = publicKey
-        self.hostNames = hostNames
-    }
-
     package static func == (left: ValidatedLeaf, right: ValidatedLeaf) -> Bool {
         left.certificate == right.certificate
     }

@@ -9,11 +9,6 @@ package struct VerifiedToken: Hashable, Sendable {
     package let claims: TokenClaims
     /// SHA-256 of the token's text, recorded in attachments and audit events.
     package let evidence: LedgerCore.Digest
-
-    init(claims: TokenClaims, evidence: LedgerCore.Digest) {
-        self.claims = claims
-        self.evidence = evidence
-    }
 }
 
 /// Verifies tokens that nodes of this network issued.

@@ -67,14 +67,7 @@ package struct WalletKey: Sendable {
     /// Signs `message`: 64 raw bytes, for P-256 r‖s with low s.
     ///
     /// - Throws: `CryptoKitError` when the library fails (exhausted entropy), never for an input.
-    package func sign(_ message: [UInt8]) throws -> [UInt8] {
-        switch material {
-        case .ed25519(let key):
-            return [UInt8](try key.signature(for: message))
-        case .p256(let key):
-            return LowS.normalize([UInt8](try key.signature(for: message).rawRepresentation))
-        }
-    }
+    package func sign(_ message: [UInt8]) throws -> [UInt8] { try signingKey.sign(message) }
 }
 
 extension WalletKey: CustomStringConvertible, CustomReflectable {

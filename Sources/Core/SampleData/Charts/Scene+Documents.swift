@@ -1,4 +1,5 @@
 import FHIR
+import enum LedgerCore.Base64
 
 /// A file that belongs to a record.
 struct AttachedFile {
@@ -27,7 +28,7 @@ extension Scene {
             [
                 "contentType": .string(file.contentType),
                 "securityContext": .reference(chart.subject),
-                "data": .string(Base64.text(file.bytes)),
+                "data": .string(Base64.encode(file.bytes)),
             ])
         var attachment = file.attachment(binary: binary)
         attachment = attachment.merging(["creation": .string(now.text)])

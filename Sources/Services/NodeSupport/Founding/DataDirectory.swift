@@ -212,21 +212,9 @@ package enum FileSystem {
         let draft = path + draftSuffix
         let descriptor = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode)
         guard descriptor >= 0 else { throw failure("cannot write", path) }
-        var written = 0
-        while written < bytes.count {
-            let count = bytes.withUnsafeBytes {
-                Glibc.write(
-                    descriptor, $0.baseAddress?.advanced(by: written), bytes.count - written)
-            }
-            guard count > 0 else {
-                close(descriptor)
-                throw failure("cannot write", path)
-            }
-            written += count
-        }
-        let synced = fsync(descriptor)
-        close(descriptor)
-        guard synced == 0, rename(draft, path) == 0 else { throw failure("cannot write", path) }
+        defer { close(descriptor) }
+        guard writeAll(bytes[...], to: descriptor), fsync(descriptor) == 0, rename(draft, path) == 0
+        else { throw failure("cannot write", path) }
         try syncParent(of: path)
     }
 
@@ -244,17 +232,9 @@ package enum FileSystem {
             let count = Glibc.read(input, &buffer, buffer.count)
             guard count >= 0 else { throw failure("cannot read", source) }
             if count == 0 { break }
-            var written = 0
-            while written < count {
-                let start = written
-                let step = buffer.withUnsafeBytes {
-                    Glibc.write(output, $0.baseAddress?.advanced(by: start), count - start)
-                }
-                guard step > 0 else {
-                    unlink(draft)
-                    throw failure("cannot write", path)
-                }
-                written += step
+            guard writeAll(buffer[..<count], to: output) else {
+                unlink(draft)
+                throw failure("cannot write", path)
             }
         }
         guard fsync(output) == 0, rename(draft, path) == 0 else {
@@ -317,6 +297,17 @@ package enum FileSystem {
         var information = statvfs()
         guard statvfs(path, &information) == 0 else { return nil }
         return UInt64(information.f_bavail) * UInt64(information.f_frsize)
+    }
+
+    /// Returns false, with `errno` set, if a write fails.
+    private static func writeAll(_ bytes: ArraySlice<UInt8>, to descriptor: Int32) -> Bool {
+        var rest = bytes
+        while !rest.isEmpty {
+            let count = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
+            guard count > 0 else { return false }
+            rest = rest.dropFirst(count)
+        }
+        return true
     }
 
     private static func failure(_ what: String, _ path: String) -> NodeError {
