@@ -99,7 +99,7 @@ package final class AccessLog: Sendable {
             let batch = (try? current(isFolded: false).head.batch) ?? 0
             let isLate = begunAt > batch + AccessLog.batchesAtStart
             self.isLate.store(isLate, ordering: .releasing)
-            if !isLate { _ = try? current() }
+            if !isLate { FailureLog.attempt("updating the access log's map") { try current() } }
         }
         close()
     }
@@ -206,11 +206,13 @@ package final class AccessLog: Sendable {
             let pauseMs = min(commitMs ?? AccessLog.pauseMs, AccessLog.pauseMs)
             try? await Task.sleep(for: .milliseconds(pauseMs))
             // What the disk does not take yet is tried again.
-            try? emergencies.move { try journal.append($0) }
+            FailureLog.attempt("moving break-glass audit events") {
+                try emergencies.move { try journal.append($0) }
+            }
             beside.move { try journal.append($0) }
             guard (try? journal)?.last != nil else { continue }
             for reserve in [reserve, emergencies.reserve] { reserve.fill() }
-            try? catchUp()
+            FailureLog.attempt("updating the access log's map") { try catchUp() }
             guard let commitMs, let time = due, ContinuousClock.now >= time else { continue }
             var nextMs = commitMs
             do {

@@ -1,3 +1,4 @@
+import NodeSupport
 package import Contracts
 package import LedgerCore
 import RecordStore
@@ -117,8 +118,10 @@ package final class RuleTable: Sendable {
         try writing.withLock { _ in
             try index.ask(body)
             // On error, assume that some rule forbids.
-            let mayForbid = (try? index.ask { try $0.hasForbiddingRules }) ?? true
-            state.withLock { $0 = State(mayForbid: mayForbid, changes: $0.changes + 1) }
+            let mayForbid = FailureLog.attempt("reading consent rules") {
+                try index.ask { try $0.hasForbiddingRules }
+            }
+            state.withLock { $0 = State(mayForbid: mayForbid ?? true, changes: $0.changes + 1) }
         }
     }
 

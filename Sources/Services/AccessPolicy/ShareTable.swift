@@ -1,3 +1,4 @@
+import NodeSupport
 import CivilTime
 package import Contracts
 package import FoundationEssentials
@@ -75,7 +76,8 @@ package final class ShareTable: Sendable {
         ledger.provisional[id] = share
         keep(share, id)
         // A block may have brought it just now, and what the ledger says counts.
-        guard let known = try? ledger.share(id), known != share else { return }
+        let known = FailureLog.attempt("reading a share") { try ledger.share(id) }
+        guard let known, known != share else { return }
         ledger.provisional[id] = nil
         keep(known, id)
     }
@@ -111,20 +113,14 @@ package final class ShareTable: Sendable {
         let command = transaction.intent.command
         switch Contracts.Name(rawValue: transaction.intent.contract) {
         case .sharing:
-            switch try Wire.decode(
-                WireSharingCommand.self, from: command, what: "command",
-                limitBytes: WireLimit.intentBytes
-            ).command {
+            switch try Wire.command(WireSharingCommand.self, from: command).command {
             case .share: return transaction.id
             case .end(let end): return Digest(end.share)
             case .purge(let purge): return Digest(purge.share)
             case nil: return nil
             }
         case .basis:
-            switch try Wire.decode(
-                WireBasisCommand.self, from: command, what: "command",
-                limitBytes: WireLimit.intentBytes
-            ).command {
+            switch try Wire.command(WireBasisCommand.self, from: command).command {
             case .open: return transaction.id
             case .end(let end): return Digest(end.basis)
             case .policy, nil: return nil

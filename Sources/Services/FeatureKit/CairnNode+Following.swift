@@ -42,7 +42,10 @@ extension CairnNode {
         var height: UInt64
         repeat {
             height = engine.head.tip.height
-            if (try? engine.state.member(identity.member)) != nil { return }
+            let member = FailureLog.attempt("looking up this member") {
+                try engine.state.member(identity.member)
+            }
+            if member != nil { return }
         } while await engine.heads.wait(above: height, atMostMs: 30_000)
     }
 

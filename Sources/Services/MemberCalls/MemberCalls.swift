@@ -70,7 +70,9 @@ package final class MemberCalls: Sendable {
 
     /// Whether there is a way to a member: an address, or a recent poll.
     package func isReachable(_ member: Identifier) -> Bool {
-        isPolling(member) || (try? routes(to: member))?.isEmpty == false
+        if isPolling(member) { return true }
+        let found = FailureLog.attempt("listing a member's nodes") { try routes(to: member) }
+        return found?.isEmpty == false
     }
 
     /// Asks a member's primary.

@@ -67,7 +67,9 @@ package final class NodeCertificates: Sendable {
                 now < state.beginMs || now >= state.renewalMs
                 || state.authority != keys.authority
                 || state.transport != keys.keys.transport.rawRepresentation
-            if isOld, let next = try? State(node, hosts, keys, atMs: now) { state = next }
+            do {
+                if isOld { state = try State(node, hosts, keys, atMs: now) }
+            } catch { FailureLog.note("renewing this node's certificate", error) }
             return state.newest
         }
     }

@@ -114,7 +114,7 @@ package final class OrphanCollector: Sendable {
             let pauseMs = isMore ? OrphanCollector.shortPauseMs : OrphanCollector.pauseMs
             try? await Task.sleep(for: .milliseconds(pauseMs))
         }
-        try? settleAccepted()
+        FailureLog.attempt("settling accepted writes") { try settleAccepted() }
     }
 
     /// One bounded piece of work. Returns whether more is due. For one caller at a time.

@@ -62,7 +62,11 @@ package struct ProviderTies: Sendable {
             FragmentPeers.Host(url: peer.place, member: member), identity,
             PeerDirectory(state: state))
         // Looked up at each placement: the member may reach this node's ledger only later.
-        let law: @Sendable () -> String? = { [state] in try? state.jurisdiction(of: member) }
+        let law: @Sendable () -> String? = { [state] in
+            FailureLog.attempt("reading a member's jurisdiction") {
+                try state.jurisdiction(of: member)
+            }
+        }
         return peer.reached(by: way.map(told), lawOnLedger: law)
     }
 

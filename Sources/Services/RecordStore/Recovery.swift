@@ -126,7 +126,9 @@ package struct Recovery {
         if applied == nil || index.lost.mayGrow, tip.height > 0 {
             // Everything is about to be read, and a restored backup may name packs merged since. A
             // missing pack fails its read, and a later start retries.
-            try? await indexer.vault.catchUp()
+            await FailureLog.attempt("reading the vault's catalogue") {
+                try await indexer.vault.catchUp()
+            }
         }
         var waiting = [PublishedBlock]()
         for height in next...tip.height {
@@ -152,8 +154,7 @@ package struct Recovery {
 
     private func accepted(_ block: Block) throws -> [UnverifiedTransaction] {
         let refused = Set(block.refusals.map(\.index))
-        let all = try Batch(bytes: block.batchBytes).submissions
-            .compactMap { try? Submission(bytes: $0) }.flatMap(\.transactions)
+        let all = try Batch(bytes: block.batchBytes).decodedSubmissions.flatMap(\.transactions)
         return all.indices.filter { !refused.contains($0) }.map { all[$0] }
     }
 

@@ -61,7 +61,10 @@ package final class QuorumLease: Sendable {
             return true
         }
         // If saving fails, the time is lost only on restart.
-        if isDue { try? FileSystem.write(Array("\(ms)".utf8), to: path, mode: 0o600) }
+        guard isDue else { return }
+        FailureLog.attempt("saving the time of the last contact") {
+            try FileSystem.write(Array("\(ms)".utf8), to: path, mode: 0o600)
+        }
     }
 
     /// Whether the clock is too far behind the last contact to tell its age.

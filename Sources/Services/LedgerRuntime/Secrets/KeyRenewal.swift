@@ -54,23 +54,29 @@ package struct KeyRenewal: Sendable {
         try isWaiting && !FileSystem.read(path, limitBytes: KeyRenewal.bytesMax).isEmpty
     }
 
-    private var text: [UInt8] {
-        (try? FileSystem.read(path, limitBytes: KeyRenewal.bytesMax)) ?? []
+    /// The text of a file; `nil` if it is absent or unreadable.
+    private func text(at path: String) -> String? {
+        do {
+            return String(
+                decoding: try FileSystem.read(path, limitBytes: KeyRenewal.bytesMax), as: UTF8.self)
+        } catch {
+            if !FileSystem.isAbsent(path) {
+                FailureLog.note("reading a key rotation's file", error)
+            }
+            return nil
+        }
     }
 
     /// The command that awaits an administrator's signature, if any.
-    package var need: Need? { Need(String(decoding: text, as: UTF8.self)) }
+    package var need: Need? { text(at: path).flatMap { Need($0) } }
 
     func need(_ need: Need) throws {
-        let bytes = Array(need.text.utf8)
-        if text != bytes { try FileSystem.write(bytes, to: path, mode: 0o600) }
+        guard text(at: path) != need.text else { return }
+        try FileSystem.write(Array(need.text.utf8), to: path, mode: 0o600)
     }
 
     /// Why the node rejected the last request; `nil` if it did not.
-    package var refusal: String? {
-        (try? FileSystem.read(refusalPath, limitBytes: KeyRenewal.bytesMax))
-            .map { String(decoding: $0, as: UTF8.self) }
-    }
+    package var refusal: String? { text(at: refusalPath) }
 
     func refuse(because reason: String) throws {
         try FileSystem.write(Array(reason.utf8), to: refusalPath, mode: 0o600)

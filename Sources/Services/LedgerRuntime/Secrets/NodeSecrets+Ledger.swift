@@ -155,7 +155,8 @@ extension NodeSecrets {
 
     /// The error if this node lacks the signing key that the ledger names; otherwise `nil`.
     package var lacked: NodeError? {
-        guard let (node, _) = try? described(),
+        let found = FailureLog.attempt("reading this node's keys on the ledger") { try described() }
+        guard let (node, _) = found,
             let named = try? PublicKey(node.description_p.stampKey),
             identity.keys.signingKey(.stamp, named) == nil
         else { return nil }

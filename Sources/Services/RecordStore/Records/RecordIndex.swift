@@ -77,7 +77,7 @@ package final class RecordIndex: Sendable {
     package func tend() async {
         while (try? await Task.sleep(for: .seconds(2))) != nil {
             // A long query or a full disk puts it off until the next time.
-            try? index.truncateIdleLog()
+            FailureLog.attempt("truncating the index's log") { try index.truncateIdleLog() }
         }
     }
 

@@ -181,7 +181,11 @@ extension Records {
 
     /// What a version did. It is written, so a failure of the index must not fail the request.
     func effect(of row: VersionRow) -> WriteOutcome.Effect {
-        row.deleted ? .deleted : (try? index.isCreation(row)) == true ? .created : .updated
+        if row.deleted { return .deleted }
+        let isCreation = FailureLog.attempt("reading a record's history") {
+            try index.isCreation(row)
+        }
+        return isCreation == true ? .created : .updated
     }
 
     /// Returns if replanning may help; otherwise throws the refusal as an API error.

@@ -65,7 +65,7 @@ extension Records {
     ) async throws -> WriteOutcome {
         draft.hasEnded = true
         // After a crash here, its directory is removed on the next request or by age.
-        try? await draft.upload.release()
+        await FailureLog.attempt("removing a finished upload") { try await draft.upload.release() }
         return outcome
     }
 
@@ -114,11 +114,7 @@ extension Records {
         } else if draft.stamp != nil {
             throw Self.staleStamp
         }
-        let intent = try intent(of: write, draft, request)
-        let naming = try committer.naming(intent)
-        try await draft.setIntent(intent)
-        try await draft.upload.finish(naming: naming)
-        return (write, intent)
+        return (write, try await finish(&draft, as: write, request))
     }
 
     /// Whether no block has accepted an intent, and none will. Only then may another replace it,
@@ -141,22 +137,23 @@ extension Records {
         let sealed = try await draft.upload.seal(sidecar: sidecar.bytes)
         do {
             let write = write(draft, sidecar, sealed)
-            let intent = try intent(of: write, draft, request)
-            let naming = try committer.naming(intent)
-            try await draft.setIntent(intent)
-            try await draft.upload.finish(naming: naming)
-            return (write, intent)
+            return (write, try await finish(&draft, as: write, request))
         } catch {
             await draft.upload.revert()
             throw error
         }
     }
 
-    private func intent(
-        of write: PlannedWrite, _ draft: UploadDraft, _ request: WriteRequest
-    ) throws -> ReceivedIntent {
+    /// Saves the intent of `write` in the draft, and ties the uploaded version to it.
+    private func finish(
+        _ draft: inout UploadDraft, as write: PlannedWrite, _ request: WriteRequest
+    ) async throws -> ReceivedIntent {
         let stamped = WriteRequest(caller: request.caller, stamp: draft.stamp, base: request.base)
-        return try ReceivedIntent(bytes: committer.intentBytes([write], stamped))
+        let intent = try ReceivedIntent(bytes: committer.intentBytes([write], stamped))
+        let naming = try committer.naming(intent)
+        try await draft.setIntent(intent)
+        try await draft.upload.finish(naming: naming)
+        return intent
     }
 
     private func write(

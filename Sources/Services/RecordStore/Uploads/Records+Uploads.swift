@@ -125,7 +125,7 @@ extension Records {
     package func tendUploads() async {
         while !Task.isCancelled {
             // What fails is tried again.
-            try? await cancelOldUploads()
+            await FailureLog.attempt("cancelling expired uploads") { try await cancelOldUploads() }
             try? await Task.sleep(for: .seconds(60))
         }
     }

@@ -46,7 +46,9 @@ struct AppliedLedger: OrderedLedger {
         let others = finality.othersLastSigned.map(CosignedTime.milliseconds).count {
             max($0, timeMs) - min($0, timeMs) <= withinMs
         }
-        return others > 0 && (try? members().count < 2 * (others + 1)) == true
+        guard others > 0, let members = FailureLog.attempt("listing members", { try members() })
+        else { return false }
+        return members.count < 2 * (others + 1)
     }
 
     private func members() throws -> [PeerDirectory.Member] {

@@ -24,7 +24,11 @@ final class ForkWatch: Sendable {
     /// cannot be asked.
     var recentlyAgreed: [Identifier] {
         offers.withLock { $0.filter { $0.value + ForkWatch.recent > .now }.map(\.key) }
-            .compactMap { try? PeerDirectory(state: engine.state).node($0)?.member }
+            .compactMap { node in
+                FailureLog.attempt("looking up a node") {
+                    try PeerDirectory(state: engine.state).node(node)?.member
+                }
+            }
     }
 
     /// Takes note of a node's offer, and whether this node has that checkpoint.

@@ -104,18 +104,23 @@ package final class PeerNetwork: Sendable {
     }
 
     private var leader: PeerAddress? {
-        guard let contact, (try? Consensus.etcd(engine.state.overlay) == nil) == true else {
-            return nil
+        guard let contact else { return nil }
+        let hasLeader = FailureLog.attempt("reading the ordering service's settings") {
+            try Consensus.etcd(engine.state.overlay) == nil
         }
+        guard hasLeader == true else { return nil }
         return PeerAddress(url: contact.url, node: engine.keys.identity.leader)
     }
 
     /// Whether the ledger lists a node, not retired, of a member that takes part.
     func isInService(_ node: Identifier) -> Bool {
-        guard let found = try? engine.state.node(node), !found.retired,
-            let member = Identifier(found.description_p.member)
-        else { return false }
-        return (try? engine.state.member(member)?.isStruck) == false
+        do {
+            guard let found = try engine.state.node(node), !found.retired,
+                let member = Identifier(found.description_p.member)
+            else { return false }
+            return try engine.state.member(member)?.isStruck == false
+        } catch { FailureLog.note("looking up a node", error) }
+        return false
     }
 
     /// Takes the addresses that nodes have published.
@@ -131,7 +136,9 @@ package final class PeerNetwork: Sendable {
             return urls.map { "\($0) \($1)\n" }.sorted()
         }
         // Without the file, a restart finds its peers once etcd answers.
-        try? FileSystem.makeDirectory(folder, mode: 0o700)
-        try? FileSystem.write(Array(lines.joined().utf8), to: folder + "/addresses", mode: 0o600)
+        FailureLog.attempt("saving peers' addresses") {
+            try FileSystem.makeDirectory(folder, mode: 0o700)
+            try FileSystem.write(Array(lines.joined().utf8), to: folder + "/addresses", mode: 0o600)
+        }
     }
 }

@@ -95,7 +95,10 @@ package final class Publication: Sendable {
         guard !witnesses.isEmpty else { return }
         while !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(Publication.lookMs))
-            guard let final = try? finality.final() else { continue }
+            let final = FailureLog.attempt("choosing a checkpoint to publish") {
+                try finality.final()
+            }
+            guard let final else { continue }
             let missing = due(for: final)
             guard !missing.isEmpty else { continue }
             await show(final, to: missing, transport)

@@ -140,9 +140,10 @@ package final class Timestamps: Sendable {
         guard let plan else { return }
         while !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(Timestamps.lookMs))
-            guard let checkpoint = try? publication.newest(), isDue(checkpoint.size, plan) else {
-                continue
+            let checkpoint = FailureLog.attempt("choosing a checkpoint to timestamp") {
+                try publication.newest()
             }
+            guard let checkpoint, isDue(checkpoint.size, plan) else { continue }
             await stamp(checkpoint, plan, transport)
         }
     }

@@ -34,10 +34,11 @@ package struct CheckpointFile: Sendable {
             guard let final = finality.newestFinal, final.size != saved,
                 final.signatures.count(where: { $0.name != final.origin }) > 1
             else { continue }
-            try? FileSystem.makeDirectory(folder, mode: 0o700)
-            if (try? FileSystem.write(Array(final.note.utf8), to: path, mode: 0o600)) != nil {
+            do {
+                try FileSystem.makeDirectory(folder, mode: 0o700)
+                try FileSystem.write(Array(final.note.utf8), to: path, mode: 0o600)
                 saved = final.size
-            }
+            } catch { FailureLog.note("saving the final checkpoint", error) }
         }
     }
 }

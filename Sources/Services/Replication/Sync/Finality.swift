@@ -62,9 +62,10 @@ package final class Finality: Sendable {
     var isSignedByAll: Bool {
         if isOnEtcd.load(ordering: .relaxed) { return true }
         let next = engine.heads.height + 1
-        guard (try? Consensus.etcd(engine.state.overlay, ordering: next)) != nil else {
-            return false
+        let etcd = FailureLog.attempt("reading the ordering service's settings") {
+            try Consensus.etcd(engine.state.overlay, ordering: next)
         }
+        guard etcd != nil else { return false }
         isOnEtcd.store(true, ordering: .relaxed)
         return true
     }
