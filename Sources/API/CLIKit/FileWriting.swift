@@ -12,6 +12,12 @@ package enum FileWriting {
                 "\(path) contains secret keys and will not be overwritten",
                 hint: "choose another path")
         }
+        let files = FileManager.default
+        guard files.isReadableFile(atPath: path) || !files.fileExists(atPath: path) else {
+            throw CommandFailure.usage(
+                "\(path) cannot be read and may contain secret keys, so it will not be overwritten",
+                hint: "choose another path")
+        }
         let file = try FileStreaming(path, mode: isPrivate ? 0o600 : 0o666, replaces: true)
         try file.write(bytes)
         try file.finish()
