@@ -1,5 +1,4 @@
 package import FeatureKit
-import Identity
 import Intake
 import NodeSupport
 

@@ -5,7 +5,6 @@ package import ConsoleAssets
 package import ConsoleKit
 import FHIR
 package import HTTPKit
-import HTTPTypes
 import Hummingbird
 import Intake
 import LedgerCore

@@ -3,8 +3,6 @@ package import CLIKit
 import CairnClient
 import DevicesParser
 import FHIR
-import Identity
-import NodeSupport
 
 extension DevicesFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,10 +1,8 @@
-import AccessAudit
 import AccessPolicy
 import Contracts
 import DevicesParser
 import FHIR
 import Intake
-import LedgerCore
 import NodeSupport
 import RecordStore
 import SearchIndex

@@ -4,7 +4,6 @@ import FHIR
 import FHIRSearch
 import Intake
 import LedgerCore
-import NodeSupport
 import RecordStore
 
 /// A stored resource that the caller may read.

@@ -1,4 +1,3 @@
-import AccessAudit
 import AccessPolicy
 import ClinicalDocuments
 import ClinicalDocumentsParser

@@ -1,7 +1,6 @@
 import AccessPolicy
 import DocumentExchangeParser
 import FHIR
-import NodeSupport
 import PatientIdentity
 import RecordStore
 

@@ -2,7 +2,6 @@ import AccessPolicy
 import HL7v2Parser
 import Intake
 import LedgerCore
-import NodeSupport
 import RecordStore
 
 /// The records that staff moved from or to a patient, with the numbers that a move removes.

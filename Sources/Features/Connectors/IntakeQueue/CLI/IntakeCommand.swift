@@ -3,7 +3,6 @@ package import CLIKit
 import CairnClient
 import Intake
 import LedgerCore
-import NodeSupport
 
 extension IntakeQueueFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

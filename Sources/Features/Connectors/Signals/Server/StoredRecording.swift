@@ -3,7 +3,6 @@ import FHIR
 import Intake
 import NodeSupport
 import RecordStore
-import Vault
 
 /// A DocumentReference that names a file of this node.
 struct RecordingDocument: Sendable {

@@ -4,7 +4,6 @@ import DevicesParser
 import FHIR
 import FeatureKit
 import HTTPKit
-import HTTPTypes
 import Hummingbird
 import NodeSupport
 import RecordStore

@@ -2,9 +2,7 @@ import ConsoleKit
 import FeatureKit
 package import HTTPKit
 import HTTPTypes
-import Hummingbird
 import NodeSupport
-import Synchronization
 
 extension DevicesFeature: EndpointProvider {
     private static let clinicians = Permissions.Rule.roles(Permissions.treating)

@@ -1,4 +1,5 @@
 import FoundationEssentials
+import LedgerCore
 
 /// A value of type ED: a document, or one of the pieces into which senders cut a large one.
 struct EncapsulatedData {
@@ -71,12 +72,7 @@ struct EncapsulatedData {
         guard encoding == "HEX" else {
             return encoding == "BASE64" ? Data(base64Encoded: Data(text)) : nil
         }
-        let digits = text.compactMap {
-            Character(Unicode.Scalar($0)).hexDigitValue.map { UInt8($0) }
-        }
-        guard digits.count == text.count, digits.count % 2 == 0 else { return nil }
-        return Data(
-            stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] })
+        return Hex.decode(String(decoding: text, as: UTF8.self).lowercased()).map { Data($0) }
     }
 }
 

@@ -5,7 +5,6 @@ import HTTPKit
 import HTTPTypes
 import Hummingbird
 import ImagingParser
-import NodeSupport
 import RecordStore
 import SearchIndex
 

@@ -1,6 +1,4 @@
 import FHIR
-import FHIRAPI
-import FeatureKit
 import HTTPKit
 import HTTPTypes
 import Hummingbird

@@ -1,7 +1,6 @@
 import AccessPolicy
 import HTTPKit
 import HTTPTypes
-import Hummingbird
 import ImagingParser
 import NodeSupport
 import RecordStore

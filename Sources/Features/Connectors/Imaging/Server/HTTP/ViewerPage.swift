@@ -7,7 +7,6 @@ package import HTTPKit
 import Hummingbird
 import ImagingParser
 import LedgerCore
-import NodeSupport
 import RecordStore
 import SearchIndex
 

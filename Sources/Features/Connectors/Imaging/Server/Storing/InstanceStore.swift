@@ -5,7 +5,6 @@ import FHIRAPI
 import Identity
 import ImagingParser
 import Intake
-import LedgerCore
 import NodeSupport
 import RecordStore
 

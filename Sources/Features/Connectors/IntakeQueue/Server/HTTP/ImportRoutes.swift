@@ -1,8 +1,6 @@
 import FHIR
-import FHIRAPI
 import FeatureKit
 import HTTPKit
-import HTTPTypes
 import Hummingbird
 import Intake
 import LedgerRuntime

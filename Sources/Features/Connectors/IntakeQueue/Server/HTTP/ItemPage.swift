@@ -1,7 +1,6 @@
 import AccessPolicy
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import HTTPKit
 import Hummingbird
 import Intake

@@ -8,7 +8,6 @@ import LedgerCore
 import NIOCore
 import NodeSupport
 import RecordStore
-import Vault
 
 /// `/api/v1/intake`.
 struct IntakeHandler: RouteHandler {

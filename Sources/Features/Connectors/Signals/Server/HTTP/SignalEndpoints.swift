@@ -1,7 +1,5 @@
 import ConsoleKit
 package import HTTPKit
-import HTTPTypes
-import NodeSupport
 
 extension SignalsFeature: EndpointProvider {
     private static let readers = Permissions.Rule.roles(Permissions.readers)

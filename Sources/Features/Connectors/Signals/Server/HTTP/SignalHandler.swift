@@ -1,8 +1,6 @@
 import AccessPolicy
 import FHIR
 import HTTPKit
-import HTTPTypes
-import Hummingbird
 import Intake
 import NodeSupport
 import RecordStore

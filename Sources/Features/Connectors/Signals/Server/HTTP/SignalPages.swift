@@ -6,7 +6,6 @@ import FHIR
 package import HTTPKit
 import Hummingbird
 import Identity
-import LedgerCore
 import NodeSupport
 import RecordStore
 import SearchIndex
