@@ -1,6 +1,7 @@
 import AccessAudit
 import AccessPolicy
 import AuditReports
+import BreakGlass
 import CairnClient
 import CairnServer
 import ChainStore
@@ -98,6 +99,8 @@ struct SnapshotTests {
             try running.node.reader.transaction(old.id)
         }
         #expect(error?.code == .gone, "\(String(describing: error))")
+        // The list of break-glass accesses does without it.
+        #expect(try running.node.access.emergencies.confirmation(of: old.id) == nil)
         // It cannot come again.
         #expect(try running.node.engine.state.store.transaction(old.id) != nil)
         let record = try required(RecordsCommand.writes(old.intent.command).first).record

@@ -7,15 +7,7 @@ import Synchronization
 /// Emergency access to records, and its review.
 package enum BreakGlassFeature: NodeFeature {
     package static func open(_ context: NodeContext) throws {
-        let directory = context.configuration.directory
-        let journals = [
-            directory.emergency, context.configuration.emergencyJournal, directory.emergencySecond,
-        ]
-        context.services.add(
-            try BreakGlassService(
-                context.records, context.identity, context.access.shares, context.finality,
-                context.clock, journals: journals.compactMap { $0 }, evidence: directory.evidence,
-                services: context.services))
+        context.services.add(try BreakGlassService(context))
         context.services.add(try ReviewNotes(context))
     }
 }

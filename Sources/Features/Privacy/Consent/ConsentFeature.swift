@@ -5,11 +5,7 @@ import NodeSupport
 
 /// What patients permit and forbid, and what laws demand.
 package enum ConsentFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {
-        let access = context.access
-        context.services.add(
-            Consents(context.records, access.rules, access.shares, clock: context.clock))
-    }
+    package static func open(_ context: NodeContext) { context.services.add(Consents(context)) }
 }
 
 extension AccessControl {

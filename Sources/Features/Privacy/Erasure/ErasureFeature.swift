@@ -14,16 +14,10 @@ package enum ErasureFeature: NodeFeature {
     ]
 
     package static func open(_ context: NodeContext) throws {
-        let records = context.records
-        let eraser = try Eraser(
-            records.committer.indexer, records.committer.engine, records.reader,
-            context.access.shares, identity: context.identity,
-            directory: context.configuration.directory, services: context.services,
-            erasedPatients: try FeatureStore(ErasedPatients.declaration, context),
-            clock: context.clock)
+        let eraser = try Eraser(context)
         context.services.add(eraser)
         context.services.add(ErasureOutcomes(access: context.access, eraser: eraser))
-        context.services.add(ErasureValidator(records: records))
+        context.services.add(ErasureValidator(records: context.records))
     }
 }
 

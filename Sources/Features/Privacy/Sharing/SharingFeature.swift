@@ -50,7 +50,8 @@ private struct ShareWakeUp: BlockObserver {
     }
 }
 
-extension ShareExchange: BackgroundWorker {
+/// Replicas get copies from their member's primary.
+extension ShareExchange: PrimaryWorker {
     package func run(_ environment: WorkerEnvironment) async {
         await withTaskExecutorPreference(SerialThread("cairn.share")) {
             await run(
@@ -68,12 +69,6 @@ extension ShareExchange: IntentValidator {
 
 extension ShareExchange: RecordHolderSource {
     package func holders(of rows: [VersionRow]) throws -> [(has: String, member: Identifier)] {
-        try sharedWith(rows).map { ("copies", $0) }
-    }
-
-    /// Members with whom any of the records is shared now. What a share that is over was about is
-    /// not known any more.
-    private func sharedWith(_ rows: [VersionRow]) throws -> [Identifier] {
         let names = Set(rows.map(\.record))
         let subjects = Set(try rows.compactMap { try access.records.index.subject(of: $0.record) })
         var members: Set<Identifier> = []
@@ -87,6 +82,6 @@ extension ShareExchange: RecordHolderSource {
             else { continue }
             members.insert(grantee)
         }
-        return members.sorted()
+        return members.sorted().map { ("copies", $0) }
     }
 }

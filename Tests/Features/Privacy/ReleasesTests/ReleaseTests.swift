@@ -138,9 +138,7 @@ struct ReleaseTests {
         // for her nor ends it.
         for agrees in [true, false] {
             let answer = ReleaseContractCommand.answer(id, agrees: agrees, reason: "other")
-            await #expect(throws: NodeError.self) {
-                try await bob.stamp("release", answer.bytes)
-            }
+            await #expect(throws: NodeError.self) { try await bob.stamp("release", answer.bytes) }
         }
         try await Self.agree(id, ada)
         try await test.stop()

@@ -1,5 +1,5 @@
-import ArgumentParser
-import CLIKit
+package import ArgumentParser
+package import CLIKit
 import CairnClient
 import FHIR
 import Identity
@@ -75,12 +75,11 @@ struct BackupCommand: AsyncParsableCommand {
                 "store data and keys separately, and keep the "
                     + (offlineKey == nil ? "passphrase" : "offline key"))
         }
-        let result = JSONObject([
+        Output.report([
             "generation": "\(summary.generation)", "createdMs": summary.createdMs,
             "files": summary.files, "bytes": summary.bytes, "copiedBytes": summary.copiedBytes,
             "keyRows": summary.keyRows,
         ])
-        Output.json(result.bytes)
     }
 
     private func make() throws -> BackupWriter.Summary {
@@ -149,10 +148,15 @@ struct RestoreCommand: AsyncParsableCommand {
                     + "network \(summary.network)")
             return Output.line("start it with cairn serve --data \(data)")
         }
-        let result = JSONObject([
+        Output.report([
             "network": "\(summary.network)", "createdMs": summary.createdMs, "files": summary.files,
             "bytes": summary.bytes,
         ])
-        Output.json(result.bytes)
     }
+}
+
+extension BackupFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .operators: [BackupCommand.self, RestoreCommand.self]
+    ]
 }

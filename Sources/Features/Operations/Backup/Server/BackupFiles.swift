@@ -1,7 +1,7 @@
 import Crypto
 import Glibc
 package import LedgerCore
-import NodeSupport
+package import NodeSupport
 import Vault
 package import struct LedgerCore.Digest
 
@@ -71,17 +71,7 @@ package struct BackupTarget {
         let output = try FileStream(creating: draft)
         var isKept = false
         defer { if !isKept { unlink(draft) } }
-        var hasher = SHA256()
-        var bytes: UInt64 = 0
-        let size = try input.size
-        while bytes < size {
-            let piece = try input.read(Int(min(1 << 20, size - bytes)))
-            if piece.isEmpty { break }
-            hasher.update(data: piece)
-            try output.write(piece)
-            bytes += UInt64(piece.count)
-        }
-        let digest = Digest(hasher.finalize())
+        let (digest, bytes) = try input.digest(upTo: input.size, passingTo: output.write)
         let place = object(digest)
         // One that was cut short there is replaced.
         if !holds(digest, bytes: bytes) {
@@ -126,5 +116,23 @@ package struct BackupTarget {
                 unlink("\(objects)/\(name)/\(rest)")
             }
         }
+    }
+}
+
+extension FileStream {
+    /// Reads the rest of the file, or `limit` bytes of it, and returns their SHA-256 and count.
+    package func digest(
+        upTo limit: UInt64 = .max, passingTo visit: ([UInt8]) throws -> Void = { _ in }
+    ) throws -> (digest: LedgerCore.Digest, bytes: UInt64) {
+        var hasher = SHA256()
+        var bytes: UInt64 = 0
+        while bytes < limit {
+            let piece = try read(Int(min(1 << 20, limit - bytes)))
+            if piece.isEmpty { break }
+            hasher.update(data: piece)
+            try visit(piece)
+            bytes += UInt64(piece.count)
+        }
+        return (Digest(hasher.finalize()), bytes)
     }
 }

@@ -161,8 +161,7 @@ package struct BackupWriter: Sendable {
                 }
                 try removeScratch()
                 return count
-            } catch let error as KeyValueError where attempt < BackupWriter.keystoreAttempts {
-                _ = error
+            } catch is KeyValueError where attempt < BackupWriter.keystoreAttempts {
                 attempt += 1
             } catch is GenerationChanged where attempt < BackupWriter.keystoreAttempts {
                 attempt += 1

@@ -141,16 +141,7 @@ package struct Restore: Sendable {
             throw damaged("the content of \(file.path) is missing")
         }
         let output = try create(file.path, in: draft)
-        var hasher = SHA256()
-        var bytes: UInt64 = 0
-        while true {
-            let piece = try input.read(1 << 20)
-            if piece.isEmpty { break }
-            hasher.update(data: piece)
-            bytes += UInt64(piece.count)
-            try output.write(piece)
-        }
-        guard bytes == file.bytes, Digest(hasher.finalize()) == digest else {
+        guard try input.digest(passingTo: output.write) == (digest, file.bytes) else {
             throw damaged("the content of \(file.path) was altered")
         }
         try output.sync()
@@ -175,26 +166,21 @@ package struct Restore: Sendable {
     ) throws {
         try FileSystem.makeDirectory(draft.keyrings, mode: 0o700)
         let store = try KeyValueStore.open(path: draft.keyrings)
-        do {
-            try sealed.open(keys, file, passphrase: passphrase) { chunk in
-                for file in chunk.files {
-                    guard Restore.isKey(file.path) else {
-                        throw NodeError(.damaged, "\(keys) lists an unexpected file")
-                    }
-                    let output = try create(file.path, in: draft)
-                    try output.write([UInt8](file.content))
-                    try output.sync()
+        defer { store.close() }
+        try sealed.open(keys, file, passphrase: passphrase) { chunk in
+            for file in chunk.files {
+                guard Restore.isKey(file.path) else {
+                    throw NodeError(.damaged, "\(keys) lists an unexpected file")
                 }
-                var batch = WriteBatch()
-                for row in chunk.rows { batch.put([UInt8](row.key), [UInt8](row.value)) }
-                if !chunk.rows.isEmpty { try store.write(batch, durable: true) }
+                let output = try create(file.path, in: draft)
+                try output.write([UInt8](file.content))
+                try output.sync()
             }
-            try store.flush()
-        } catch {
-            store.close()
-            throw error
+            var batch = WriteBatch()
+            for row in chunk.rows { batch.put([UInt8](row.key), [UInt8](row.value)) }
+            if !chunk.rows.isEmpty { try store.write(batch, durable: true) }
         }
-        store.close()
+        try store.flush()
     }
 
     /// Paths as ``Backup`` writes them, and no others: none leads out of the folder.

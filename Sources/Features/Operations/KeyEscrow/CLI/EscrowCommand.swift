@@ -1,6 +1,6 @@
-import ArgumentParser
+package import ArgumentParser
 import Backup
-import CLIKit
+package import CLIKit
 import CairnClient
 import FHIR
 import LedgerCore
@@ -130,16 +130,13 @@ enum EscrowOutput {
     ) {
         guard output.json else { return (lines(state) + lines(sets)).forEach(Output.line) }
         let holders = (state?.holders ?? []).map {
-            JSONObject([
-                "url": $0.url, "standing": standing($0), "problem": JSONValue.keeping($0.problem),
-            ])
+            JSONObject.report(["url": $0.url, "standing": standing($0), "problem": $0.problem])
         }
-        let result = JSONObject([
+        Output.report([
             "createdMs": state?.createdMs ?? UInt64(0), "threshold": Int(state?.threshold ?? 0),
-            "problem": JSONValue.keeping(state?.problem ?? ""),
-            "emergencySetsMs": sets?.asOfMs ?? UInt64(0), "holders": JSONValue.keeping(holders),
+            "problem": state?.problem ?? "", "emergencySetsMs": sets?.asOfMs ?? UInt64(0),
+            "holders": holders,
         ])
-        Output.json(result.bytes)
     }
 
     private static func lines(_ state: WireEscrowState?) -> [String] {
@@ -181,4 +178,10 @@ enum EscrowOutput {
         if holder.settled { return "has-keys" }
         return holder.has ? "has-both" : "waits"
     }
+}
+
+extension KeyEscrowFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .operators: [EscrowCommand.self]
+    ]
 }

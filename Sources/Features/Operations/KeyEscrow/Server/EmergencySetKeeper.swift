@@ -46,7 +46,8 @@ package struct EmergencySetKeeper: Sendable {
                 do {
                     try await bringAbout(connect, &away)
                 } catch {
-                    try? note((error as? NodeError)?.message ?? "\(error)")
+                    let words = (error as? NodeError)?.message ?? "\(error)"
+                    FailureLog.attempt("saving the escrow status") { try note(words) }
                     try? await Task.sleep(for: .milliseconds(retryMs))
                 }
                 try? await Task.sleep(for: EmergencySetKeeper.pause)
@@ -350,11 +351,6 @@ package struct EmergencySetKeeper: Sendable {
 extension CairnNode {
     /// What has others keep this member's emergency sets.
     package var emergencySets: EmergencySetKeeper {
-        let keeper = escrowKeeper
-        return EmergencySetKeeper(
-            sender: sharing.sender,
-            draft: EscrowDraft(
-                identity: keeper.identity, state: keeper.state, files: keeper.files,
-                keys: keeper.keys, clock: keeper.clock))
+        EmergencySetKeeper(sender: sharing.sender, draft: escrowKeeper.draft)
     }
 }

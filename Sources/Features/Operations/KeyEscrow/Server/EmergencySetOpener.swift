@@ -12,7 +12,7 @@ import struct LedgerCore.Digest
 
 /// Opens the emergency set of a patient whose custodian's node does not answer: what other members'
 /// nodes keep of it, put together out of as many parts as that takes.
-struct EmergencySetOpener: Sendable {
+struct EmergencySetOpener: EmergencySetSource {
     let holdings: EscrowHoldings
     let receiver: ShareReceiver
     let connect: HolderConnection.Connect
@@ -20,17 +20,15 @@ struct EmergencySetOpener: Sendable {
     private typealias Answer = (url: String, bytes: Result<[UInt8], any Error>)
 
     /// Opens the sets that the identifier leads to, until one is of who is wanted.
-    ///
-    /// - Parameter take: throws `NodeError.notFound` for somebody else's.
     func open(
         _ glass: BrokenGlass, of custodian: Identifier, at start: ContinuousClock.Instant,
-        unless isAnswered: () throws -> Bool, take: (WireEmergencySet) async throws -> Void
+        unless isAnswered: () throws -> Bool, willStore: () async throws -> Void
     ) async throws {
         var problem: NodeError?
         for id in try holdings.sets(of: glass.terms.wanted, at: custodian) {
             do {
                 return try await open(
-                    id, glass, of: custodian, at: start, unless: isAnswered, take: take)
+                    id, glass, of: custodian, at: start, unless: isAnswered, willStore: willStore)
             } catch let error as NodeError {
                 // One that does not open yet is tried again, and keeps no other back.
                 if problem == nil || error.code != .notFound { problem = error }
@@ -45,12 +43,12 @@ struct EmergencySetOpener: Sendable {
     /// - Parameters:
     ///   - start: it connects before, and says who is wanted from then on.
     ///   - isAnswered: asked at that moment: whether the set is not needed any more.
-    ///   - take: gets the set, while what is not needed any more is still being closed.
+    ///   - willStore: called before the set is stored, while spare connections are still closing.
     /// - Throws: `NodeError.unavailable` with who did not answer, and why.
     private func open(
         _ id: Identifier, _ glass: BrokenGlass, of custodian: Identifier,
         at start: ContinuousClock.Instant, unless isAnswered: () throws -> Bool,
-        take: (WireEmergencySet) async throws -> Void
+        willStore: () async throws -> Void
     ) async throws {
         let wanted = glass.terms.wanted
         guard try !isAnswered(), let own = try holdings.set(of: wanted, at: custodian, id) else {
@@ -82,7 +80,9 @@ struct EmergencySetOpener: Sendable {
                 } catch {
                     problems.append("\(url): \((error as? NodeError)?.message ?? "\(error)")")
                 }
-                if let set = try found.opened() { return try await take(set) }
+                guard let set = try found.opened() else { continue }
+                try await willStore()
+                return try await receiver.take(set, for: glass, of: custodian)
             }
             throw NodeError(
                 .unavailable,
@@ -128,9 +128,7 @@ struct EmergencySetOpener: Sendable {
     private struct Found {
         var parts: EscrowRecovery
         var numbers: Set<UInt32> = []
-        private var sealed: [Digest: Data] = [:]
-
-        init(parts: EscrowRecovery) { self.parts = parts }
+        var sealed: [Digest: Data] = [:]
 
         mutating func take(_ bytes: [UInt8], from holder: String) throws {
             _ = try parts.take(bytes, from: holder)
@@ -152,19 +150,5 @@ struct EmergencySetOpener: Sendable {
                 WireEmergencySet.self, from: [UInt8](bytes), what: "emergency set",
                 limitBytes: EscrowLimit.answerBytes)
         }
-    }
-}
-
-extension EmergencySetOpener: EmergencySetSource {
-    func open(
-        _ glass: BrokenGlass, of custodian: Identifier, at start: ContinuousClock.Instant,
-        unless isAnswered: () throws -> Bool, willStore: () async throws -> Void
-    ) async throws {
-        try await open(
-            glass, of: custodian, at: start, unless: isAnswered,
-            take: { set in
-                try await willStore()
-                try await receiver.take(set, for: glass, of: custodian)
-            })
     }
 }

@@ -155,15 +155,8 @@ struct EscrowDraft {
 
     /// SHA-256 and length of a file.
     static func digest(_ path: String) throws -> (digest: Data, bytes: UInt64) {
-        let file = try FileStream(reading: path)
-        var hasher = SHA256()
-        var bytes: UInt64 = 0
-        while true {
-            let piece = try file.read(1 << 20)
-            if piece.isEmpty { return (Digest(hasher.finalize()).bytes.field, bytes) }
-            hasher.update(data: piece)
-            bytes += UInt64(piece.count)
-        }
+        let (digest, bytes) = try FileStream(reading: path).digest()
+        return (digest.bytes.field, bytes)
     }
 }
 

@@ -79,9 +79,10 @@ extension EscrowHoldings {
         if !FileSystem.isAbsent(part) { try EscrowHoldings.erase(part) }
         guard !FileSystem.isAbsent(set) else { return }
         // A damaged set or list must not keep the set from being destroyed.
-        for name in (try? read(set))?.names.compactMap({ Digest($0) }) ?? [] {
+        let held = FailureLog.attempt("reading an emergency set") { try read(set) }
+        for name in held?.names.compactMap({ Digest($0) }) ?? [] {
             let path = "\(folder)/\(name)"
-            let all = (try? ids(at: path)) ?? []
+            let all = FailureLog.attempt("listing emergency sets") { try ids(at: path) } ?? []
             if all.contains(id) { try keep(all.filter { $0 != id }, at: path) }
         }
         unlink(set)

@@ -146,14 +146,12 @@ package struct EscrowHoldings: Sendable {
 
     /// Writes over the part, then removes it and the file.
     private func destroy(_ holding: WireEscrowHolding, of owner: Identifier) throws {
-        try EscrowHoldings.changing.withLock { _ in try overwrite(holding, of: owner) }
-    }
-
-    private func overwrite(_ holding: WireEscrowHolding, of owner: Identifier) throws {
         guard let id = Identifier(holding.deposit.deposit) else { return }
-        try EscrowHoldings.erase(part(owner, id))
-        unlink(file(owner, id))
-        try FileSystem.syncParent(of: part(owner, id))
+        try EscrowHoldings.changing.withLock { _ in
+            try EscrowHoldings.erase(part(owner, id))
+            unlink(file(owner, id))
+            try FileSystem.syncParent(of: part(owner, id))
+        }
     }
 
     /// Writes over a part, then removes it.
@@ -276,7 +274,6 @@ package struct EscrowHoldings: Sendable {
         let (kept, deposits) = try released(request)
         var answer = WireEscrowAnswer()
         answer.kept = UInt32(clamping: kept)
-        guard !deposits.isEmpty else { return Wire.encode(answer) }
         answer.deposits = try deposits.compactMap { try sealed($0, to: request.key) }
         return Wire.encode(answer)
     }

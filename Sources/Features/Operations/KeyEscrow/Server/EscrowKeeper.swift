@@ -3,13 +3,13 @@ import Contracts
 import FoundationEssentials
 import Glibc
 import Identity
-package import LedgerCore
+import LedgerCore
 package import LedgerRuntime
 import NodeSupport
 import RecordStore
 import SwiftProtobuf
 import Vault
-package import struct LedgerCore.Digest
+import struct LedgerCore.Digest
 
 /// Keeps this member's keys with other members as its operator wants it.
 ///
@@ -30,6 +30,10 @@ package struct EscrowKeeper: Sendable {
     /// After so long a holder that was away is asked again.
     var retryMs: UInt64 = 5_000
     private static let pauseMs = 250
+
+    var draft: EscrowDraft {
+        EscrowDraft(identity: identity, state: state, files: files, keys: keys, clock: clock)
+    }
 
     /// Works until it is cancelled.
     ///
@@ -66,7 +70,7 @@ package struct EscrowKeeper: Sendable {
                 }
             } catch {
                 let words = (error as? NodeError)?.message ?? "\(error)"
-                try? note(words)
+                FailureLog.attempt("saving the escrow status") { try note(words) }
                 if words != told { tell(words) }
                 told = words
             }
@@ -121,14 +125,12 @@ package struct EscrowKeeper: Sendable {
         }
         do {
             try await bringAbout(plan, &round, isCurrent: isCurrent)
-        } catch let error as NodeError {
+        } catch {
             await round.close()
+            guard let error = error as? NodeError else { throw error }
             throw NodeError(
                 error.code, ([error.message] + round.words).joined(separator: "; "),
                 hint: error.hint)
-        } catch {
-            await round.close()
-            throw error
         }
         await round.close()
     }
@@ -143,8 +145,6 @@ package struct EscrowKeeper: Sendable {
         } else if !isCurrent || round.hasNewcomer {
             var nodes = round.nodes
             for (url, connection) in round.connections { nodes[url] = connection.node.id }
-            let draft = EscrowDraft(
-                identity: identity, state: state, files: files, keys: keys, clock: clock)
             let old = round.state.deposit.isEmpty ? nil : round.state
             round.state = try draft.make(plan, after: old, nodes: nodes)
             round.noteProblems()

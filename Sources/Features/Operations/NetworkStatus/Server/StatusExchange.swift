@@ -123,8 +123,9 @@ extension StatusExchange: BackgroundWorker {
             while !Task.isCancelled {
                 let next = ContinuousClock.now + StatusExchange.interval
                 meter.sampleCPU()
-                // What fails shows as a silent node.
-                try? await exchange(environment.consortium)
+                await FailureLog.attempt("exchanging node statuses") {
+                    try await exchange(environment.consortium)
+                }
                 try? await Task.sleep(until: next)
             }
         }

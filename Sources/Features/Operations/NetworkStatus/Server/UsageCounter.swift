@@ -66,6 +66,7 @@ final class UsageCounter: Sendable {
                 try FileSystem.write(Digest.sha256(json).bytes + json, to: path, mode: 0o600)
             } catch  where tally.next > head {
                 // A full disk withholds no finished count. An unfinished one could never go on.
+                FailureLog.note("writing the usage cache", error)
             }
             return tally
         }
@@ -73,9 +74,11 @@ final class UsageCounter: Sendable {
 
     /// `nil` where the file is missing, damaged, or of another chain, as after a restore.
     private func kept(from first: UInt64) throws -> UsageTally? {
-        guard let bytes = try? FileSystem.read(path, limitBytes: UsageCounter.fileBytesMax) else {
-            return nil
+        let bytes = FailureLog.attempt("reading the usage cache") {
+            try FileSystem.isAbsent(path)
+                ? nil : FileSystem.read(path, limitBytes: Self.fileBytesMax)
         }
+        guard let bytes else { return nil }
         let json = Array(bytes.dropFirst(UsageCounter.digestBytes))
         guard bytes.starts(with: Digest.sha256(json).bytes),
             let tally = try? JSONDecoder().decode(UsageTally.self, from: Data(json)),

@@ -3,6 +3,7 @@ import ChainStore
 import KeyValue
 import LedgerCore
 import LedgerRuntime
+import NodeSupport
 import RecordStore
 import Synchronization
 import Vault
@@ -57,7 +58,9 @@ final class CopyFollower: Sendable {
     /// A start reads all shares and copies by itself, as far as the ledger knows them.
     func forgetIndexed() {
         waiting.withLock { waiting in
-            waiting.copies = waiting.copies.filter { (try? isIndexed($0.value)) != true }
+            waiting.copies = waiting.copies.filter { _, copy in
+                FailureLog.attempt("looking up a copy") { try isIndexed(copy) } != true
+            }
         }
     }
 

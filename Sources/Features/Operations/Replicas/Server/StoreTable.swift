@@ -36,7 +36,10 @@ struct StoreTable: Sendable {
                 let key = StoreTable.key(folder.declaration, name)
                 guard after?.lexicographicallyPrecedes(key) ?? true else { continue }
                 let file: [UInt8]?
-                do { file = try folder.verifiedFile(name) } catch { file = [] }
+                do { file = try folder.verifiedFile(name) } catch {
+                    FailureLog.note("reading a store for a replica", error)
+                    file = []
+                }
                 if let file, !visit(KeyValueRow(key, file)) { return }
             }
         }

@@ -1,8 +1,10 @@
-import ArgumentParser
-import CLIKit
+package import ArgumentParser
+package import CLIKit
 import CairnClient
+import Contracts
 import FHIR
 import LedgerCore
+import NodeSupport
 
 /// `cairn access-log`
 struct AccessLogCommand: ParsableCommand {
@@ -179,12 +181,11 @@ struct AccessCheckCommand: ParsableCommand {
             switch entry {
             case .withheld(let because): JSONObject(["withheld": because])
             case .shown(let receipt):
-                JSONObject([
+                JSONObject.report([
                     "atMs": receipt.there?.place.atMs ?? receipt.atMs,
-                    "person": JSONValue.keeping(Hex.encode(receipt.person)),
-                    "roles": JSONValue.keeping(receipt.roles), "kind": receipt.kind,
-                    "rule": JSONValue.keeping(receipt.rule),
-                    "member": JSONValue.keeping(Hex.encode(receipt.member)),
+                    "person": Hex.encode(receipt.person), "roles": receipt.roles,
+                    "kind": receipt.kind, "rule": receipt.rule,
+                    "member": Hex.encode(receipt.member),
                 ])
             }
         }
@@ -192,5 +193,67 @@ struct AccessCheckCommand: ParsableCommand {
             "holds": true, "node": "\(found.node)", "untilMs": found.committedMs,
             "restarts": Int(found.restarts), "reads": JSONValue.keeping(reads),
         ]).bytes
+    }
+}
+
+extension AuditReportsFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .privacy: [AccessLogCommand.self]
+    ]
+}
+
+/// `cairn access-log report`
+struct AccessReportCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "report",
+        abstract: "List suspicious reads for review, with the reasons.",
+        discussion: """
+            Entries need review and do not prove misuse. docs/guides/audit-log.md explains the \
+            reasons. Requires the role auditor or privacy-officer.
+
+            """ + CommandStatus.discussion(examples: "  cairn access-log report --days 30"))
+
+    @Option(help: "The number of days to cover, up to 31.")
+    var days = 7
+
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
+
+    func validate() throws {
+        guard (1...31).contains(days) else {
+            throw ValidationError("--days must be a number from 1 to 31")
+        }
+    }
+
+    func run() async throws {
+        try await server.show(
+            ReadReport.route.call(query: ["days": "\(days)"]), output, nothing: "no reads to review"
+        ) { $0.reads.map(Self.line) }
+    }
+
+    /// The reader, the patient, the reasons, and the numbers of the audit events.
+    private static func line(_ read: ReadReport.Read) -> String {
+        [
+            AccessText.person(read.person, name: read.personName), read.patient,
+            read.reasons.joined(separator: ","),
+            "events: " + read.receipts.map(String.init).joined(separator: ","),
+        ].compactMap { $0 }.joined(separator: "  ")
+    }
+}
+
+/// Columns that the `access-log` commands share. `Output.line` escapes control characters in them.
+enum AccessText {
+    /// Enough of a person's id to tell namesakes apart.
+    private static let idDigits = 8
+
+    /// A name with the start of the id, or the whole id if there is no name.
+    static func person(_ id: String, name: String?) -> String {
+        name.map { "\($0) (\(id.prefix(idDigits)))" } ?? id
+    }
+
+    /// The step that decided an access. It ends the line, so that a name cannot imitate it.
+    static func basis(_ rule: String) -> String {
+        if rule == AccessStep.emergency.rawValue { return "basis: break-glass" }
+        return "basis: \(rule.isEmpty ? "none" : rule)"
     }
 }

@@ -183,9 +183,11 @@ extension Records {
                 .map { _, row in row }.filter { !$0.deleted }
             for row in replaced.prefix(Records.formerMax) {
                 // What does not open excuses nobody, and keeps no report back.
-                guard let stored = try? await open(row, isDecided: true),
-                    stored.sidecar.patient == subject, let resource = try? stored.parsed()
-                else { continue }
+                let resource: JSONView? = await FailureLog.attempt("reading an earlier visit") {
+                    let stored = try await open(row, isDecided: true)
+                    return try stored.sidecar.patient == subject ? stored.parsed() : nil
+                }
+                guard let resource else { continue }
                 let treating = TreatmentMark.treating(
                     by: resource, subject, writtenMs: row.lastUpdatedMs,
                     fromMs: Int64(clamping: sinceMs))
@@ -211,8 +213,7 @@ extension Records {
     private func party(
         of rows: [VersionRow], _ person: Identifier?
     ) async throws -> InsiderReport.Party {
-        var party = InsiderReport.Party(
-            person: person, families: [], addresses: [], isStaff: false)
+        var party = InsiderReport.Party(person: person)
         for row in rows {
             do {
                 let stored = try await open(row, isDecided: true)
@@ -249,8 +250,6 @@ extension InsiderReport.Party {
         }
         let labels = resource["meta"]?["security"]?.elements.map { $0["code"]?.string } ?? []
         if labels.contains(Self.publicCode) { isPublic = true }
-        for identifier in resource.identifiers where person == nil {
-            person = identifier.person
-        }
+        person = person ?? resource.identifiers.compactMap(\.person).first
     }
 }

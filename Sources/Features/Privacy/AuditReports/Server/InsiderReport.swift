@@ -12,23 +12,12 @@ package struct InsiderReport: Sendable {
         /// On the ledger.
         package var person: Identifier?
         /// Family names and addresses, each written the same way wherever it is the same.
-        package var families: Set<String>
-        package var addresses: Set<String>
+        package var families: Set<String> = []
+        package var addresses: Set<String> = []
         /// Whether they work at this member.
-        package var isStaff: Bool
+        package var isStaff = false
         /// Whether the public knows them.
-        package var isPublic: Bool
-
-        package init(
-            person: Identifier?, families: Set<String>, addresses: Set<String>, isStaff: Bool,
-            isPublic: Bool = false
-        ) {
-            self.person = person
-            self.families = families
-            self.addresses = addresses
-            self.isStaff = isStaff
-            self.isPublic = isPublic
-        }
+        package var isPublic = false
     }
 
     /// Why a read should be looked at.

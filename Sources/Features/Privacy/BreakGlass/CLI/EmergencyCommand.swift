@@ -1,5 +1,5 @@
-import ArgumentParser
-import CLIKit
+package import ArgumentParser
+package import CLIKit
 import CairnClient
 import FHIR
 import LedgerCore
@@ -66,9 +66,8 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
         var form = [("identifier", parts.last ?? ""), ("reason", reason)]
         if parts.count == 2 { form.append(("system", parts[0])) }
         if let born { form.append(("birthdate", born)) }
-        let fields = form
         try await server.withClient { client, _ in
-            var fields = fields
+            var fields = form
             if let member {
                 let found = try await MemberLookup.find(member, client, channel.channel)
                 fields.append(("custodian", "\(found.id)"))
@@ -151,17 +150,22 @@ struct EmergencyReviewCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (finding, channel, output) = (finding, channel.channel, output)
         guard let emergency = Digest(hex: id) else { return }
         var command = WireEmergencyCommand()
         command.review.emergency = emergency.bytes.field
         command.review.finding = finding
         let bytes = Wire.encode(command)
         try await server.withClient { client, wallet in
-            try await client.submit(bytes, to: "emergency", wallet, channel: channel)
+            try await client.submit(bytes, to: "emergency", wallet, channel: channel.channel)
             output.tell(
                 "\(emergency): \(finding)",
                 [("emergency", "\(emergency)"), ("finding", finding)])
         }
     }
+}
+
+extension BreakGlassFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .clinicians: [EmergencyCommand.self]
+    ]
 }

@@ -12,9 +12,7 @@ extension BreakGlassService: NoticeSource {
     package var announcedOnce: Set<Notice.Kind> { [.emergency] }
 
     package func entry(of transaction: UnverifiedTransaction) throws -> Digest? {
-        let command = try Wire.decode(
-            WireEmergencyCommand.self, from: transaction.intent.command, what: "command",
-            limitBytes: WireLimit.intentBytes)
+        let command: WireEmergencyCommand = try Contracts.command(transaction.intent.command)
         return Digest(command.review.emergency) ?? transaction.id
     }
 

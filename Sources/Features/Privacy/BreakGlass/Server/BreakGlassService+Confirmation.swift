@@ -1,6 +1,7 @@
 import Identity
 package import LedgerCore
 import LedgerRuntime
+import NodeSupport
 import RecordStore
 import Synchronization
 
@@ -17,9 +18,14 @@ extension BreakGlassService {
     /// not hold that block.
     package func confirmation(of id: Digest) throws -> Confirmation? {
         if let known = confirmations.withLock({ $0[id] }) { return known }
-        guard let found = try records.reader.accepted(id),
-            let said = found.transaction.attachment.onBehalf
-        else { return nil }
+        let said: Attachment.OnBehalf?
+        do {
+            said = try records.reader.accepted(id)?.transaction.attachment.onBehalf
+        } catch let error as NodeError where error.code == .gone {
+            // It precedes the snapshot from which this node started.
+            return nil
+        }
+        guard let said else { return nil }
         let isByKey = said.tier == UInt32(Tier.ownKey.rawValue)
         let confirmation = isByKey ? Confirmation.ownKey : .account
         confirmations.withLock { $0[id] = confirmation }

@@ -85,6 +85,11 @@ extension BreakGlassService {
         (try records.vault.keystore.kept(id)?.epoch ?? 0) > 0
     }
 
+    /// Like `isGiven`, but logs a failed read and counts it as "not yet".
+    func isSurelyGiven(_ id: Digest) -> Bool {
+        FailureLog.attempt("reading a break-glass share") { try isGiven(id) } ?? false
+    }
+
     /// Whether somebody may be waiting for another member's node, or for this one.
     package var isUrgent: Bool {
         let late = ContinuousClock.now - .milliseconds(BreakGlassService.urgentMs)
@@ -98,7 +103,7 @@ extension BreakGlassService {
     package var awaitedMembers: Set<Identifier> {
         let now = clock()
         let waiting = asking().filter {
-            $0.event.atMs + BreakGlassService.urgentMs > now && (try? isGiven($0.id)) != true
+            $0.event.atMs + BreakGlassService.urgentMs > now && !isSurelyGiven($0.id)
         }
         return Set(waiting.compactMap(\.custodian))
     }

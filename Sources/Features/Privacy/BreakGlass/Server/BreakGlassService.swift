@@ -74,23 +74,24 @@ package final class BreakGlassService: Sendable {
     /// Of a system, an identifier and a date.
     private static let wantedBytesMax = 512
 
-    /// - Parameter journals: folders, in the order in which they are written to.
-    init(
-        _ records: Records, _ identity: NodeIdentity, _ shares: ShareTable, _ finality: Finality,
-        _ clock: @escaping @Sendable () -> UInt64, journals: [String], evidence: String,
-        services: FeatureServices
-    ) throws {
+    init(_ context: NodeContext) throws {
+        let (identity, services) = (context.identity, context.services)
+        let directory = context.configuration.directory
+        // In the order in which they are written to.
+        let journals = [
+            directory.emergency, context.configuration.emergencyJournal, directory.emergencySecond,
+        ].compactMap { $0 }
         submissions = RetryQueue(
             "break-glass-events", services, pauses: .seconds(1)...(.seconds(1)))
         openings = RetryQueue(
             "emergency-sets", services, pauses: .milliseconds(250)...(.seconds(5)))
-        self.records = records
+        records = context.records
         self.identity = identity
-        self.shares = shares
-        self.finality = finality
-        self.clock = clock
-        self.evidence = evidence
-        let own = try records.state.emergencies()
+        shares = context.access.shares
+        finality = context.finality
+        clock = context.clock
+        evidence = directory.evidence
+        let own = try context.records.state.emergencies()
             .filter { Identifier($0.entry.member) == identity.member }
         journal = try EmergencyJournal(
             folders: journals.map { ($0, RealDisk()) }, network: identity.genesis.digest,
@@ -260,9 +261,7 @@ package final class BreakGlassService: Sendable {
         for outcome in blocks.flatMap(\.outcomes) where outcome.refusal == nil {
             let intent = outcome.transaction.intent
             guard intent.contract == Contracts.Name.emergency.rawValue else { continue }
-            let command = try Wire.decode(
-                WireEmergencyCommand.self, from: intent.command, what: "command",
-                limitBytes: WireLimit.intentBytes)
+            let command: WireEmergencyCommand = try Contracts.command(intent.command)
             let reviewed = Digest(command.review.emergency)
             try look(reviewed ?? outcome.transaction.id)
         }
@@ -328,7 +327,8 @@ package final class BreakGlassService: Sendable {
 
     /// Why not all is here that was asked for of another member, in words; `nil` where it is.
     package func problem(of id: Digest) -> String? {
-        if (try? isWhole(id)) == true { return nil }
+        let hasAll = FailureLog.attempt("reading a break-glass share") { try isWhole(id) }
+        if hasAll == true { return nil }
         return state.withLock { state in
             guard state.events[id]?.custodian != nil else { return nil }
             return state.problems[id]
@@ -350,8 +350,7 @@ package final class BreakGlassService: Sendable {
     ///     it knows how far this node is: that does not say that all has come.
     package func note(given share: Digest?, hasMore: Bool, by custodian: Identifier, isAsked: Bool)
     {
-        let given = asking().filter { $0.custodian == custodian && (try? isGiven($0.id)) == true }
-            .map { $0.id }
+        let given = asking().filter { $0.custodian == custodian && isSurelyGiven($0.id) }.map(\.id)
         let isNews = state.withLock { state in
             let before = state.whole
             if isAsked || share != nil { state.awaited.subtract(given) }

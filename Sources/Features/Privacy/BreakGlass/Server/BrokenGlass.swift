@@ -5,7 +5,6 @@ import FoundationEssentials
 package import LedgerCore
 import LedgerRuntime
 import NodeSupport
-import Synchronization
 package import struct LedgerCore.Digest
 
 /// An emergency: who opened whose records, and why.

@@ -137,16 +137,17 @@ private final class Place: Sendable {
     /// Whether the event is durable here now.
     func takes(_ payload: [UInt8]) -> Bool {
         let isTaken = log.withLock { log in
-            guard let open = try? log ?? self.open() else { return false }
+            let known = log
             log = nil
             do {
+                let open = try known ?? self.open()
                 do { try add(payload, to: open) } catch ChainLogError.full {
                     try disk.remove(reserve)
                     try add(payload, to: open)
                 }
-            } catch { return false }
-            log = open
-            return true
+                log = open
+            } catch { FailureLog.note("writing to a break-glass journal", error) }
+            return log != nil
         }
         fill()
         return isTaken
@@ -168,6 +169,7 @@ private final class Place: Sendable {
             }
             try file.sync()
         } catch {
+            FailureLog.note("reserving space for a break-glass journal", error)
             try? disk.remove(reserve)
         }
     }

@@ -1,5 +1,5 @@
-import ArgumentParser
-import CLIKit
+package import ArgumentParser
+package import CLIKit
 import CairnClient
 import Contracts
 import LedgerCore
@@ -39,7 +39,9 @@ struct ConsentGiveCommand: AsyncParsableCommand {
             examples: "  cairn consent give 41 --for role:practitioner@Clinic"))
 
     @OptionGroup var consent: ConsentOptions
-    @OptionGroup var witness: WitnessOptions
+    @Option(help: "The witness's wallet, when staff record the patient's decision.")
+    var witness: String?
+
     @OptionGroup var channel: ChannelOptions
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
@@ -47,8 +49,7 @@ struct ConsentGiveCommand: AsyncParsableCommand {
     func validate() throws { _ = try consent.draft(forbids: false) }
 
     func run() async throws {
-        try await consent.carryOut(
-            .consent, witness: witness.witness, channel.channel, server, output)
+        try await consent.carryOut(.consent, witness: witness, channel.channel, server, output)
     }
 }
 
@@ -65,7 +66,9 @@ struct ConsentRefuseCommand: AsyncParsableCommand {
             """ + CommandStatus.discussion(examples: "  cairn consent refuse 41 --for role:nurse"))
 
     @OptionGroup var consent: ConsentOptions
-    @OptionGroup var witness: WitnessOptions
+    @Option(help: "The witness's wallet, when staff record the patient's decision.")
+    var witness: String?
+
     @OptionGroup var channel: ChannelOptions
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
@@ -73,8 +76,7 @@ struct ConsentRefuseCommand: AsyncParsableCommand {
     func validate() throws { _ = try consent.draft(forbids: true) }
 
     func run() async throws {
-        try await consent.carryOut(
-            .objection, witness: witness.witness, channel.channel, server, output)
+        try await consent.carryOut(.objection, witness: witness, channel.channel, server, output)
     }
 }
 
@@ -123,19 +125,12 @@ struct ConsentEndCommand: AsyncParsableCommand {
     func validate() throws { _ = try ConsentContractCommand.ending(id, reason) }
 
     func run() async throws {
-        let ((id, act), witness) = (try ConsentContractCommand.ending(id, reason), witness)
-        let (channel, output) = (channel.channel, output)
+        let (id, act) = try ConsentContractCommand.ending(id, reason)
         try await server.withClient { client, wallet in
-            _ = try await act.submit(client, wallet, witness: witness, channel)
+            _ = try await act.submit(client, wallet, witness: witness, channel.channel)
             output.tell("ended \(id)", [("consent", "\(id)")])
         }
     }
-}
-
-/// Who was there when staff wrote down what a patient said.
-struct WitnessOptions: ParsableArguments {
-    @Option(help: "The witness's wallet, when staff record the patient's decision.")
-    var witness: String?
 }
 
 extension ConsentContractCommand {
@@ -151,4 +146,10 @@ extension ConsentContractCommand {
         }
         return (id, .end(id, reason: reason))
     }
+}
+
+extension ConsentFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .privacy: [ConsentCommand.self, DutyCommand.self]
+    ]
 }

@@ -89,10 +89,9 @@ struct DutyEndCommand: AsyncParsableCommand {
     func validate() throws { _ = try ConsentContractCommand.ending(id, reason) }
 
     func run() async throws {
-        let ((id, act), channel) = (try ConsentContractCommand.ending(id, reason), channel.channel)
-        let output = output
+        let (id, act) = try ConsentContractCommand.ending(id, reason)
         try await server.withClient { client, wallet in
-            _ = try await act.submit(client, wallet, witness: nil, channel)
+            _ = try await act.submit(client, wallet, witness: nil, channel.channel)
             output.tell("ended \(id)", [("duty", "\(id)")])
         }
     }

@@ -1,5 +1,6 @@
 package import AccessPolicy
 package import Contracts
+import FeatureKit
 import FoundationEssentials
 package import LedgerCore
 import LedgerRuntime
@@ -51,14 +52,11 @@ package final class Consents: Sendable {
     /// Rules of shares that are remembered, some 200 bytes each.
     private static let othersMax = 4_096
 
-    init(
-        _ records: Records, _ rules: RuleTable, _ shares: ShareTable,
-        clock: @escaping @Sendable () -> UInt64
-    ) {
-        self.records = records
-        self.rules = rules
-        self.shares = shares
-        self.clock = clock
+    init(_ context: NodeContext) {
+        records = context.records
+        rules = context.access.rules
+        shares = context.access.shares
+        clock = context.clock
     }
 
     private var member: Identifier { records.committer.member }
@@ -241,10 +239,12 @@ package final class Consents: Sendable {
         for outcome in blocks.flatMap(\.outcomes) where outcome.refusal == nil {
             guard let id = try ShareTable.changed(outcome.transaction), let basis = try own(id)
             else { continue }
-            // Who treats them elsewhere may read no more, or again.
-            let patient = try patient(objectingBy: basis)
-            hasObjection =
-                hasObjection || basis.opened.kind == AccessRule.Kind.objection.rawValue
+            // Who treats them elsewhere may read no more, or again. The lookup writes to the
+            // keystore, so a full disk fails it, and that must not stop the node.
+            let patient = FailureLog.attempt("finding an objection's patient") {
+                try self.patient(objectingBy: basis)
+            }
+            if basis.opened.kind == AccessRule.Kind.objection.rawValue { hasObjection = true }
             defer {
                 if let patient { records.committer.indexer.changes.noteTreatment(of: patient) }
             }

@@ -1,6 +1,8 @@
-import ArgumentParser
-import CLIKit
+package import ArgumentParser
+package import CLIKit
 import CairnClient
+import HTTPKit
+import Hummingbird
 import LedgerCore
 import NodeSupport
 
@@ -56,10 +58,10 @@ struct ErasureApproveCommand: AsyncParsableCommand {
     @OptionGroup var erasing: Erasing
 
     func run() async throws {
-        let (id, reason, out, erasing) = (try which.digest(), why.reason, out, erasing)
+        let id = try which.digest()
         try await erasing.server.withClient { client, wallet in
             _ = try await erasing.submit(
-                .decide(id, approved: true, reason: reason), client, wallet)
+                .decide(id, approved: true, reason: why.reason), client, wallet)
             try await ErasureCertificateCommand.save(id, to: out, client, erasing)
         }
     }
@@ -116,7 +118,7 @@ struct ErasureCertificateCommand: AsyncParsableCommand {
     @OptionGroup var erasing: Erasing
 
     func run() async throws {
-        let (id, out, erasing) = (try which.digest(), out, erasing)
+        let id = try which.digest()
         try await erasing.server.withClient { client, _ in
             try await Self.save(id, to: out, client, erasing)
         }
@@ -137,8 +139,11 @@ struct ErasureCertificateCommand: AsyncParsableCommand {
         do {
             var outcome = try await client.answer(to: ErasureRoutes.outcome.call("\(id)"))
             try await outcome.saveFollowUps(beside: out, client)
-            if !erasing.output.json { Output.line(saved) }
-            try outcome.show(erasing.output)
+            if erasing.output.json {
+                Output.json(try Response.jsonBytes(outcome))
+            } else {
+                ([saved] + outcome.lines).forEach(Output.line)
+            }
         } catch let error as ClientError {
             erasing.output.tell(saved, [("erasure", "\(id)"), ("file", out)])
             let note =
@@ -160,4 +165,10 @@ struct ErasureCertificateCommand: AsyncParsableCommand {
             failure.exit, failure.code, failure.message,
             hint: "\(failure.hint); then fetch the certificate with `\(command)`")
     }
+}
+
+extension ErasureFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .privacy: [EraseCommand.self, ErasureCommand.self]
+    ]
 }

@@ -49,9 +49,4 @@ extension ErasureOutcome {
         return signed + remains.map { "remains  \($0.memberName): \($0.what); \($0.reason)" }
             + [Self.caveat]
     }
-
-    func show(_ output: OutputOptions) throws {
-        guard output.json else { return lines.forEach(Output.line) }
-        Output.json(try json)
-    }
 }

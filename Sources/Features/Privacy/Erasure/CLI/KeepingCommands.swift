@@ -24,15 +24,14 @@ struct ErasureHoldCommand: AsyncParsableCommand {
     @OptionGroup var erasing: Erasing
 
     func run() async throws {
-        let (choice, reason, erasing) = (choice, why.reason, erasing)
         try await erasing.server.withClient { client, wallet in
             // The last one is the patient, and with that one all others are held.
             let records = Array(
                 try await choice.records(client, what: "holding").suffix(
                     ErasureContractCommand.recordsMax))
             let id = try await erasing.submit(
-                .hold(records: records, patients: choice.subject != nil, reason: reason), client,
-                wallet)
+                .hold(records: records, patients: choice.subject != nil, reason: why.reason),
+                client, wallet)
             erasing.output.tell("hold \(id)", [("hold", "\(id)")])
         }
     }

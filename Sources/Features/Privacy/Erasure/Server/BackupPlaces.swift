@@ -59,14 +59,18 @@ struct BackupPlaces {
         let own = try receipts.ids()
         for path in try paths where FileSystem.exists(path + "/objects") {
             let folder = ErasedSince(path).folder
-            try? FileSystem.makeDirectory(folder, mode: 0o700)
-            let known = Set((try? FileSystem.names(in: folder)) ?? [])
-            for id in own where !known.contains("\(id)") {
+            let known: Set<String>? = FailureLog.attempt("listing a backup's erasure receipts") {
+                try FileSystem.makeDirectory(folder, mode: 0o700)
+                return Set(try FileSystem.names(in: folder))
+            }
+            for id in own where known?.contains("\(id)") != true {
                 guard var receipt = try receipts.read(id)?.unchecked else { continue }
                 // Another node of the member may have been the primary.
                 receipt.node = identity.node.bytes.field
                 let signed = try WireSignedReceipt(receipt, signingWith: first)
-                try? FileSystem.write(Wire.encode(signed), to: "\(folder)/\(id)", mode: 0o600)
+                FailureLog.attempt("copying an erasure receipt to a backup") {
+                    try FileSystem.write(Wire.encode(signed), to: "\(folder)/\(id)", mode: 0o600)
+                }
             }
         }
     }

@@ -5,7 +5,6 @@ package import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
-import Synchronization
 import Vault
 import VaultSharing
 
@@ -129,9 +128,7 @@ extension Eraser {
         guard !gone.isEmpty else { return }
         // All of them, also those that came under another share: that one brings them anew.
         let copies = try vault.keystore.copies { gone.contains($0.record) }
-        var random = SystemRandomNumberGenerator()
-        let name = Identifier(using: &random).bytes + Identifier(using: &random).bytes
-        guard let id = Digest(name) else { return }
+        guard let id = Digest(Identifier.random().bytes + Identifier.random().bytes) else { return }
         _ = try vault.destroyKeys(of: copies.map(\.locator), for: id, plan: [])
         let patients = try patients(of: copies, under: table.share(share))
         try index.erase(gone.sorted())

@@ -27,7 +27,6 @@ package final class Eraser: Sendable {
     let directory: DataDirectory
     package let receipts: ReceiptFolder
     let clock: @Sendable () -> UInt64
-    private let changes: PatientChanges
     /// The node owns them.
     unowned let services: FeatureServices
     let erasedPatients: FeatureStore<ErasedPatients>
@@ -62,24 +61,19 @@ package final class Eraser: Sendable {
     /// Destroys what keys there still are of records that the ledger has erased, as after a
     /// restore: before anybody can read.
     ///
-    /// - Parameter indexer: has brought the index up to the ledger.
-    init(
-        _ indexer: Indexer, _ engine: LedgerEngine, _ reader: LedgerReader, _ table: ShareTable,
-        identity: NodeIdentity, directory: DataDirectory, services: FeatureServices,
-        erasedPatients: FeatureStore<ErasedPatients>, clock: @escaping @Sendable () -> UInt64
-    ) throws {
+    /// The index must have caught up with the ledger.
+    init(_ context: NodeContext) throws {
+        indexer = context.records.committer.indexer
+        engine = context.records.committer.engine
+        reader = context.records.reader
         vault = indexer.vault
         index = indexer.index
-        changes = indexer.changes
-        self.engine = engine
-        self.reader = reader
-        self.table = table
-        self.services = services
-        self.erasedPatients = erasedPatients
-        self.identity = identity
-        self.directory = directory
-        self.clock = clock
-        self.indexer = indexer
+        table = context.access.shares
+        services = context.services
+        erasedPatients = try FeatureStore(ErasedPatients.declaration, context)
+        identity = context.identity
+        directory = context.configuration.directory
+        clock = context.clock
         receipts = ReceiptFolder(path: directory.erasures)
         state = Mutex(State(height: engine.head.tip.height))
         try findWaiting()
@@ -159,10 +153,12 @@ package final class Eraser: Sendable {
         let named = blocks.flatMap(\.outcomes).filter { $0.refusal == nil }
             .compactMap { Self.erasure(in: $0.transaction) }
         // What cannot be read now is looked at by the next start.
-        let left = (try? waitingForStruck(after: blocks)) ?? []
+        let left = FailureLog.attempt("listing open erasures") {
+            try waitingForStruck(after: blocks)
+        }
         state.withLock { state in
             state.waiting.formUnion(named)
-            state.waiting.formUnion(left)
+            state.waiting.formUnion(left ?? [])
             if let last = blocks.last { state.height = last.tip.height }
         }
     }
@@ -170,9 +166,7 @@ package final class Eraser: Sendable {
     /// The erasure that a transaction asks for, or decides about.
     static func erasure(in transaction: UnverifiedTransaction) -> Digest? {
         guard transaction.intent.contract == Contracts.Name.erasure.rawValue,
-            let command = try? Wire.decode(
-                WireErasureCommand.self, from: transaction.intent.command, what: "command",
-                limitBytes: WireLimit.intentBytes)
+            let command: WireErasureCommand = try? Contracts.command(transaction.intent.command)
         else { return nil }
         switch command.command {
         case .request: return transaction.id
@@ -225,9 +219,7 @@ package final class Eraser: Sendable {
     }
 
     /// Goes through all steps that are not yet made.
-    private func carryOut(
-        _ id: Digest
-    ) async throws {
+    private func carryOut(_ id: Digest) async throws {
         if let share = try reader.state.share(id) { return try await purge(share, id) }
         guard let erasure = try reader.state.erasure(id) else {
             return try await finishWithdrawal(id)
@@ -323,7 +315,7 @@ package final class Eraser: Sendable {
         }
         // What a guardian said ends with what made them one: also where the disk is too full to
         // write the index anew, for the rows are gone, and the next attempt finds none.
-        defer { guarded.forEach(changes.noteGuardian) }
+        defer { guarded.forEach(indexer.changes.noteGuardian) }
         try index.erase(records)
     }
 

@@ -18,8 +18,8 @@ package struct ErasureCertificates: Sendable {
     let timestamps: Timestamps
 
     /// How long an erasure and the state that shows it are waited for.
-    private static let waitMs = 10_000
-    private static let pollMs = 20
+    private static let patience = Duration.seconds(10)
+    private static let poll = Duration.milliseconds(20)
 
     /// The certificate of an erasure that is done; one that is under way is waited for.
     ///
@@ -58,7 +58,7 @@ package struct ErasureCertificates: Sendable {
         if erasure?.isFollowUp == true, members.count == 1, members != [own] {
             return [try await FollowUpReceipt.fetch(id, of: holders[0], at: eraser)]
         }
-        let end = ContinuousClock.now + .milliseconds(ErasureCertificates.waitMs)
+        let end = ContinuousClock.now + Self.patience
         while true {
             let found = try members.map {
                 try $0 == own ? eraser.receipts.read(id) : eraser.receipts.read(id, of: $0)
@@ -72,12 +72,12 @@ package struct ErasureCertificates: Sendable {
                     "this node does not have the receipt of member \(missing[0])",
                     hint: "ask the custodian's node, or use the certificate already issued")
             }
-            try await Task.sleep(for: .milliseconds(ErasureCertificates.pollMs))
+            try await Task.sleep(for: Self.poll)
         }
     }
 
     private func waitUntilDone(_ id: Digest) async throws {
-        let end = ContinuousClock.now + .milliseconds(ErasureCertificates.waitMs)
+        let end = ContinuousClock.now + Self.patience
         while true {
             guard let erasure = try eraser.reader.state.erasure(id) else {
                 throw NodeError(.notFound, "the ledger has no erasure with this id")
@@ -95,13 +95,13 @@ package struct ErasureCertificates: Sendable {
                     .unavailable, "the erasure is approved and not finished yet",
                     hint: eraser.problem ?? "try again in a moment")
             }
-            try await Task.sleep(for: .milliseconds(ErasureCertificates.pollMs))
+            try await Task.sleep(for: Self.poll)
         }
     }
 
     /// A proof that the state says that it is done.
     private func proof(_ id: Digest) async throws -> [UInt8] {
-        let end = ContinuousClock.now + .milliseconds(ErasureCertificates.waitMs)
+        let end = ContinuousClock.now + Self.patience
         while true {
             let proof = try await proofs.proof(ofState: StateKey.erasure(id).bytes)
             if isDone(proof) { return proof }
@@ -110,7 +110,7 @@ package struct ErasureCertificates: Sendable {
                     .unavailable, "timed out waiting for a state root that covers the erasure",
                     hint: "try again in a moment")
             }
-            try await Task.sleep(for: .milliseconds(ErasureCertificates.pollMs))
+            try await Task.sleep(for: Self.poll)
         }
     }
 

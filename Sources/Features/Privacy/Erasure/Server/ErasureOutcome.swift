@@ -33,12 +33,4 @@ struct ErasureOutcome: Codable, Sendable {
     init(_ id: Digest) { erasure = "\(id)" }
 
     var isPending: Bool { remains.contains(where: \.pending) }
-
-    var json: [UInt8] {
-        get throws {
-            let encoder = JSONEncoder()
-            encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-            return [UInt8](try encoder.encode(self))
-        }
-    }
 }

@@ -176,9 +176,8 @@ struct ErasureOutcomes: Sendable {
     private func ask(_ members: [Identifier], about id: Digest) async
         -> [(Identifier, [Remainder]?)]
     {
-        let (question, calls) = (
-            Question(erasure: "\(id)", height: height), eraser.services[MemberCalls.self]
-        )
+        let question = Question(erasure: "\(id)", height: height)
+        let calls = eraser.services[MemberCalls.self]
         let answers = await withTaskGroup(of: (Identifier, [Remainder]?).self) { group in
             for member in members {
                 group.addTask {

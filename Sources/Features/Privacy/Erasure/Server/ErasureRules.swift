@@ -68,13 +68,9 @@ extension Records {
     /// Whether a person is the one whom all these compartments are about.
     private func isPatient(_ person: Identifier, of subjects: Set<Identifier>) throws -> Bool {
         let roles = try state.person(person)?.roles ?? []
-        return try !subjects.isEmpty && roles.contains(Role.patient.rawValue)
-            && subjects.isSubset(of: self.subjects(ofPerson: person))
-    }
-
-    /// The compartments that are a person's own.
-    private func subjects(ofPerson person: Identifier) throws -> Set<Identifier> {
-        Set(try patients(ofPerson: person).compactMap { try index.subject(of: $0.record) })
+        guard !subjects.isEmpty, roles.contains(Role.patient.rawValue) else { return false }
+        let own = try patients(ofPerson: person).compactMap { try index.subject(of: $0.record) }
+        return subjects.isSubset(of: own)
     }
 
     private func require(

@@ -17,17 +17,11 @@ package struct LargeArrival: Sendable {
     package var sizeBytes = 0
     package var segments: UInt32 = 0
 
-    package init(
-        locator: Identifier, beside: WireSharedSidecar, held: HeldCopy, upload: Upload?,
-        content: [UInt8] = [], sizeBytes: Int = 0, segments: UInt32 = 0
-    ) {
+    package init(locator: Identifier, beside: WireSharedSidecar, held: HeldCopy, upload: Upload?) {
         self.locator = locator
         self.beside = beside
         self.held = held
         self.upload = upload
-        self.content = content
-        self.sizeBytes = sizeBytes
-        self.segments = segments
     }
 }
 

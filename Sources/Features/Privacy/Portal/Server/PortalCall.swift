@@ -1,5 +1,6 @@
 import AuditReports
 import FoundationEssentials
+import HTTPKit
 import LedgerCore
 
 /// What a patient's home member asks another member, the custodian of some of their records.
@@ -22,7 +23,7 @@ enum PortalCall: String {
     /// Asks for the consents that connect a patient's records with their home member.
     struct Connecting: Codable {
         /// The patient or guardian at the home member.
-        @HexCoded var person: Identifier
+        let person: Identifier
         let token: String
         /// A `WireStamp` on `challenge`, by a key of their person at the custodian.
         let proof: Data
@@ -61,7 +62,7 @@ enum PortalCall: String {
 
     /// Commands of the contract `basis` (`WireOpenBasis`, in hex), and who must sign them.
     struct Prepared: Codable {
-        @HexCoded var person: Identifier
+        let person: Identifier
         let commands: [String]
     }
 
@@ -74,22 +75,4 @@ enum PortalCall: String {
     static func challenge(custodian: Identifier, homePerson: Identifier) -> Digest {
         Digest.sha256(Array("cairn/v1/portal-connect\0".utf8) + custodian.bytes + homePerson.bytes)
     }
-}
-
-/// An identifier that JSON has in hexadecimal digits.
-@propertyWrapper
-struct HexCoded: Codable, Hashable, Sendable {
-    let wrappedValue: Identifier
-
-    init(wrappedValue: Identifier) { self.wrappedValue = wrappedValue }
-
-    init(from decoder: any Decoder) throws {
-        guard let id = Identifier(hex: try String(from: decoder)) else {
-            throw DecodingError.dataCorrupted(
-                .init(codingPath: decoder.codingPath, debugDescription: "expected 32 hex digits"))
-        }
-        wrappedValue = id
-    }
-
-    func encode(to encoder: any Encoder) throws { try "\(wrappedValue)".encode(to: encoder) }
 }

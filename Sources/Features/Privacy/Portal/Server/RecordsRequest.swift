@@ -1,4 +1,5 @@
 import FeatureKit
+import HTTPKit
 import LedgerCore
 
 /// A clinician's request to see a patient's records at another member.
@@ -8,13 +9,13 @@ import LedgerCore
 struct RecordsRequest: Codable, Sendable {
     enum Answer: String, Codable { case granted, declined }
 
-    @HexCoded var id: Identifier
-    @HexCoded var requester: Identifier
+    let id: Identifier
+    let requester: Identifier
     /// The requester's member.
-    @HexCoded var grantee: Identifier
-    @HexCoded var custodian: Identifier
+    let grantee: Identifier
+    let custodian: Identifier
     /// The custodian's Patient record.
-    @HexCoded var patient: Identifier
+    let patient: Identifier
     var answer: Answer?
 
     var path: String { "/access-requests/\(id)" }
@@ -25,7 +26,7 @@ struct RecordsRequest: Codable, Sendable {
 
         var request: RecordsRequest
         /// This node's Patient record.
-        @HexCoded var patient: Identifier
+        let patient: Identifier
         /// When this node learnt of the request, and of its answer, in ms since 1970.
         let askedMs: UInt64
         var answeredMs: UInt64 = 0

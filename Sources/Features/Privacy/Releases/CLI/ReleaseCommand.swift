@@ -1,5 +1,5 @@
-import ArgumentParser
-import CLIKit
+package import ArgumentParser
+package import CLIKit
 import CairnClient
 import CivilTime
 import Contracts
@@ -234,4 +234,10 @@ extension ReleaseContractCommand {
     ) async throws -> Digest {
         try await client.submit(bytes, to: "release", wallet, channel: channel)
     }
+}
+
+extension ReleasesFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .clinicians: [ReleaseCommand.self, ApproveCommand.self]
+    ]
 }

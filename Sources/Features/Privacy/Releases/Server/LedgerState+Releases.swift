@@ -3,7 +3,6 @@ import FoundationEssentials
 package import LedgerCore
 package import LedgerRuntime
 package import ReleasesContract
-import Synchronization
 
 extension LedgerState {
     /// A file that somebody asked for, by the id of that transaction.

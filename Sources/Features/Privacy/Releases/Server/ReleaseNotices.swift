@@ -12,10 +12,7 @@ extension ReleaseService: NoticeSource {
     package var announcedOnce: Set<Notice.Kind> { [.releaseAwaits] }
 
     package func entry(of transaction: UnverifiedTransaction) throws -> Digest? {
-        switch try Wire.decode(
-            WireReleaseCommand.self, from: transaction.intent.command, what: "command",
-            limitBytes: WireLimit.intentBytes
-        ).command {
+        switch (try Contracts.command(transaction.intent.command) as WireReleaseCommand).command {
         case .ask: transaction.id
         case .answer(let answer): Digest(answer.release)
         case .give(let give): Digest(give.release)

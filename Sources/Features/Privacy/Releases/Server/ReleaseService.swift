@@ -74,10 +74,9 @@ package final class ReleaseService: Sendable {
         }
         let found = try records.index.found(type: String(parts[0]), fhirID: String(parts[1]))
             .flatMap { $0.data.share == nil && !$0.row.deleted ? $0.row : nil }
-        var random = SystemRandomNumberGenerator()
         var terms = WireReleaseTerms()
-        terms.secret = (0..<2).flatMap { _ in Identifier(using: &random).bytes }.field
-        terms.record = (found?.record ?? Identifier(using: &random)).bytes.field
+        terms.secret = (0..<2).flatMap { _ in Identifier.random().bytes }.field
+        terms.record = (found?.record ?? Identifier.random()).bytes.field
         terms.version = found?.version ?? 1
         terms.card = card.field
         let keystore = records.vault.keystore
@@ -113,15 +112,15 @@ package final class ReleaseService: Sendable {
         else { return nil }
         let file = try terms.flatMap(self.file)
         // A guardian's part takes a look at the version. Where it cannot be read, all else is told.
-        var isAsked = false
-        do { isAsked = try await self.isAsked(person, entry, file) } catch is NodeError,
-            is VaultError
-        {}
+        let isAsked =
+            await FailureLog.attempt("finding a release's approvers") {
+                try await self.isAsked(person, entry, file)
+            } ?? false
         guard isAsked || Identifier(entry.person) == person else { return nil }
         var standing = try standing(entry)
         // The ledger took another patient for this one, or somebody has left: others can answer.
         if terms != nil, entry.standing == .run, entry.givenMs == 0,
-            try await lacksAgreement(entry, file)
+            await lacksAgreement(entry, file)
         {
             standing = entry.asked.untilMs < access.clock() ? .expired : .pending
         }
@@ -136,12 +135,14 @@ package final class ReleaseService: Sendable {
     }
 
     /// Whether too few approvers are still entitled. An unreadable version cannot be released.
-    private func lacksAgreement(_ entry: WireReleaseState, _ file: AskedFile?) async throws -> Bool
-    {
+    private func lacksAgreement(_ entry: WireReleaseState, _ file: AskedFile?) async -> Bool {
         do {
             _ = try await requireAgreement(entry, file)
             return false
-        } catch is NodeError, is VaultError {
+        } catch {
+            if (error as? NodeError)?.code != .forbidden {
+                FailureLog.note("checking a release's approvals", error)
+            }
             return true
         }
     }
@@ -317,21 +318,23 @@ package final class ReleaseService: Sendable {
 
     /// Holds on to the terms of all that is open.
     package func restore() throws {
-        for (id, entry) in try state.releases().reversed() { try hold(id, entry) }
+        for (id, entry) in try state.releases().reversed() { hold(id, entry) }
     }
 
     /// Takes note of published blocks.
     package func note(_ blocks: [ExecutedBlock]) throws {
         for write in blocks.flatMap(\.writes) where write.key.starts(with: StateKey.releasePrefix) {
             if let id = Digest(write.key.dropFirst()), let entry = try state.release(id) {
-                try hold(id, entry)
+                hold(id, entry)
             }
         }
     }
 
     /// Terms that nobody needs any more are forgotten with the next ones that are kept.
-    private func hold(_ id: Digest, _ entry: WireReleaseState) throws {
-        guard !entry.hasNext, try terms(entry) != nil,
+    private func hold(_ id: Digest, _ entry: WireReleaseState) {
+        // Unreadable terms must not stop the node: a replica may get a rotated key only later.
+        guard !entry.hasNext,
+            FailureLog.attempt("reading a release's terms", { try terms(entry) }) != nil,
             access.shares.isFirst(id, under: entry.asked.terms)
         else { return }
         let isOpen = [.pending, .run].contains(entry.standing) && entry.givenMs == 0

@@ -1,5 +1,5 @@
-import ArgumentParser
-import CLIKit
+package import ArgumentParser
+package import CLIKit
 import CairnClient
 import Contracts
 import FHIR
@@ -77,19 +77,18 @@ struct ShareOpenCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (subject, member, channel, output) = (subject, member, channel.channel, output)
-        let names = try OptionList.parts(records)
-        let (untilMs, purpose) = (try untilMs(), purpose)
+        let (names, untilMs) = (try OptionList.parts(records), try untilMs())
         try await server.withClient { client, wallet in
-            let grantee = try await MemberLookup.find(member, client, channel)
+            let grantee = try await MemberLookup.find(member, client, channel.channel)
             let prepared = try await client.prepareShare(subject: subject, records: names)
             Output.error(
                 TerminalText.escaped(
                     "sharing \(Counted.text(prepared.count, "record")) of \(prepared.subject) "
                         + "with \(grantee.name)") + "\n")
-            let id = try await SharingContractCommand.share(
-                prepared, with: grantee.id, purpose: purpose, untilMs: untilMs
-            ).submit(client, wallet, channel)
+            let command = SharingContractCommand.share(
+                prepared, with: grantee.id, purpose: purpose, untilMs: untilMs)
+            let id = try await client.submit(
+                command.bytes, to: "sharing", wallet, channel: channel.channel)
             output.tell("share \(id)", [("share", "\(id)")])
         }
     }
@@ -141,21 +140,17 @@ struct ShareEndCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (reason, channel, output) = (reason, channel.channel, output)
         guard let share = Digest(hex: id) else { return }
         try await server.withClient { client, wallet in
-            _ = try await SharingContractCommand.end(share, reason: reason).submit(
-                client, wallet, channel)
+            let bytes = SharingContractCommand.end(share, reason: reason).bytes
+            try await client.submit(bytes, to: "sharing", wallet, channel: channel.channel)
             output.tell("ended \(share)", [("share", "\(share)")])
         }
     }
 }
 
-extension SharingContractCommand {
-    /// Stamps it and hands it in; gives the transaction's id.
-    fileprivate func submit(
-        _ client: CairnHTTPClient, _ wallet: Wallet, _ channel: String
-    ) async throws -> Digest {
-        try await client.submit(bytes, to: "sharing", wallet, channel: channel)
-    }
+extension SharingFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .clinicians: [ShareCommand.self]
+    ]
 }

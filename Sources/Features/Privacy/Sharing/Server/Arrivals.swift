@@ -7,7 +7,6 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
-import Synchronization
 import Vault
 import VaultSharing
 
@@ -142,7 +141,7 @@ struct Arrivals {
         CopySidecar(
             origin: Sidecar.Origin(
                 custodian: custodian, share: share, transaction: place.transaction),
-            record: place.record, version: place.version, about: patient, receiver)
+            record: place.record, version: place.version, about: patient, receiver: receiver)
     }
 
     /// Finds what the ledger says of a version.
@@ -206,9 +205,8 @@ struct Arrivals {
     }
 
     private func newCopy(_ place: Place) -> HeldCopy {
-        var random = SystemRandomNumberGenerator()
-        return HeldCopy(
-            share: share, locator: Identifier(using: &random), record: place.record,
+        HeldCopy(
+            share: share, locator: .random(), record: place.record,
             version: place.version, transaction: place.transaction, namedBy: namedBy)
     }
 

@@ -18,17 +18,6 @@ struct CopySidecar {
     let about: Identifier?
     let receiver: ShareReceiver
 
-    init(
-        origin: Sidecar.Origin, record: Identifier, version: UInt32, about: Identifier?,
-        _ receiver: ShareReceiver
-    ) {
-        self.about = about
-        self.origin = origin
-        self.record = record
-        self.version = version
-        self.receiver = receiver
-    }
-
     /// `meta.source` of a copy.
     static func source(_ custodian: Identifier) -> String { "urn:cairn:member:\(custodian)" }
 

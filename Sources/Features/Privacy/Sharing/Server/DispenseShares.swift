@@ -16,10 +16,7 @@ extension ShareExchange {
     package func share(dispense record: Identifier, with person: Identifier, at member: Identifier)
         async throws
     {
-        var terms = WireShareTerms()
-        terms.patient = record.bytes.field
-        terms.records = [record.bytes.field]
-        terms.provision.sensitivity = Choice<Sensitivity>.all.codes
+        var terms = Orders.terms(of: record)
         terms.provision.person = person.bytes.field
         try await bases.open(terms, as: .order, to: member, since: "\(record)/dispense")
     }

@@ -26,7 +26,6 @@ final class Orders: Sendable {
     private let records: Records
     private let eraser: Eraser
     private let bases: RecordBases
-    private let clock: @Sendable () -> UInt64
     private let state: Mutex<State>
 
     /// After a start, what was written so long before the last block is looked at; and so long
@@ -45,15 +44,11 @@ final class Orders: Sendable {
     /// Records that are attached to one.
     private static let attachedMax = 256
 
-    init(
-        _ access: AccessControl, _ eraser: Eraser, _ bases: RecordBases,
-        clock: @escaping @Sendable () -> UInt64
-    ) {
+    init(_ access: AccessControl, _ eraser: Eraser, _ bases: RecordBases) {
         self.access = access
         records = access.records
         self.eraser = eraser
         self.bases = bases
-        self.clock = clock
         let lastMs = eraser.engine.head.tip.timeMs
         // What an index that was built anew has is no news.
         _ = records.committer.indexer.changes.takeOldestMs()
@@ -68,7 +63,7 @@ final class Orders: Sendable {
     ///
     /// - Parameter hasCopies: whether there may be orders of others.
     func carry(hasCopies: Bool) async throws {
-        let now = clock()
+        let now = access.clock()
         // What waited for its block, or for space, says when it was written.
         let oldestMs = UInt64(clamping: records.committer.indexer.changes.takeOldestMs())
         var (fromMs, seen, early) = state.withLock { state in
@@ -120,7 +115,7 @@ final class Orders: Sendable {
         let order = found.row.deleted ? nil : try await resource(found.row)
         let status = order?["status"]?.string ?? ""
         let isVoid = order == nil || Orders.void.contains(status)
-        var wanted = [terms(of: row.record)]
+        var wanted = [Orders.terms(of: row.record)]
         if let subject = found.data.subject, let patient = try patient(subject) {
             // Who carries an order out has to know for whom.
             wanted[0].patient = patient.bytes.field
@@ -131,7 +126,9 @@ final class Orders: Sendable {
             }
         }
         for id in earlier {
-            guard let basis = try ledger.basis(id), !basis.isOver(atMs: clock()) else { continue }
+            guard let basis = try ledger.basis(id), !basis.isOver(atMs: access.clock()) else {
+                continue
+            }
             let known = try records.vault.keystore.shareTerms(basis.opened.terms)
             // It may have been about somebody else, by mistake, or have had something else with it.
             let isMeant =
@@ -148,7 +145,7 @@ final class Orders: Sendable {
             for (place, terms) in wanted.enumerated() {
                 try await bases.open(
                     terms, as: .order, to: performer,
-                    untilMs: max(clock(), dueMs) + Orders.resultsMs,
+                    untilMs: max(access.clock(), dueMs) + Orders.resultsMs,
                     since: "\(row.record)/\(performer)" + (place == 0 ? "" : "/attached"),
                     after: { mayFollow($0, dueMs: dueMs) })
             }
@@ -206,7 +203,8 @@ final class Orders: Sendable {
                 !OrderMark.isOrder(type), let one = try find(type, id),
                 all.insert(one.row.record).inserted,
                 // What cannot be read at the moment goes by itself.
-                let resource = try? await resource(one.row)
+                let resource = await FailureLog.attempt(
+                    "reading an order's attachment", { try await self.resource(one.row) })
             else { continue }
             for (named, id) in PatientCompartment.related(to: resource)
             where named == "DocumentReference"
@@ -240,7 +238,7 @@ final class Orders: Sendable {
             let results = try await results(of: found)
             missing = results.missing
             for record in [row.record] + results.here {
-                var terms = terms(of: record)
+                var terms = Orders.terms(of: record)
                 terms.provision.person = person.bytes.field
                 try await bases.open(
                     terms, as: .order, to: member, since: "\(record)/\(reference)")
@@ -289,7 +287,7 @@ final class Orders: Sendable {
     }
 
     private func resource(_ row: VersionRow) async throws -> JSONView {
-        try JSONDocument(parsing: try await records.open(row).served()).root
+        try await records.open(row).parsed()
     }
 
     private func sidecar(_ row: VersionRow) async throws -> Sidecar {
@@ -309,7 +307,7 @@ final class Orders: Sendable {
     }
 
     /// Terms that reach one record and nothing else, however sensitive it is.
-    private func terms(of record: Identifier) -> WireShareTerms {
+    static func terms(of record: Identifier) -> WireShareTerms {
         var terms = WireShareTerms()
         // Each record of a patient says whose it is.
         terms.patient = record.bytes.field

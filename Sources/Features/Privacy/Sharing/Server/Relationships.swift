@@ -35,7 +35,6 @@ final class Relationships: Sendable {
     private let records: Records
     private let eraser: Eraser
     private let bases: RecordBases
-    private let clock: @Sendable () -> UInt64
     /// When patients are looked at next; `nil` until somebody looks.
     private let due = Mutex<[Identifier: UInt64]?>(nil)
     /// The Patient records under which others may have something, by subject: the index does not
@@ -46,14 +45,10 @@ final class Relationships: Sendable {
     /// Who is in a care team, and how long a treatment counts, changes without news of a patient.
     private static let recheckMs = Duration.days(1).ms
 
-    init(
-        _ access: AccessControl, _ eraser: Eraser, _ bases: RecordBases,
-        clock: @escaping @Sendable () -> UInt64
-    ) {
+    init(_ access: AccessControl, _ eraser: Eraser, _ bases: RecordBases) {
         self.access = access
         self.eraser = eraser
         self.bases = bases
-        self.clock = clock
         records = access.records
         startMs = Int64(clamping: eraser.engine.head.tip.timeMs) - Int64(Orders.lookBackMs)
     }
@@ -75,7 +70,7 @@ final class Relationships: Sendable {
         for patient in news { all[patient] = 0 }
         due.withLock { [all] in $0 = all }
         // By a wrong clock nobody loses anything.
-        let now = eraser.engine.certainMs(clock())
+        let now = eraser.engine.certainMs(access.clock())
         var problem: (any Error)?
         for (patient, dueMs) in all where dueMs <= now {
             guard !Task.isCancelled else { return }

@@ -57,26 +57,19 @@ package final class ShareExchange: Sendable {
 
     init(_ context: NodeContext) throws {
         let (records, identity, clock) = (context.records, context.identity, context.clock)
-        let byX25519 = context.configuration.sealsByX25519
         eraser = context.services[Eraser.self]
         table = eraser.table
         access = context.access
         bases = RecordBases(records, eraser, clock: clock)
-        orders = Orders(access, eraser, bases, clock: clock)
-        relationships = Relationships(access, eraser, bases, clock: clock)
+        orders = Orders(access, eraser, bases)
+        relationships = Relationships(access, eraser, bases)
         disclosures = Disclosures(access, eraser, bases)
         receipts = try OthersReceipts(
             state: records.state, member: identity.member, folder: eraser.receipts)
         retries = RetryQueue("sharing", context.services)
         let reads = AuditEventForwarder(access)
-        sender = ShareSender(
-            records: records, identity: identity, takesX25519: byX25519, receipts: receipts,
-            table: table, rules: access.rules, emergencies: access.emergencies, reads: reads,
-            clock: clock)
-        receiver = ShareReceiver(
-            eraser, table: table, emergencies: access.emergencies, reads: reads,
-            byX25519: byX25519, channel: records.committer.engine.channel,
-            space: records.committer.space, clock: clock)
+        sender = ShareSender(context, receipts: receipts, reads: reads)
+        receiver = ShareReceiver(context, reads: reads)
     }
 
     /// Takes note of published blocks.

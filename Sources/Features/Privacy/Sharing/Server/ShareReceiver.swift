@@ -3,6 +3,7 @@ import BreakGlass
 import ChainStore
 import Contracts
 import Erasure
+import FeatureKit
 import FoundationEssentials
 import Identity
 package import LedgerCore
@@ -29,7 +30,6 @@ package final class ShareReceiver: Sendable {
     let state: LedgerState
     package let engine: LedgerEngine
     let identity: NodeIdentity
-    let channel: String
     /// Whether keyrings may be sealed to X25519 alone.
     private let byX25519: Bool
     private let eraser: Eraser
@@ -55,15 +55,11 @@ package final class ShareReceiver: Sendable {
     /// Files that are asked for before further records; a batch names fewer.
     static let filesMax = 16_384
 
-    init(
-        _ eraser: Eraser, table: ShareTable, emergencies: BreakGlassService,
-        reads: AuditEventForwarder,
-        byX25519: Bool, channel: String, space: SpaceGuard,
-        clock: @escaping @Sendable () -> UInt64
-    ) {
-        self.space = space
-        self.table = table
-        self.emergencies = emergencies
+    init(_ context: NodeContext, reads: AuditEventForwarder) {
+        eraser = context.services[Eraser.self]
+        space = context.records.committer.space
+        table = eraser.table
+        emergencies = context.access.emergencies
         self.reads = reads
         index = eraser.index
         vault = eraser.vault
@@ -73,10 +69,8 @@ package final class ShareReceiver: Sendable {
         receipts = eraser.receipts
         turns = eraser.copyTurns
         arriving = eraser.arriving
-        self.byX25519 = byX25519
-        self.eraser = eraser
-        self.channel = channel
-        self.clock = clock
+        byX25519 = context.configuration.sealsByX25519
+        clock = context.clock
     }
 
     /// How far this node has come with everything that a member shares with it.
@@ -89,7 +83,7 @@ package final class ShareReceiver: Sendable {
             of: wanted ?? table.had(from: custodian, first: first, atMs: clock()))
         list.emergencies = try emergencies.asked(of: custodian)
         // An unreadable audit log must not hold back shares. The next exchange tries again.
-        try? reads.add(to: &list, for: custodian)
+        FailureLog.attempt("forwarding audit events") { try reads.add(to: &list, for: custodian) }
         return list
     }
 
@@ -270,8 +264,8 @@ package final class ShareReceiver: Sendable {
             throw KeyringFault.malformed
         }
         let place = KeyringPlace(
-            network: identity.genesis.digest, channel: channel, handle: handle, epoch: newest,
-            recipient: identity.node, basis: id)
+            network: identity.genesis.digest, channel: engine.channel, handle: handle,
+            epoch: newest, recipient: identity.node, basis: id)
         for own in try keys() {
             do throws(KeyringFault) {
                 return try Ring.open(keyring, with: own, place: place, terms: terms)
@@ -339,6 +333,7 @@ package final class ShareReceiver: Sendable {
                 throw error
             } catch {
                 // No record of another member keeps this node from starting: it comes again.
+                FailureLog.note("indexing a shared copy", error)
                 try vault.keystore.beginAgain(copy.share)
             }
         }

@@ -1,6 +1,7 @@
 import AccessPolicy
 import BreakGlass
 import Contracts
+import FeatureKit
 import FoundationEssentials
 import LedgerCore
 package import LedgerRuntime
@@ -73,22 +74,17 @@ package final class ShareSender: Sendable {
     /// Largest message between nodes about shares: a batch, a segment of 8 MiB, and an intent.
     package static let messageBytesMax = 16 << 20
 
-    init(
-        records: Records, identity: NodeIdentity, takesX25519: Bool, receipts: OthersReceipts,
-        table: ShareTable, rules: RuleTable, emergencies: BreakGlassService,
-        reads: AuditEventForwarder,
-        clock: @escaping @Sendable () -> UInt64
-    ) {
-        self.records = records
-        self.emergencies = emergencies
+    init(_ context: NodeContext, receipts: OthersReceipts, reads: AuditEventForwarder) {
+        records = context.records
+        emergencies = context.access.emergencies
         self.reads = reads
-        self.table = table
-        self.rules = rules
+        table = context.access.shares
+        rules = context.access.rules
         changes = records.committer.indexer.changes
-        self.identity = identity
-        self.takesX25519 = takesX25519
+        identity = context.identity
+        takesX25519 = context.configuration.sealsByX25519
         self.receipts = receipts
-        self.clock = clock
+        clock = context.clock
         engine = records.committer.engine
     }
 
@@ -106,7 +102,11 @@ package final class ShareSender: Sendable {
             limitBytes: ShareSender.messageBytesMax)
         progress.nameOnce()
         // One that does not hold keeps back neither a share nor an emergency.
-        for receipt in progress.receipts { try? receipts.keep(receipt, of: peer.member) }
+        for receipt in progress.receipts {
+            do { try receipts.keep(receipt, of: peer.member) } catch {
+                if !(error is MalformedBytes) { FailureLog.note("storing a receipt", error) }
+            }
+        }
         do {
             try emergencies.take(progress.emergencies, from: peer)
         } catch let error as NodeError where error.code == .forbidden {
@@ -175,7 +175,8 @@ package final class ShareSender: Sendable {
                 let given = try Given(id, share, state.basis(id)?.opened, vault.keystore)
             else { continue }
             // What cannot be read at the moment is told of below.
-            guard let all = try? objections(given) else { continue }
+            guard let all = FailureLog.attempt("reading objections", { try objections(given) })
+            else { continue }
             let forbidden = try forbidden(all, of: given)
             guard forbidden.isMore(than: one) else {
                 // One that begins later is looked at again, and so is what has changed meanwhile.
@@ -196,10 +197,9 @@ package final class ShareSender: Sendable {
 
     private func forbidden(_ all: [AccessRule], of given: Given) throws -> ForbiddenParts {
         ForbiddenParts(
-            all.filter(isNow), of: given, tellsParts: try all.isEmpty || state.takesNewFields())
+            all.filter { $0.isInForce(atMs: clock()) }, of: given,
+            tellsParts: try all.isEmpty || state.takesNewFields())
     }
-
-    private func isNow(_ rule: AccessRule) -> Bool { rule.isInForce(atMs: clock()) }
 
     /// Whom a share is about. Where the Patient alone was erased, what becomes of the other records
     /// is told all the same.

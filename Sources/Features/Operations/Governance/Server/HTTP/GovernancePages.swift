@@ -72,7 +72,7 @@ extension VoteHandler {
         return { html in
             html.section("Votes", id: "votes") { html in
                 if awaited.isEmpty {
-                    html.element("p", [("class", "quiet")], "No proposal awaits your vote.")
+                    html.paragraph("No proposal awaits your vote.", style: "quiet")
                 }
                 for proposal in awaited { proposal.write(to: &html) }
             }

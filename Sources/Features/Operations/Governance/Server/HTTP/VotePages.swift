@@ -126,9 +126,7 @@ struct VoteHandler: RouteHandler {
         )
         where try proposal.standing == .pending && state.isOpen(proposal, atMs: nowMs) {
             let intent = try Intent(bytes: [UInt8](proposal.intent))
-            let command = try? Wire.decode(
-                WireMembersCommand.self, from: intent.command, what: "command",
-                limitBytes: WireLimit.intentBytes)
+            let command: WireMembersCommand? = try? Contracts.command(intent.command)
             let isEtcd = if case .useEtcd = command?.command { true } else { false }
             open.append(
                 OpenProposal(

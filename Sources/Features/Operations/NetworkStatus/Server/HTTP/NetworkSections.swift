@@ -37,7 +37,7 @@ private enum NetworkSections {
                 html.element("dd") { html in
                     state(&html, ordering.summary, isGood: ordering.state == .healthy)
                     for problem in ordering.problems where inDetail {
-                        html.element("p", [("class", "quiet")], problem)
+                        html.paragraph(problem, style: "quiet")
                     }
                 }
                 html.element("dt", "Quorum")
@@ -59,10 +59,9 @@ private enum NetworkSections {
     static func nodes(_ html: inout HTML, _ nodes: [NetworkReport.Node], nowMs: UInt64) {
         html.element("section", [("aria-labelledby", "h-nodes")]) { html in
             html.element("h2", [("id", "h-nodes")], "Nodes")
-            html.element(
-                "p", [("class", "quiet")],
+            html.paragraph(
                 "As each node reported it, \(FHIRTime.minute(Int64(clamping: nowMs))). "
-                    + "Reload to update.")
+                    + "Reload to update.", style: "quiet")
             html.element("table", [("id", "nodes")]) { html in
                 html.element("thead") { html in
                     html.element("tr") { html in

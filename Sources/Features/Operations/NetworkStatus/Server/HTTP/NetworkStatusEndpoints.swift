@@ -45,7 +45,8 @@ extension NetworkStatusFeature: EndpointProvider {
 
     package static func prepare(_ handlers: Handlers) {
         handlers.metrics.onScrape { [statuses = handlers.node.statuses] registry in
-            guard let count = try? statuses.silentCount() else { return }
+            let count = FailureLog.attempt("counting silent nodes") { try statuses.silentCount() }
+            guard let count else { return }
             registry.gauge("cairn_peers_silent").set(Double(count))
         }
     }

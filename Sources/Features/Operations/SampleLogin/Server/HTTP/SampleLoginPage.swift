@@ -2,6 +2,7 @@ package import ConsoleAssets
 package import ConsoleKit
 package import HTTPKit
 package import HTTPTypes
+import NodeSupport
 import SignIn
 
 extension SampleLoginFeature: PageContributor, LogInPageContributor {
@@ -12,9 +13,10 @@ extension SampleLoginFeature: PageContributor, LogInPageContributor {
 
     package static func logInSection(for head: HTTPRequest, _ handlers: Handlers) -> PageSection? {
         // A damaged list must not hide the other ways to log in. `/console/sample` reports it.
-        guard let logins = try? logins(for: head, handlers), !logins.isEmpty else {
-            return nil
+        let all = FailureLog.attempt("reading sample logins") {
+            try self.logins(for: head, handlers)
         }
+        guard let logins = all, !logins.isEmpty else { return nil }
         return { html in
             html.styleSheet("sample.css")
             html.script("sample.js")

@@ -54,7 +54,7 @@ extension AccessLogHandler {
         return Response.page(
             page.html { html in
                 html.element("h1", "Access log")
-                html.element("p", [("class", "lead")], Looker.lead(found))
+                html.paragraph(Looker.lead(found), style: "lead")
                 html.element("ul") { html in
                     for looker in lookers { looker.write(to: &html) }
                 }

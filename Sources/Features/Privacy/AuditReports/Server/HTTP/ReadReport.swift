@@ -31,13 +31,11 @@ extension AccessLogHandler {
     func reportedDays() throws -> UInt64 {
         let parameters = try parameters
         try parameters.requireOnly(["days"])
-        let days = try parameters.value("days").map { text in
-            guard let days = UInt64(text), Self.reportedDays.contains(days) else {
-                throw NodeError(.badRequest, "days must be a number from 1 to 31")
-            }
-            return days
+        guard let text = parameters.value("days") else { return Self.reportedDaysUsual }
+        guard let days = UInt64(text), Self.reportedDays.contains(days) else {
+            throw NodeError(.badRequest, "days must be a number from 1 to 31")
         }
-        return days ?? Self.reportedDaysUsual
+        return days
     }
 
     /// GET /api/v1/access/report: whoever sees it leaves a receipt for each patient in it.

@@ -34,7 +34,7 @@ extension ReviewHandler {
             return await page(title: "Break-glass access") { html in
                 facts(&html)
                 guard entry.reviewer.isEmpty else { return }
-                html.element("p", [("class", "lead")], ConsolePage.sentence(obstacle.message))
+                html.paragraph(ConsolePage.sentence(obstacle.message), style: "lead")
             }
         }
         let findings = [("justified", "Justified"), ("not-justified", "Not justified")]

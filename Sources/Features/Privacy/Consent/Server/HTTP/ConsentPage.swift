@@ -31,11 +31,10 @@ extension ConsentHandler {
         return Response.page(
             page.html { html in
                 html.element("h1", "Who may see these records")
-                html.element(
-                    "p", [("class", "lead")],
+                html.paragraph(
                     "Changes take effect immediately. If you forbid access, the only exceptions "
-                        + "are emergencies, legal duties, and orders with their results."
-                )
+                        + "are emergencies, legal duties, and orders with their results.",
+                    style: "lead")
                 html.element("ul", [("id", "known")]) { html in
                     for consent in known {
                         html.element("li") { html in

@@ -70,9 +70,8 @@ struct ErasureHandler: RouteHandler {
             throw NodeError(
                 .badRequest, "a nonce is missing", hint: "nonce=32 random lowercase hex digits")
         }
-        return Response.bytes(
-            try await node.certificates.answer(try erasureID(), nonce: nonce),
-            mediaType: Response.octets)
+        let bytes = try await node.certificates.answer(try erasureID(), nonce: nonce)
+        return Response.bytes(bytes, mediaType: Response.octets)
     }
 
     private func erasureID() throws -> Digest {

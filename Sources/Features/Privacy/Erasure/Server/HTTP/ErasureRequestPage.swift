@@ -124,11 +124,10 @@ extension SignatureRequest.Command {
         let last: Set = ["Binary", "DiagnosticReport", "DocumentReference", "Media", "Patient"]
         let ordered =
             rows.filter { last.contains($0.type) } + rows.filter { !last.contains($0.type) }
-        return stride(from: 0, to: ordered.count, by: ErasureContractCommand.recordsMax).reversed()
-            .map {
-                let part = ordered.dropFirst($0).prefix(ErasureContractCommand.recordsMax).map(
-                    \.record)
-                return .erasure(.request(records: part, ground: ground, reason: reason))
-            }
+        let size = ErasureContractCommand.recordsMax
+        return stride(from: 0, to: ordered.count, by: size).reversed().map {
+            let part = ordered.dropFirst($0).prefix(size).map(\.record)
+            return .erasure(.request(records: part, ground: ground, reason: reason))
+        }
     }
 }

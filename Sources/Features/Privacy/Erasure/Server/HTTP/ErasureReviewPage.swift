@@ -79,10 +79,10 @@ extension ErasureHandler {
         let name = try node.erasureOutcomes.name(of: custodian)
         let outcome = try await node.erasureOutcomes.outcome(id, patience: .zero)
         return await page(title: "Erasure at another member") { html in
-            html.element(
-                "p", [("class", "lead")],
+            html.paragraph(
                 "\(name) erased records that it had shared with you. Ground: "
-                    + "\(ErasureWords.ground(erasure.ground)). Decide whether yours must go, too.")
+                    + "\(ErasureWords.ground(erasure.ground)). Decide whether yours must go, too.",
+                style: "lead")
             html.outcome(outcome)
         }
     }
@@ -225,6 +225,32 @@ extension ErasureHandler {
                             + "older key backups destroyed." : "The requester can appeal once.",
                     commands: along + [.erasure(.decide(id, approved: isApproved, reason: reason))],
                     next: call.path))
+        }
+    }
+}
+
+extension HTML {
+    /// Each member's receipts, and what remains.
+    mutating func outcome(_ outcome: ErasureOutcome) {
+        let receipts = outcome.receipts.map { one in
+            WorkItem(
+                one.memberName,
+                path: one.erasure == outcome.erasure
+                    ? nil : "/api/v1/erasures/\(one.erasure)/certificate",
+                detail: "Destroyed \(one.what).",
+                badge: one.erasure == outcome.erasure ? nil : "Separate certificate")
+        }
+        let remains = outcome.remains.map {
+            WorkItem(
+                "\($0.memberName): \($0.what)", path: nil, detail: ConsolePage.sentence($0.reason),
+                badge: $0.pending ? "Being erased" : nil)
+        }
+        section("Receipts", id: "receipts") {
+            $0.worklist(receipts, empty: "No member has signed yet.")
+        }
+        section("What remains", id: "remains") { html in
+            html.worklist(remains, empty: "No member reports anything.")
+            html.paragraph(ErasureOutcome.caveat, style: "quiet")
         }
     }
 }

@@ -63,9 +63,9 @@ extension PortalHandler {
         let history = try await accessHistory(account)
         let title = try await title("Access log", of: account)
         return await page(title: title) { html in
-            html.element(
-                "p", [("class", "lead")],
-                "Who else accessed the records at \(AccessEntry.list(history.members)), by day.")
+            html.paragraph(
+                "Who else accessed the records at \(AccessEntry.list(history.members)), by day.",
+                style: "lead")
             for member in history.truncated {
                 html.paragraph(
                     "Older accesses at \(member) are not shown. Its complete log has them.",

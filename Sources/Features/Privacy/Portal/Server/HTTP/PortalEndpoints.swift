@@ -110,10 +110,10 @@ extension PortalFeature: PageContributor {
             caller?.roles.contains(where: Permissions.treating.contains) == true
         else { return nil }
         return { html in
-            html.element(
-                "p", [("class", "quiet")],
+            html.paragraph(
                 "If another member holds this patient's records, register the patient here. "
-                    + "Their page then names that member and lets you request access.")
+                    + "Their page then names that member and lets you request access.",
+                style: "quiet")
         }
     }
 

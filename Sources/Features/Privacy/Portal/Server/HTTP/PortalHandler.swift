@@ -16,8 +16,8 @@ import RecordStore
 
 /// The person at another member who signs a command, and the keys that the ledger has of them.
 struct Signer: Codable {
-    @HexCoded var member: Identifier
-    @HexCoded var person: Identifier
+    let member: Identifier
+    let person: Identifier
     /// As `Stamping` writes them.
     let keys, passkeys: String
 
@@ -27,8 +27,8 @@ struct Signer: Codable {
                 .unavailable, "this node does not know your person at the other member yet",
                 hint: "try again in a moment")
         }
-        _member = HexCoded(wrappedValue: known.member)
-        _person = HexCoded(wrappedValue: id)
+        member = known.member
+        person = id
         keys = known.keys.filter { !$0.revoked }.map { "\($0.id)" }.joined(separator: " ")
         passkeys = try Stamping(known, node).passkeys.map { "\($0.id):\(Hex.encode($0.bytes))" }
             .joined(separator: " ")
@@ -54,7 +54,7 @@ struct AccountList: Codable {
 
     struct Member: Codable {
         let id: String
-        @HexCoded var member: Identifier
+        let member: Identifier
         let name: String
     }
 
@@ -181,12 +181,5 @@ struct PortalHandler: RouteHandler {
             for await answer in group { answers.append(answer) }
             return answers.sorted { $0.0 < $1.0 }.map { (connections[$0.0], $0.1, $0.2) }
         }
-    }
-}
-
-extension HexCoded: APIDescribed {
-    static var schema: JSONSchema? { APISchema.id }
-    static var sample: HexCoded? {
-        Identifier([UInt8](repeating: 0, count: Identifier.size)).map { HexCoded(wrappedValue: $0) }
     }
 }

@@ -40,13 +40,12 @@ extension PortalHandler {
         let stamping = try Stamping(try handlers.ledgerPerson(call), node)
         let title = try await title("Sharing", of: account)
         return await page(title: title) { html in
-            html.element(
-                "p", [("class", "lead")],
+            html.paragraph(
                 "Changes take effect immediately. If you block access, the only exceptions are "
-                    + "emergencies, legal duties, and orders with their results.")
+                    + "emergencies, legal duties, and orders with their results.", style: "lead")
             html.signingTools(stamping)
             for holding in holdings { holding.write(&html, audiences) }
-            html.element("p", [("class", "quiet footnote")], ConsentWords.end)
+            html.paragraph(ConsentWords.end, style: "quiet footnote")
             guard !others.isEmpty else { return }
             html.section("Connect another provider", id: "connect") { html in
                 html.element(

@@ -72,7 +72,7 @@ struct FileRequest {
     func write(to html: inout HTML) {
         html.element("li", [("data-standing", asked.standing.rawValue)]) { html in
             html.element("p") { $0.element("strong", question) }
-            html.element("p", [("class", "quiet")], standing)
+            html.paragraph(standing, style: "quiet")
             guard asked.awaitsYou else { return }
             html.element(
                 "form",

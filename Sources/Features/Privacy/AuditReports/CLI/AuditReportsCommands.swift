@@ -1,8 +1,0 @@
-package import ArgumentParser
-package import CLIKit
-
-extension AuditReportsFeature: CommandProvider {
-    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .privacy: [AccessLogCommand.self]
-    ]
-}

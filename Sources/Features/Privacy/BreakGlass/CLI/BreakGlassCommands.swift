@@ -1,8 +1,0 @@
-package import ArgumentParser
-package import CLIKit
-
-extension BreakGlassFeature: CommandProvider {
-    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
-        .clinicians: [EmergencyCommand.self]
-    ]
-}
