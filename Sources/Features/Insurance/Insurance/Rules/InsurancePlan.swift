@@ -1,5 +1,3 @@
-import FHIR
-
 /// What a policy covers and how costs are shared: docs/reference/insurance-plans.md.
 /// Amounts are in the minor unit of `currency`.
 package struct InsurancePlan: Sendable {

@@ -3,12 +3,12 @@ import FHIR
 import FoundationEssentials
 import Identity
 import LedgerCore
-import struct LedgerCore.Digest
-import LedgerRuntime
 import NodeSupport
 import RecordStore
 import SearchIndex
 import Vault
+
+import struct LedgerCore.Digest
 
 /// A member's secret for tokens, derived ids and case files.
 struct InsuranceKey: Sendable {

@@ -1,7 +1,6 @@
 import AccessAudit
 import AccessPolicy
 import FHIR
-import FHIRSearch
 import LedgerCore
 import NodeSupport
 import RecordStore

@@ -4,7 +4,6 @@ import FoundationEssentials
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
-import Ordering
 import RecordStore
 import Sharing
 import Synchronization

@@ -1,12 +1,9 @@
-import FeatureKit
 import FoundationEssentials
 import InsuranceContract
 import LedgerCore
 import LedgerRuntime
 import MemberCalls
-import NodeSupport
 import Proofs
-import RecordStore
 import Sharing
 import Synchronization
 

@@ -1,5 +1,4 @@
 import FHIR
-import FoundationEssentials
 import InsuranceContract
 import LedgerCore
 import LedgerRuntime

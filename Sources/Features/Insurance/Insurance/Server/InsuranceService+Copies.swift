@@ -3,7 +3,6 @@ import AccessPolicy
 import Contracts
 import FHIR
 import FoundationEssentials
-import Identity
 import InsuranceContract
 import LedgerCore
 import LedgerRuntime

@@ -1,5 +1,3 @@
-import AccessAudit
-import AccessPolicy
 import Contracts
 import FHIR
 import FoundationEssentials

@@ -3,7 +3,6 @@ import CLIKit
 import Contracts
 import Erasure
 import FHIR
-import FeatureKit
 import FoundationEssentials
 import InsuranceContract
 import LedgerCore

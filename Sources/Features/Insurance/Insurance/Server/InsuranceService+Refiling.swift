@@ -1,8 +1,6 @@
 import AccessPolicy
 import CLIKit
-import Contracts
 import Erasure
-import FoundationEssentials
 import InsuranceContract
 import LedgerCore
 import LedgerRuntime

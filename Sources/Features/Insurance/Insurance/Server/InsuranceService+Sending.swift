@@ -3,7 +3,6 @@ import FHIR
 import FoundationEssentials
 import InsuranceContract
 import LedgerCore
-import LedgerRuntime
 import NodeSupport
 import RecordStore
 import Synchronization

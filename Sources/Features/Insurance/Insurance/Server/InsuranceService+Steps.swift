@@ -1,14 +1,10 @@
 import AccessAudit
 import AccessPolicy
-import Contracts
-import FHIR
 import FoundationEssentials
 import Identity
 import InsuranceContract
 import LedgerCore
-import LedgerRuntime
 import NodeSupport
-import RecordStore
 
 /// What follows the rules' decision, at the insurer.
 extension InsuranceService {

@@ -1,6 +1,5 @@
 import AccessAudit
 import AccessPolicy
-import Contracts
 import FHIR
 import FeatureKit
 import FoundationEssentials
@@ -9,7 +8,6 @@ import InsuranceContract
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
-import Ordering
 import RecordStore
 import Sharing
 import Synchronization

@@ -1,10 +1,8 @@
 import AccessPolicy
-import Contracts
 import FHIR
 import FoundationEssentials
 import InsuranceContract
 import LedgerCore
-import LedgerRuntime
 import NodeSupport
 import RecordStore
 import Sharing

@@ -6,8 +6,6 @@ import InsuranceContract
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
-import Ordering
-import RecordStore
 import Synchronization
 
 /// What the worker has yet to do.

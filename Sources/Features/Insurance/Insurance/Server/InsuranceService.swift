@@ -12,7 +12,6 @@ import LedgerCore
 import LedgerRuntime
 import MemberCalls
 import NodeSupport
-import Ordering
 import Proofs
 import RecordStore
 import Sharing

@@ -1,5 +1,4 @@
 import FHIR
-import FHIRSearch
 
 /// A value whose references are replaced; one without a target becomes a logical reference.
 struct Rewritten: JSONWritable {

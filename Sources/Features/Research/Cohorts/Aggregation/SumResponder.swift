@@ -5,7 +5,6 @@ import FeatureKit
 import FoundationEssentials
 import Identity
 import LedgerCore
-import struct LedgerCore.Digest
 import LedgerRuntime
 import MemberCalls
 import NodeSupport
@@ -16,6 +15,8 @@ import StudiesContract
 import SwiftProtobuf
 import Synchronization
 import Threads
+
+import struct LedgerCore.Digest
 
 /// Secure aggregation at a member that holds patients.
 final class SumResponder: MemberCallHandler {

@@ -1,7 +1,5 @@
 package import ArgumentParser
 package import CLIKit
-import CairnClient
-import NodeSupport
 
 extension CohortsFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

@@ -1,6 +1,5 @@
 package import AccessPolicy
 package import LedgerCore
-import NodeSupport
 import RecordStore
 import SearchIndex
 package import Studies

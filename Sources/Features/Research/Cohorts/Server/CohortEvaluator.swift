@@ -1,5 +1,4 @@
 import LedgerCore
-import NodeSupport
 import RecordStore
 import SearchIndex
 import Studies

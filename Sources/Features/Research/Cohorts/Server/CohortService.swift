@@ -1,10 +1,8 @@
 import Contracts
 import FHIR
 import FeatureKit
-import FoundationEssentials
 import Identity
 import LedgerCore
-import LedgerRuntime
 import NodeSupport
 import RecordStore
 import Studies

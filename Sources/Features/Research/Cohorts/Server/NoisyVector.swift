@@ -1,5 +1,3 @@
-import LedgerCore
-
 /// The members' sum for a statistic, as it is kept for repeated queries.
 struct NoisyVector: Codable, Sendable {
     /// A hundred million patients at `Measure.stepsMax` stay below it; a stray mask does not.

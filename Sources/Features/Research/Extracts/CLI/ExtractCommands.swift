@@ -4,7 +4,6 @@ import CairnClient
 import FHIR
 import FoundationEssentials
 import NIOCore
-import NodeSupport
 import Studies
 import Synchronization
 import Views

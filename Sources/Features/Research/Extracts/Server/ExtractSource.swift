@@ -1,4 +1,3 @@
-import Contracts
 import FHIR
 import FeatureKit
 import FoundationEssentials
@@ -9,7 +8,6 @@ import MemberCalls
 import NodeSupport
 import RecordStore
 import Studies
-import StudiesContract
 import Synchronization
 import Threads
 

@@ -1,13 +1,9 @@
-import Contracts
 import FHIR
 import FeatureKit
 import HTTPKit
 import HTTPTypes
-import Identity
 import LedgerCore
-import LedgerRuntime
 import NodeSupport
-import RecordStore
 import Studies
 
 /// Response bodies of the GA4GH Beacon v2 framework.

@@ -1,7 +1,5 @@
 import ConsoleKit
-import Contracts
 import FHIR
-import FeatureKit
 import HTTPKit
 import HTTPTypes
 import Hummingbird

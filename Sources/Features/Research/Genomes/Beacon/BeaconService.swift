@@ -1,10 +1,8 @@
 import Cohorts
 import Contracts
 import FeatureKit
-import FoundationEssentials
 import Identity
 import LedgerCore
-import LedgerRuntime
 import NodeSupport
 import RecordStore
 import SearchIndex

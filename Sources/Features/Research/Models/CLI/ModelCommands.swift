@@ -1,7 +1,5 @@
 package import ArgumentParser
 import CLIKit
-import CairnClient
-import NodeSupport
 import Studies
 
 extension ModelsFeature: StudyCommandProvider {

@@ -1,8 +1,6 @@
 import Cohorts
-import Contracts
 import FHIR
 import FeatureKit
-import FoundationEssentials
 import Identity
 import LedgerCore
 import LedgerRuntime

@@ -1,5 +1,4 @@
 import AccessPolicy
-import Cohorts
 import FHIR
 import LedgerCore
 import NodeSupport

@@ -1,14 +1,10 @@
-import Cohorts
-import Contracts
 import FeatureKit
 import FoundationEssentials
 import HTTPKit
 import Identity
 import LedgerCore
-import LedgerRuntime
 import MemberCalls
 import NodeSupport
-import RecordStore
 import Studies
 
 /// The models that this node fitted, and copies of those of studies that its member approved.

@@ -1,5 +1,4 @@
 import AccessPolicy
-import Cohorts
 import Contracts
 import FHIR
 import LedgerCore

@@ -1,7 +1,6 @@
 package import ArgumentParser
 package import CLIKit
 import CairnClient
-import NodeSupport
 
 extension PeerSupportFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

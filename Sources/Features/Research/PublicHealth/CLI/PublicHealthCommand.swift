@@ -1,7 +1,6 @@
 package import ArgumentParser
 package import CLIKit
 import CairnClient
-import Contracts
 import LedgerCore
 import NodeSupport
 

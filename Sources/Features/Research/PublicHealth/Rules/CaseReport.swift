@@ -1,4 +1,3 @@
-import ConsoleKit
 import FHIR
 
 /// What an authority learns of a case: enough to find the patient, and nothing else of the record.

@@ -1,7 +1,6 @@
 import AccessPolicy
 import Contracts
 import FeatureKit
-import FoundationEssentials
 import LedgerCore
 import LedgerRuntime
 import MemberCalls

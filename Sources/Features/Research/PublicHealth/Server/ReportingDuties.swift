@@ -8,7 +8,6 @@ import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
-import RecordStore
 import Synchronization
 
 /// A member's standing legal duty to report to an authority.

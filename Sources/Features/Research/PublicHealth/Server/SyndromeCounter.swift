@@ -4,7 +4,6 @@ import CivilTime
 import Contracts
 import FeatureKit
 import LedgerCore
-import LedgerRuntime
 import MemberCalls
 import NodeSupport
 import RecordStore

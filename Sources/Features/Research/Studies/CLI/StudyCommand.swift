@@ -1,6 +1,5 @@
 import ArgumentParser
 import CLIKit
-import CairnClient
 import Identity
 import LedgerCore
 import NodeSupport

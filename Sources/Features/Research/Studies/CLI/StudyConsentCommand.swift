@@ -3,7 +3,6 @@ import CLIKit
 import CairnClient
 import FHIR
 import Identity
-import NodeSupport
 import RecordStore
 
 extension ResearchAnswer: ExpressibleByArgument {}

@@ -4,7 +4,6 @@ package import CairnClient
 package import Identity
 import LedgerCore
 package import NodeSupport
-import StudiesContract
 
 extension StudiesFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [

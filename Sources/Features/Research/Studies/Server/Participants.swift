@@ -1,6 +1,6 @@
+import Contracts
 package import LedgerCore
 package import RecordStore
-import Contracts
 import StudiesContract
 
 /// A member's patients who take part in a study, at one moment.

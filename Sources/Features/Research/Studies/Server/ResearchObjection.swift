@@ -1,7 +1,6 @@
 import AccessPolicy
 import Contracts
 import LedgerCore
-import LedgerRuntime
 import RecordStore
 import Vault
 

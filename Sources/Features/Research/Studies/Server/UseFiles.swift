@@ -1,6 +1,5 @@
 import AccessAudit
 import FeatureKit
-import FoundationEssentials
 import LedgerCore
 import LedgerRuntime
 import NodeSupport

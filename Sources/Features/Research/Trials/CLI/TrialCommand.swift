@@ -2,7 +2,6 @@ package import ArgumentParser
 package import CLIKit
 import CairnClient
 import LedgerCore
-import NodeSupport
 import Studies
 
 extension TrialsFeature: CommandProvider {

@@ -2,7 +2,6 @@ import AccessAudit
 import AccessPolicy
 import CivilTime
 import Cohorts
-import Contracts
 import FeatureKit
 import Identity
 import LedgerCore

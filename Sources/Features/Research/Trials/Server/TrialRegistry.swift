@@ -2,7 +2,6 @@ import AccessPolicy
 import FeatureKit
 import FoundationEssentials
 import Identity
-import LedgerCore
 import MemberCalls
 import NodeSupport
 import Studies

@@ -1,10 +1,8 @@
-import AccessPolicy
 import FeatureKit
 package import HTTPKit
 import HTTPTypes
 import Hummingbird
 import LedgerCore
-import NodeSupport
 import Synchronization
 
 extension InsuranceFeature: EndpointProvider {

@@ -1,11 +1,9 @@
 import AccessPolicy
 import FHIR
 import HTTPKit
-import HTTPTypes
 import Hummingbird
 import Identity
 import NodeSupport
-import RecordStore
 
 /// Answers the API and the pages of insurance. The service decides what the caller sees.
 struct InsuranceHandler: RouteHandler {

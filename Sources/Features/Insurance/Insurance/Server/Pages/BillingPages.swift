@@ -2,10 +2,7 @@ import AccessPolicy
 import ConsoleKit
 import FHIR
 import FHIRSearch
-import HTTPKit
 import Hummingbird
-import Identity
-import LedgerCore
 import RecordStore
 
 /// A provider's pages about one patient.

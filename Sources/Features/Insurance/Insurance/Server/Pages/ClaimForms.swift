@@ -1,11 +1,8 @@
-import AccessPolicy
 import ConsoleKit
 import FHIR
 import FeatureKit
 import HTTPKit
 import Hummingbird
-import Identity
-import LedgerCore
 import NodeSupport
 
 /// The forms that submit a Claim. Each starts from a draft, which a clerk completes.

@@ -1,6 +1,5 @@
 import ConsoleKit
 import FHIR
-import HTTPKit
 import Hummingbird
 import Identity
 import LedgerCore

@@ -1,7 +1,5 @@
 import ConsoleKit
 import FHIR
-import FoundationEssentials
-import HTTPKit
 import Hummingbird
 
 /// GET /claims/{id}: for staff the adjudication, for the patient the explanation of benefit.

@@ -1,4 +1,3 @@
-import AccessPolicy
 package import ConsoleAssets
 package import ConsoleKit
 import FHIR

@@ -1,7 +1,6 @@
 import ConsoleKit
 import Contracts
 import FHIR
-import HTTPKit
 import Hummingbird
 import InsuranceContract
 import LedgerCore

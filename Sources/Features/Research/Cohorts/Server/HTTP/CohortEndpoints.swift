@@ -1,7 +1,6 @@
 package import ConsoleAssets
 package import ConsoleKit
 import FHIR
-import FeatureKit
 package import HTTPKit
 import HTTPTypes
 import Hummingbird

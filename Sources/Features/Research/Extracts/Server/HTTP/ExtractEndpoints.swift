@@ -1,6 +1,4 @@
 import ConsoleKit
-import FHIR
-import FeatureKit
 package import HTTPKit
 import HTTPTypes
 import Hummingbird

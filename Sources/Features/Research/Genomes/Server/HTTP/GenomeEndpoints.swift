@@ -1,10 +1,8 @@
 import AccessPolicy
 import ConsoleKit
-import FeatureKit
 package import HTTPKit
 import HTTPTypes
 import Hummingbird
-import Identity
 import LedgerCore
 import NodeSupport
 import RecordStore

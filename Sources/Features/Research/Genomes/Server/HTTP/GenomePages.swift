@@ -4,13 +4,11 @@ import CairnClient
 package import ConsoleAssets
 package import ConsoleKit
 import FHIR
-import FeatureKit
 package import HTTPKit
 import HTTPTypes
 import Hummingbird
 package import Identity
 import LedgerCore
-import NodeSupport
 import RecordStore
 
 extension GenomesFeature: PageContributor {

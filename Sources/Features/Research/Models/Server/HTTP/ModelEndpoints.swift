@@ -2,10 +2,8 @@ import AccessPolicy
 import Cohorts
 import ConsoleKit
 import FHIR
-import FeatureKit
 package import HTTPKit
 import HTTPTypes
-import Identity
 import LedgerCore
 import NodeSupport
 import RecordStore

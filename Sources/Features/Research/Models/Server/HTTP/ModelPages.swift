@@ -1,12 +1,10 @@
 package import ConsoleAssets
 package import ConsoleKit
-import FeatureKit
 package import HTTPKit
 import HTTPTypes
 import Hummingbird
 package import Identity
 import LedgerCore
-import NodeSupport
 import Studies
 import StudiesContract
 

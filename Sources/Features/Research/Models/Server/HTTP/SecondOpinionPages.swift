@@ -2,12 +2,9 @@ import AccessPolicy
 import ConsoleKit
 import FHIR
 import FHIRSearch
-import FeatureKit
 import HTTPKit
 import Hummingbird
 import Identity
-import LedgerCore
-import NodeSupport
 import RecordStore
 
 /// Second opinions on a patient's page.

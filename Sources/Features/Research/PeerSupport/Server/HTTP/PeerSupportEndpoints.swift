@@ -1,7 +1,6 @@
 import ConsoleKit
 package import HTTPKit
 import LedgerCore
-import NodeSupport
 
 extension PeerSupportFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = routes + pages.joined()

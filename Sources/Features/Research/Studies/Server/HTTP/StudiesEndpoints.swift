@@ -1,7 +1,6 @@
 import ConsoleKit
 package import HTTPKit
 import LedgerCore
-import NodeSupport
 import StudiesContract
 
 extension StudiesFeature: EndpointProvider {

@@ -1,11 +1,8 @@
-import AccessPolicy
 import ChainStore
 package import ConsoleAssets
 package import ConsoleKit
 import Contracts
 import FHIR
-import FHIRSearch
-import FeatureKit
 package import HTTPKit
 import Hummingbird
 package import Identity

@@ -5,7 +5,6 @@ import HTTPKit
 import Hummingbird
 import Identity
 import LedgerCore
-import NodeSupport
 import RecordStore
 import StudiesContract
 

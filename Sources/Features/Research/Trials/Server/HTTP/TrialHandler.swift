@@ -1,14 +1,10 @@
 import AccessPolicy
 import ConsoleKit
-import Contracts
 import FHIR
-import FeatureKit
 import HTTPKit
-import HTTPTypes
 import Hummingbird
 import Identity
 import LedgerCore
-import LedgerRuntime
 import NodeSupport
 import RecordStore
 import Studies

@@ -1,12 +1,10 @@
 package import ConsoleAssets
 package import ConsoleKit
 import FHIR
-import FeatureKit
 package import HTTPKit
 import Hummingbird
 package import Identity
 import LedgerCore
-import NodeSupport
 import Studies
 import StudiesContract
 

@@ -1,10 +1,8 @@
 import ConsoleKit
-import FeatureKit
 package import HTTPKit
 import HTTPTypes
 import Hummingbird
 import LedgerCore
-import NodeSupport
 
 extension TrialsFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = routes + pages + form
