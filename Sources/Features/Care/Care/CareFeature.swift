@@ -2,7 +2,6 @@ import NodeSupport
 package import ConsoleAssets
 package import ConsoleKit
 package import HTTPKit
-import HTTPTypes
 package import Identity
 import LedgerCore
 

@@ -1,9 +1,9 @@
-import Sharing
-import MemberCalls
-import Erasure
 import AccessPolicy
+import Erasure
 package import FeatureKit
+import MemberCalls
 import NodeSupport
+import Sharing
 
 /// Corrections of records, notices to those who read them, and patients' requests for them.
 package enum CorrectionsFeature: NodeFeature {

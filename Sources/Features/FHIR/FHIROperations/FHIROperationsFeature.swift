@@ -1,7 +1,7 @@
-import NodeSupport
 import FHIRAPI
 package import HTTPKit
 import HTTPTypes
+import NodeSupport
 
 /// FHIR operations on clinical records: `$everything`, `$summary`, `$lastn` and `$validate`.
 package enum FHIROperationsFeature: EndpointProvider {

@@ -1,10 +1,7 @@
 import FHIR
-import FHIRAPI
 package import FeatureKit
 package import HTTPKit
-import HTTPTypes
 import Hummingbird
-import Identity
 import NodeSupport
 import RecordStore
 

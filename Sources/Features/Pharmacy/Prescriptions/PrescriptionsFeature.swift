@@ -1,7 +1,7 @@
-import MemberCalls
 import AccessPolicy
 import Erasure
 package import FeatureKit
+import MemberCalls
 import NodeSupport
 import Sharing
 import Synchronization

@@ -1,7 +1,7 @@
-import MemberCalls
 import EPCIS
 package import FeatureKit
 package import LedgerCore
+import MemberCalls
 import NodeSupport
 
 /// Serialised packs of medicines, from the manufacturer to the pharmacy's counter.

@@ -1,9 +1,7 @@
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import HTTPKit
 import Hummingbird
-import Identity
 import LedgerCore
 import NodeSupport
 import RecordStore

@@ -1,11 +1,9 @@
-import AccessPolicy
 import CivilTime
 import ConsoleKit
 import FHIR
 import HTTPKit
 import Hummingbird
 import Identity
-import LedgerCore
 import NodeSupport
 import RecordStore
 

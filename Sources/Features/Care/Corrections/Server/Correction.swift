@@ -1,7 +1,6 @@
 import FHIR
 import Identity
 import LedgerCore
-import NodeSupport
 import RecordStore
 import SearchIndex
 

@@ -2,7 +2,6 @@ import AccessPolicy
 import Consent
 import Contracts
 import FeatureKit
-import FoundationEssentials
 import LedgerCore
 import LedgerRuntime
 import MemberCalls

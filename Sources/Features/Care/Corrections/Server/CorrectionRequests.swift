@@ -1,11 +1,9 @@
 import AccessAudit
 import AccessPolicy
-import Contracts
 import FHIR
 import FeatureKit
 import Identity
 import LedgerCore
-import LedgerRuntime
 import NodeSupport
 import Notifications
 import RecordStore

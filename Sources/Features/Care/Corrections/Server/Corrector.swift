@@ -3,14 +3,12 @@ import AccessPolicy
 import Contracts
 import FHIR
 import FeatureKit
-import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import Orders
 import RecordStore
 import SearchIndex
-import Vault
 
 /// Writes one correction as one transaction: the record's next version, a Provenance with reason
 /// and author, and the answers to the requests that it settles.

@@ -1,6 +1,4 @@
 import AccessPolicy
-import ConsoleKit
-import Contracts
 import FHIR
 import LedgerCore
 import NodeSupport

@@ -1,6 +1,5 @@
 import Contracts
 package import FeatureKit
-import FoundationEssentials
 package import LedgerCore
 import LedgerRuntime
 import NodeSupport

@@ -1,11 +1,9 @@
 import AccessPolicy
-import BreakGlass
 import CivilTime
 import FHIR
 import FeatureKit
 import LedgerCore
 import LedgerRuntime
-import NodeSupport
 import Notifications
 import RecordStore
 import Vault

@@ -1,10 +1,8 @@
 import AccessPolicy
 import Contracts
 import FHIR
-import Identity
 import LedgerCore
 import LedgerRuntime
-import NodeSupport
 import RecordStore
 import SearchIndex
 

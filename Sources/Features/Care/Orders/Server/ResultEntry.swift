@@ -170,8 +170,9 @@ struct ResultEntry {
             all.append((analyte.code, members, flag?.isCritical == true))
         }
         if department == .radiology, let findings = values["findings"] {
-            var members = observation(ResultEntry.findingsCode, "Findings")
-            members.add("valueString", findings)
+            let members = observation(Self.findingsCode, "Findings").adding([
+                "valueString": findings
+            ])
             all.append((ResultEntry.findingsCode, members, false))
         }
         return all

@@ -1,6 +1,5 @@
 package import AccessPolicy
 package import FHIR
-import LedgerCore
 import NodeSupport
 package import RecordStore
 import SearchIndex

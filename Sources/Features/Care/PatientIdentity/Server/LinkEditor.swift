@@ -2,7 +2,6 @@ import AccessAudit
 package import AccessPolicy
 import Contracts
 import FHIR
-import Identity
 package import LedgerCore
 import NodeSupport
 package import RecordStore

@@ -1,7 +1,6 @@
 import AccessPolicy
 import Consent
 import Contracts
-import FeatureKit
 import LedgerCore
 import NodeSupport
 import RecordStore

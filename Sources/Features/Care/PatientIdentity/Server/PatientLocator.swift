@@ -3,7 +3,6 @@ import AccessPolicy
 import Contracts
 import FeatureKit
 import HTTPKit
-import Identity
 import LedgerCore
 import LedgerRuntime
 import MemberCalls

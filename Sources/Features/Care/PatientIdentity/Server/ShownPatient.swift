@@ -1,7 +1,5 @@
 import AccessAudit
 import AccessPolicy
-import ConsoleKit
-import Contracts
 import FHIR
 import LedgerCore
 import LedgerRuntime

@@ -2,7 +2,6 @@ import AccessAudit
 import AccessPolicy
 import Contracts
 import Identity
-import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore

@@ -1,7 +1,6 @@
 import AccessPolicy
 import FHIR
 import FHIRAPI
-import FeatureKit
 import HTTPKit
 import NodeSupport
 import RecordStore
@@ -40,7 +39,12 @@ final class TerminologyRequest {
         } else if let id {
             resource = try await reader.read(type: type, id: id).parsed()
         } else if let wanted {
-            return try await require(type, wanted)
+            guard let stored = try await library.find(type, wanted) else {
+                throw NodeError(
+                    .notFound, "there is no \(type) \(wanted)",
+                    hint: "store it on this server first")
+            }
+            return stored
         }
         if let resource, let wanted, !Canonical(of: resource).satisfies(wanted) {
             throw NodeError(.badRequest, "this \(type) is not \(wanted)")
@@ -52,14 +56,6 @@ final class TerminologyRequest {
     func canonical(_ url: String, version: String) throws -> Canonical? {
         let version = try input.text(version)
         return try input.text(url).map { Canonical($0, version: version) }
-    }
-
-    func require(_ type: String, _ wanted: Canonical) async throws -> JSONView {
-        guard let resource = try await library.find(type, wanted) else {
-            throw NodeError(
-                .notFound, "there is no \(type) \(wanted)", hint: "store it on this server first")
-        }
-        return resource
     }
 }
 

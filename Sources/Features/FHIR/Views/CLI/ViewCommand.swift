@@ -4,7 +4,6 @@ import CairnClient
 import FHIR
 import FHIRPath
 import FoundationEssentials
-import HTTPKit
 
 extension ViewsFeature: CommandProvider {
     /// `cairn view`.

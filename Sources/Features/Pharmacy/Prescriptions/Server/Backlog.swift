@@ -1,9 +1,7 @@
-import AccessPolicy
 import CivilTime
 import Contracts
 import Erasure
 import FeatureKit
-import FoundationEssentials
 import LedgerCore
 import LedgerRuntime
 import NodeSupport

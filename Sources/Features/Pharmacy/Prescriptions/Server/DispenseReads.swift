@@ -3,7 +3,6 @@ import AccessPolicy
 import Contracts
 import FeatureKit
 import LedgerCore
-import LedgerRuntime
 import PrescriptionsContract
 import RecordStore
 import Synchronization

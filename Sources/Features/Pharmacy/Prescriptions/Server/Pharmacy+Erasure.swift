@@ -1,4 +1,3 @@
-import AccessPolicy
 import CLIKit
 import Contracts
 import Erasure

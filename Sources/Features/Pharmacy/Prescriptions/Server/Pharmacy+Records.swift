@@ -1,10 +1,7 @@
-import AccessPolicy
-import Contracts
 import FHIR
 import Identity
 import LedgerCore
 import LedgerRuntime
-import NodeSupport
 import PrescriptionsContract
 import RecordStore
 import SearchIndex

@@ -2,13 +2,11 @@ import AccessPolicy
 import Contracts
 import Crypto
 import FHIR
-import FoundationEssentials
 import Identity
 import LedgerCore
 import LedgerRuntime
 import MemberCalls
 import NodeSupport
-import Ordering
 import PrescriptionsContract
 import RecordStore
 import Sharing

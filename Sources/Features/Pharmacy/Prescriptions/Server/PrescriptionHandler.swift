@@ -1,12 +1,9 @@
 import AccessAudit
 import AccessPolicy
-import Contracts
 import FHIR
-import FeatureKit
 import HTTPKit
 import Identity
 import LedgerCore
-import LedgerRuntime
 import NodeSupport
 import PrescriptionsContract
 import RecordStore

@@ -1,5 +1,4 @@
 import AccessPolicy
-import ConsoleKit
 import FHIR
 import HTTPKit
 import Identity

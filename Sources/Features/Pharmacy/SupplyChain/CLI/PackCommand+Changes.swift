@@ -1,13 +1,20 @@
 import ArgumentParser
-import CLIKit
 import LedgerCore
 import SupplyChainContract
 
 extension PackCommand {
+    /// Codes for the examples.
+    private static let pack = "'(01)09521234543213(21)S1'"
+    private static let sscc = "095212340000000013"
+
+    private static func configuration(_ action: PackAction, example: String) -> CommandConfiguration
+    {
+        configuration("\(action)", action.summary, example: example)
+    }
+
     struct Register: AsyncParsableCommand {
         static let configuration = PackCommand.configuration(
-            "register", PackAction.register.summary,
-            example: "09521234543213 --name Insulin --min 2 --max 8")
+            .register, example: "09521234543213 --name Insulin --min 2 --max 8")
 
         @Argument(help: "The GTIN of the product.") var gtin: String
         @Option(help: "The name of the product.") var name: String
@@ -25,8 +32,7 @@ extension PackCommand {
     }
 
     struct Location: AsyncParsableCommand {
-        static let configuration = PackCommand.configuration(
-            "location", PackAction.location.summary, example: "9521234000013")
+        static let configuration = PackCommand.configuration(.location, example: "9521234000013")
 
         @Argument(help: "A Global Location Number of this member.") var gln: String
         @OptionGroup var change: Change
@@ -38,8 +44,7 @@ extension PackCommand {
 
     struct Commission: AsyncParsableCommand {
         static let configuration = PackCommand.configuration(
-            "commission", PackAction.commission.summary,
-            example: "09521234543213 --lot L7 --expiry 2030-06 --count 50")
+            .commission, example: "09521234543213 --lot L7 --expiry 2030-06 --count 50")
 
         @Argument(help: "The GTIN of the product.") var gtin: String
         @Option(help: "The lot number.") var lot: String
@@ -59,8 +64,7 @@ extension PackCommand {
 
     struct Aggregate: AsyncParsableCommand {
         static let configuration = PackCommand.configuration(
-            "aggregate", PackAction.aggregate.summary,
-            example: "095212340000000013 --file codes.txt")
+            .aggregate, example: "095212340000000013 --file codes.txt")
 
         @Argument(help: "The SSCC of the container.") var container: String
         @OptionGroup var codes: Codes
@@ -74,8 +78,7 @@ extension PackCommand {
     }
 
     struct Unpack: AsyncParsableCommand {
-        static let configuration = PackCommand.configuration(
-            "unpack", PackAction.unpack.summary, example: "095212340000000013")
+        static let configuration = PackCommand.configuration(.unpack, example: sscc)
 
         @Argument(help: "The SSCC of the container.") var container: String
         @OptionGroup var codes: Codes
@@ -90,7 +93,7 @@ extension PackCommand {
 
     struct Ship: AsyncParsableCommand {
         static let configuration = PackCommand.configuration(
-            "ship", PackAction.ship.summary, example: "095212340000000013 --to linden-pharmacy")
+            .ship, example: "095212340000000013 --to linden-pharmacy")
 
         @OptionGroup var codes: Codes
         @Option(help: "The name, id or registered GLN of the recipient.") var to: String
@@ -102,8 +105,7 @@ extension PackCommand {
     }
 
     struct Receive: AsyncParsableCommand {
-        static let configuration = PackCommand.configuration(
-            "receive", PackAction.receive.summary, example: "095212340000000013")
+        static let configuration = PackCommand.configuration(.receive, example: sscc)
 
         @OptionGroup var codes: Codes
         @OptionGroup var change: Change
@@ -114,8 +116,7 @@ extension PackCommand {
     }
 
     struct Cancel: AsyncParsableCommand {
-        static let configuration = PackCommand.configuration(
-            "cancel", PackAction.cancel.summary, example: "095212340000000013")
+        static let configuration = PackCommand.configuration(.cancel, example: sscc)
 
         @OptionGroup var codes: Codes
         @OptionGroup var change: Change
@@ -127,8 +128,7 @@ extension PackCommand {
 
     struct Measure: AsyncParsableCommand {
         static let configuration = PackCommand.configuration(
-            "temperature", PackAction.temperature.summary,
-            example: "095212340000000013 --celsius 5.5")
+            .temperature, example: "095212340000000013 --celsius 5.5")
 
         @OptionGroup var codes: Codes
         @Option(parsing: .unconditional, help: "The temperature, in °C.")
@@ -146,8 +146,7 @@ extension PackCommand {
     }
 
     struct Dispense: AsyncParsableCommand {
-        static let configuration = PackCommand.configuration(
-            "dispense", PackAction.dispense.summary, example: "'(01)09521234543213(21)S1'")
+        static let configuration = PackCommand.configuration(.dispense, example: pack)
 
         @OptionGroup var codes: Codes
         @OptionGroup var change: Change
@@ -158,8 +157,7 @@ extension PackCommand {
     }
 
     struct Undo: AsyncParsableCommand {
-        static let configuration = PackCommand.configuration(
-            "undo", PackAction.undo.summary, example: "'(01)09521234543213(21)S1'")
+        static let configuration = PackCommand.configuration(.undo, example: pack)
 
         @OptionGroup var codes: Codes
         @OptionGroup var change: Change
@@ -170,8 +168,7 @@ extension PackCommand {
     }
 
     struct Destroy: AsyncParsableCommand {
-        static let configuration = PackCommand.configuration(
-            "destroy", PackAction.destroy.summary, example: "'(01)09521234543213(21)S1'")
+        static let configuration = PackCommand.configuration(.destroy, example: pack)
 
         @OptionGroup var codes: Codes
         @OptionGroup var change: Change
@@ -183,8 +180,7 @@ extension PackCommand {
 
     struct Recall: AsyncParsableCommand {
         static let configuration = PackCommand.configuration(
-            "recall", PackAction.recall.summary,
-            example: "09521234543213 --lot L7 --reason 'Glass particles'")
+            .recall, example: "09521234543213 --lot L7 --reason 'Glass particles'")
 
         @Argument(help: "The GTIN of the product.") var gtin: String
         @Option(help: "The lot number.") var lot: String

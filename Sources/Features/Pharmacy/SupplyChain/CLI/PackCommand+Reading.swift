@@ -2,7 +2,6 @@ import ArgumentParser
 import CLIKit
 import CairnClient
 import FHIR
-import NodeSupport
 import SupplyChainContract
 
 extension PackCommand {

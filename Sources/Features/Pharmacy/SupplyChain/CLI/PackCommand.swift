@@ -2,8 +2,6 @@ package import ArgumentParser
 package import CLIKit
 import CairnClient
 import FHIR
-import Identity
-import LedgerCore
 import NodeSupport
 
 extension SupplyChainFeature: CommandProvider {

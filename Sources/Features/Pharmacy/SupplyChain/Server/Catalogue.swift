@@ -1,4 +1,3 @@
-import Contracts
 import FHIR
 import FeatureKit
 import FoundationEssentials

@@ -4,8 +4,6 @@ import FHIR
 import FoundationEssentials
 import Identity
 import LedgerCore
-import LedgerRuntime
-import NodeSupport
 import RecordStore
 import SupplyChainContract
 import SwiftProtobuf

@@ -1,4 +1,3 @@
-import Contracts
 import EPCIS
 import FHIR
 import LedgerCore

@@ -5,7 +5,6 @@ package import FeatureKit
 import FoundationEssentials
 import Identity
 import LedgerCore
-import LedgerRuntime
 import NodeSupport
 import RecordStore
 import SupplyChainContract

@@ -1,4 +1,4 @@
-import Contracts
+import CLIKit
 import EPCIS
 import FHIR
 import Identity
@@ -144,7 +144,7 @@ private struct ActionRun {
             "cbvmda:lotNumber": lot.number, "cbvmda:itemExpirationDate": "\(expiry)",
         ])
         var outcome = try await capture(
-            "commissioned \(counted(codes.count, "pack")) of lot \(lot.number)", action: "ADD",
+            "commissioned \(Counted.text(codes.count, "pack")) of lot \(lot.number)", action: "ADD",
             step: "commissioning", "active",
             JSONObject(["epcList": codes.map(\.uri), "ilmd": ilmd]))
         outcome.codes = codes.map(\.description)
@@ -257,14 +257,15 @@ private struct ActionRun {
             ])
         }
         var outcome = try await observe(
-            units, "recorded \(counted(readings.count, "reading")) for", step: "sensor_reporting",
+            units, "recorded \(Counted.text(readings.count, "reading")) for",
+            step: "sensor_reporting",
             nil,
             JSONObject(["sensorElementList": [JSONObject(["sensorReport": reports])]]))
         let broken = try service.overlay.contents(of: units.map(\.token)).count {
             $0.1.coldChainBroken
         }
         if broken > 0 {
-            outcome.summary += "; the cold chain of \(counted(broken, "pack")) is broken"
+            outcome.summary += "; the cold chain of \(Counted.text(broken, "pack")) is broken"
         }
         return outcome
     }
@@ -347,10 +348,6 @@ private struct ActionRun {
     private func counted(_ units: [EventPlan.Unit]) -> String {
         let containers = units.count { $0.state.lot.isEmpty }
         return [(containers, "container"), (units.count - containers, "pack")].filter { $0.0 > 0 }
-            .map(counted).joined(separator: " and ")
-    }
-
-    private func counted(_ count: Int, _ noun: String) -> String {
-        "\(count) \(noun)\(count == 1 ? "" : "s")"
+            .map(Counted.text).joined(separator: " and ")
     }
 }

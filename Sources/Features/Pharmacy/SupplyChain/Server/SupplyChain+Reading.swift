@@ -2,7 +2,6 @@ import Contracts
 import FHIR
 import LedgerCore
 import LedgerRuntime
-import NodeSupport
 import RecordStore
 import SupplyChainContract
 import SwiftProtobuf

@@ -1,7 +1,6 @@
 import AccessPolicy
 import ConsoleKit
 import FHIR
-import FeatureKit
 import HTTPKit
 import Hummingbird
 import Identity

@@ -1,4 +1,3 @@
-import AccessPolicy
 import ConsoleKit
 import Contracts
 import FHIR
@@ -7,7 +6,6 @@ import HTTPKit
 import Identity
 import LedgerCore
 import LedgerRuntime
-import NodeSupport
 import RecordStore
 
 /// What a doctor asks of another member. Both kinds are orders, so the sharing feature delivers

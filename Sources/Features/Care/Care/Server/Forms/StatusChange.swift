@@ -1,10 +1,8 @@
 import CivilTime
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import HTTPKit
 import Hummingbird
-import Identity
 import LedgerCore
 import NodeSupport
 

@@ -3,7 +3,6 @@ import ConsoleKit
 import FHIR
 import HTTPKit
 import Identity
-import LedgerCore
 
 /// Appointments and visits.
 extension EntryForm {

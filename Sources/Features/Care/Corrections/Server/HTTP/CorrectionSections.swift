@@ -1,4 +1,3 @@
-import AccessPolicy
 import CivilTime
 package import ConsoleKit
 import FHIR

@@ -1,10 +1,8 @@
 import AccessPolicy
 import ConsoleKit
 import FHIR
-import FHIRAPI
 import FoundationEssentials
 package import HTTPKit
-import HTTPTypes
 import Hummingbird
 import LedgerCore
 import NodeSupport

@@ -26,7 +26,7 @@ extension CorrectionHandler {
         {
             corrected.append(try await item(event, reader))
         }
-        return await page(title: "Corrections", kind: "work") { html in
+        return await page(title: "Corrections") { html in
             if caller.roles.contains(where: Permissions.authors.contains) {
                 html.section("Requests from patients", id: "requests") {
                     $0.worklist(waiting, empty: "No request is waiting for an answer.")

@@ -1,7 +1,6 @@
 import FHIRAPI
 import FeatureKit
 package import HTTPKit
-import HTTPTypes
 package import Hummingbird
 import LedgerCore
 package import PeerAPI

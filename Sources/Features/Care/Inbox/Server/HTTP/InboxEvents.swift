@@ -3,7 +3,6 @@ import AccessPolicy
 import FHIR
 import FeatureKit
 import HTTPKit
-import HTTPTypes
 import Hummingbird
 import Identity
 import LedgerAPI

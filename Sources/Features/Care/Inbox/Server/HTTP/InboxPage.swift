@@ -19,31 +19,28 @@ extension InboxHandler {
         }
         let patients = try reader.request.own.compactMap { try node.reference(ofSubject: $0) }
             .sorted()
-        let page = await page(title: "Inbox", kind: "inbox")
-        return Response.page(
-            page.html { html in
-                html.element("h1", "Inbox")
-                html.paragraph(
-                    lines.isEmpty
-                        ? "You have no pending tasks and no notifications from the last 30 days."
-                        : "Your pending tasks, and notifications from the last 30 days.",
-                    style: "lead")
-                html.element("ul", [("id", "notices")]) { html in
-                    for line in lines { line.write(to: &html) }
-                }
-                html.element("p") { html in
-                    for patient in patients {
-                        let id = patient.dropFirst("Patient/".count)
-                        html.element(
-                            "a", [("href", "/patients/\(id)/access")],
-                            patients.count == 1 ? "Access log" : "Access log of \(patient)")
-                        html.text(" · ")
-                    }
-                    html.element("a", [("href", "/releases")], "Release requests")
+        return await page(title: "Inbox", kind: "inbox") { html in
+            html.paragraph(
+                lines.isEmpty
+                    ? "You have no pending tasks and no notifications from the last 30 days."
+                    : "Your pending tasks, and notifications from the last 30 days.",
+                style: "lead")
+            html.element("ul", [("id", "notices")]) { html in
+                for line in lines { line.write(to: &html) }
+            }
+            html.element("p") { html in
+                for patient in patients {
+                    let id = patient.dropFirst("Patient/".count)
+                    html.element(
+                        "a", [("href", "/patients/\(id)/access")],
+                        patients.count == 1 ? "Access log" : "Access log of \(patient)")
                     html.text(" · ")
-                    html.element("a", [("href", "/keys")], "Your keys")
                 }
-            })
+                html.element("a", [("href", "/releases")], "Release requests")
+                html.text(" · ")
+                html.element("a", [("href", "/keys")], "Your keys")
+            }
+        }
     }
 
     /// Where the console shows a record; `nil` where its patient is not here.

@@ -2,7 +2,6 @@ import AccessPolicy
 import FHIR
 import FeatureKit
 import HTTPKit
-import HTTPTypes
 import Hummingbird
 import Identity
 import LedgerCore

@@ -1,7 +1,6 @@
 import AccessPolicy
 import FHIR
 import HTTPKit
-import HTTPTypes
 import Hummingbird
 import Identity
 import NodeSupport
@@ -74,13 +73,11 @@ extension OrderHandler {
                 test, patient: request.patientID, reader, except: id)
             guard !repeats.isEmpty else { continue }
             var card = try await card(test, repeats)
-            let removal = id.map {
-                JSONObject([
+            if let id {
+                let removal = JSONObject([
                     "type": "delete", "description": "Remove the draft order",
-                    "resourceId": "ServiceRequest/\($0)",
+                    "resourceId": "ServiceRequest/\(id)",
                 ])
-            }
-            if let removal {
                 card.add(
                     "suggestions",
                     [JSONObject(["label": "Do not repeat it", "actions": [removal]])])
@@ -122,13 +119,12 @@ extension OrderHandler {
         }
         let state =
             repeats.results.first.map { "Done \(age($0.atMs))" } ?? "Already ordered"
-        var card = OrderHandler.card("\(state): \(test.name)", "warning", lines)
-        card.add(
-            "overrideReasons",
-            OrderHandler.overrideReasons.map {
-                JSONObject.coding("urn:cairn:repeat-reason", $0, $1)
-            })
-        return card
+        let reasons = Self.overrideReasons.map {
+            JSONObject.coding("urn:cairn:repeat-reason", $0, $1)
+        }
+        return Self.card("\(state): \(test.name)", "warning", lines).adding([
+            "overrideReasons": reasons
+        ])
     }
 
     private static func card(_ summary: String, _ indicator: String, _ lines: [String])

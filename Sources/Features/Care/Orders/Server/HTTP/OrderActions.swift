@@ -1,4 +1,3 @@
-import AccessPolicy
 import ConsoleKit
 import FHIR
 import HTTPKit

@@ -5,7 +5,6 @@ import HTTPKit
 import Hummingbird
 import Identity
 import LedgerCore
-import NodeSupport
 import RecordStore
 
 /// GET /orders/{id}: an order, its result and who acknowledged it, at either member.

@@ -1,7 +1,6 @@
 import ConsoleKit
 package import HTTPKit
 import HTTPTypes
-import Hummingbird
 import LedgerCore
 
 extension OrdersFeature: EndpointProvider {

@@ -1,7 +1,6 @@
 import AccessPolicy
 package import ConsoleAssets
 package import ConsoleKit
-import FHIR
 import FeatureKit
 package import HTTPKit
 package import Identity

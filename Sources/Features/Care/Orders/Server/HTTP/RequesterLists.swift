@@ -1,7 +1,6 @@
 import AccessPolicy
 import CivilTime
 import ConsoleKit
-import FHIR
 import FHIRSearch
 import HTTPKit
 import Hummingbird

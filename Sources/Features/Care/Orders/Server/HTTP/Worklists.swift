@@ -1,10 +1,7 @@
 import AccessPolicy
 import ConsoleKit
-import FHIR
-import FeatureKit
 import HTTPKit
 import Hummingbird
-import Identity
 import LedgerCore
 import NodeSupport
 import RecordStore

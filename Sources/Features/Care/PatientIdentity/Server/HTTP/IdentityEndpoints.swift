@@ -2,7 +2,6 @@ import ConsoleKit
 import FHIRAPI
 package import HTTPKit
 import HTTPTypes
-import Hummingbird
 
 extension PatientIdentityFeature: EndpointProvider {
     /// Whoever may write a Patient may decide about its links.

@@ -1,10 +1,8 @@
 import AccessAudit
 import AccessPolicy
-import FeatureKit
 import HTTPKit
 import LedgerCore
 import NodeSupport
-import RecordStore
 
 /// How another Patient stands to one.
 struct Relation: Sendable {

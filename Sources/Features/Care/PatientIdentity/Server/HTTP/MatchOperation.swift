@@ -3,7 +3,6 @@ import FHIR
 import FHIRAPI
 import FeatureKit
 import HTTPKit
-import LedgerCore
 import NodeSupport
 import RecordStore
 

@@ -1,6 +1,5 @@
 package import HTTPKit
 import HTTPTypes
-import Hummingbird
 
 extension BulkExportFeature: EndpointProvider {
     package static let endpoints = kickOffs + jobs

@@ -1,5 +1,4 @@
 import FHIR
-import FeatureKit
 import HTTPKit
 import HTTPTypes
 import Hummingbird

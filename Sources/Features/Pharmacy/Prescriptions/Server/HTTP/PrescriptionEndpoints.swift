@@ -1,6 +1,5 @@
 import ConsoleKit
 package import HTTPKit
-import HTTPTypes
 import LedgerCore
 import PrescriptionsContract
 

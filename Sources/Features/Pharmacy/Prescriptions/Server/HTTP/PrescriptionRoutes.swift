@@ -1,7 +1,5 @@
-import AccessPolicy
 import FHIR
 import HTTPKit
-import HTTPTypes
 import Hummingbird
 import Identity
 import LedgerCore

@@ -3,7 +3,6 @@ import ConsoleKit
 import FHIR
 import HTTPKit
 import Hummingbird
-import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -88,8 +87,8 @@ extension PrescriptionHandler {
     }
 
     private static func sentences(_ error: NodeError) -> String {
-        [error.message, error.hint].compactMap { $0 }
-            .map { $0.prefix(1).uppercased() + $0.dropFirst() + "." }.joined(separator: " ")
+        [error.message, error.hint].compactMap { $0 }.map(ConsolePage.sentence).joined(
+            separator: " ")
     }
 
     /// A prescription, with the form to dispense from it if that is possible.

@@ -2,7 +2,6 @@ import AccessPolicy
 import CivilTime
 import ConsoleKit
 import FHIR
-import FeatureKit
 import HTTPKit
 import Hummingbird
 import Identity

@@ -1,7 +1,5 @@
 import ConsoleKit
-import FeatureKit
 import HTTPKit
-import HTTPTypes
 import Hummingbird
 import Identity
 import LedgerCore

@@ -1,12 +1,9 @@
 import ConsoleKit
 import FHIR
 import FHIRAPI
-import FeatureKit
 import HTTPKit
-import HTTPTypes
 import Hummingbird
 import Identity
-import LedgerCore
 import NodeSupport
 import SupplyChainContract
 
@@ -63,7 +60,7 @@ struct PackPages: RouteHandler {
                 html.temperaturePlot(journey.temperatures, of: journey.product)
             }
             html.section("Journey", id: "journey") { html in
-                html.element("p", [("class", "quiet")], journey.holders.joined(separator: " → "))
+                html.paragraph(journey.holders.joined(separator: " → "), style: "quiet")
                 html.element("ol", [("class", "journey")]) { html in
                     for step in journey.steps { html.step(step) }
                 }

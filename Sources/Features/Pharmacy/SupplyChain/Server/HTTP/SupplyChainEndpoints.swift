@@ -1,10 +1,6 @@
 import ConsoleKit
-import FeatureKit
 package import HTTPKit
-import HTTPTypes
-import Hummingbird
 import LedgerCore
-import NodeSupport
 
 extension SupplyChainFeature: EndpointProvider {
     /// Whoever gives a medicine may check its pack.
