@@ -115,6 +115,9 @@ struct PrescriptionTests {
             ] {
                 #expect(try await person.ask(action, ["prescription": "a"]).status == status)
             }
+            // The media type is checked before the body.
+            let form = try await stage.doctor.post("/api/v1/prescriptions/token", form: ["a": "b"])
+            #expect(form.status == 415)
             #expect(try await stranger.get("/prescriptions/a").status == 404)
             #expect(try await stage.doctor.dispense(token, "1").status == 403)
             let guessed = token.dropLast() + (token.last == "0" ? "1" : "0")
