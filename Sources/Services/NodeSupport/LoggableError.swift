@@ -22,6 +22,9 @@ extension PeerRefusal: LoggableError {}
 extension VaultError: LoggableError {}
 
 extension Error {
+    /// A `NodeError`'s message, or any other error's description. For logs, use `loggedReason`.
+    package var nodeMessage: String { (self as? NodeError)?.message ?? "\(self)" }
+
     /// The cause in words for the log, without quoted values and the ids of resources.
     ///
     /// Most errors give only their type and case, since a decoder's may repeat its input. Those of
