@@ -258,7 +258,7 @@ let core: [Target] = [
     target(
         .core, "Etcd", ["CivilTime", "Ordering", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
     target(.core, "EtcdOrdering", ["Etcd", "LedgerCore"]),
-    target(.core, "SampleData", ["FHIR"], settings: alwaysOptimised),
+    target(.core, "SampleData", ["FHIR", "LedgerCore"], settings: alwaysOptimised),
     target(.core, "ChainStore", ["KeyValue", "LedgerCore"]),
     target(.core, "Contracts", ["CivilTime", "LedgerCore"]),
     target(

@@ -15,7 +15,7 @@ enum Imports {
     static let arrows: [String: Set<String>] = [
         "LedgerCore": [], "FHIR": [], "Ordering": [], "Threads": [], "ChildProcess": [],
         "CivilTime": [],
-        "SampleData": ["FHIR"],
+        "SampleData": ["FHIR", "LedgerCore"],
         "Contracts": ["LedgerCore"],
         "Etcd": ["Ordering"],
         "EtcdOrdering": ["Etcd", "LedgerCore", "Ordering"],

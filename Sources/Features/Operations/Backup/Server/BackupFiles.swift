@@ -1,9 +1,9 @@
 import Crypto
 import Glibc
-package import LedgerCore
+import LedgerCore
 package import NodeSupport
 import Vault
-package import struct LedgerCore.Digest
+import struct LedgerCore.Digest
 
 /// Where a backup lies: `TARGET/backup`, its list of files, and `TARGET/objects`, their contents by
 /// digest. The list is replaced last, in one step: a backup that was cut off leaves the one before
