@@ -297,6 +297,22 @@ struct BenchResult: Sendable {
     }
 }
 
+extension BenchResult {
+    /// The rate and latencies of one measurement.
+    ///
+    /// - Parameter scale: how much of the unit each measured thing is.
+    init(
+        name: String, _ measured: Measured, scale: Double = 1, unit: String, bound: Double,
+        boundName: String, fsyncP99Ms: Double, details: [Detail] = []
+    ) {
+        self.init(
+            name: name, value: measured.perSecond * scale, unit: unit, bound: bound,
+            boundName: boundName, p50Ms: measured.latencies.percentile(0.5),
+            p99Ms: measured.latencies.percentile(0.99), fsyncP99Ms: fsyncP99Ms,
+            sample: measured.done, seconds: measured.seconds, details: details)
+    }
+}
+
 /// Times of single operations, in milliseconds.
 struct Latencies: Sendable {
     private var milliseconds: [Double] = []

@@ -69,9 +69,7 @@ final class BenchNetwork {
             try await member.withClient { client in
                 while try await height(client) < highest {
                     guard ContinuousClock.now < deadline else {
-                        throw CommandFailure(
-                            .checkFailed, "not-accepted", "a node did not reach block \(highest)",
-                            hint: "run it again; if it persists, this is a bug in Cairn")
+                        throw CommandFailure.failedRun("a node did not reach block \(highest)")
                     }
                     try await Task.sleep(for: .milliseconds(pollMs))
                 }

@@ -58,7 +58,7 @@ enum CatchupBench {
         return BenchResult(
             name: "catchup", value: Double(done) / elapsed, unit: "transactions/s",
             bound: bound.rate, boundName: "P-256 verification alone, all cores", p50Ms: 0,
-            p99Ms: 0, fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
+            p99Ms: 0, fsyncP99Ms: folder.fsyncP99(),
             sample: done, seconds: elapsed)
     }
 
@@ -77,14 +77,7 @@ enum CatchupBench {
         var command = WireMembersCommand()
         command.admit = joining.membership.admit
         let wallet = try WalletFile.read(data.administratorWallet).unlock(passphrase: nil)
-        let intent = LedgerLoad.intentBytes(
-            first, author: wallet.person, contract: .members, command: Wire.encode(command))
-        let stamp = try EStamp(
-            intent: Intent.id(of: intent), purpose: .author,
-            signingWith: wallet.defaultKey.signingKey)
-        _ = try await first.engine.submit(
-            try UnverifiedTransaction(
-                intentBytes: intent, stamps: [stamp], attachment: Attachment()))
+        try await LedgerLoad.submit(Wire.encode(command), to: .members, by: wallet, at: first)
         try joining.finish(genesis: first.identity.genesis.bytes)
         return directory
     }

@@ -5,7 +5,6 @@ import FHIR
 import Identity
 import LedgerCore
 import LocalEtcd
-import Synchronization
 
 /// Claims from a provider to an insurer, in a network of three member processes.
 ///
@@ -40,8 +39,7 @@ enum ClaimsBench {
         try await insure(at: insurer, patientsOf: provider, members)
         let token = try await provider.withClient { try await $0.token().token }
         let requests = PreparedRequests(
-            server: provider.address,
-            headers: [("Authorization", "Bearer \(token)"), ("Content-Type", "application/json")])
+            server: provider.address, token: token, headers: [("Content-Type", "application/json")])
         let name = try id(of: insurer).description
         let bound = try await send(requests, to: "/fhir/Claim", name, seconds: max(1, seconds / 4))
         let before = members.map { ProcessUsage.processorSeconds($0.process.id) }
@@ -54,11 +52,8 @@ enum ClaimsBench {
                     / Double(max(1, claims.done)), unit: "ms per claim")
         }
         return BenchResult(
-            name: "claims", value: claims.perSecond, unit: "claims/s", bound: bound.perSecond,
-            boundName: "storing the Claim", p50Ms: claims.latencies.percentile(0.5),
-            p99Ms: claims.latencies.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
-            sample: claims.done, seconds: claims.seconds, details: details)
+            name: "claims", claims, unit: "claims/s", bound: bound.perSecond,
+            boundName: "storing the Claim", fsyncP99Ms: folder.fsyncP99(), details: details)
     }
 
     private static func id(of member: BenchMember) throws -> Identifier {
@@ -78,14 +73,14 @@ enum ClaimsBench {
             network: provider.wallet.network, person: Fresh.identifier(),
             member: provider.wallet.member, label: "guardian", server: nil,
             keys: [WalletKey.generate()])
-        try await govern(
-            insurer, .grantRole(person: insurer.wallet.person, role: Role.insurerOfficer.rawValue))
-        try await govern(
-            provider,
-            .enrol(
-                person: guardian.person, member: providerID,
-                keys: [try guardian.defaultKey.signingKey.publicKey()],
-                roles: [Role.guardian.rawValue]))
+        try await insurer.withClient { try await $0.grant(.insurerOfficer, to: insurer.wallet) }
+        let enrol = PeopleCommand.enrol(
+            person: guardian.person, member: providerID,
+            keys: [try guardian.defaultKey.signingKey.publicKey()], roles: [Role.guardian.rawValue])
+        _ = try await provider.withClient {
+            try await $0.submit(
+                enrol.bytes, to: "people", version: enrol.version, provider.wallet, channel: "main")
+        }
         _ = try await insurer.withClient { try await post($0, "/api/v1/insurance-plans", plan) }
         try await BenchNetwork.settle(members)
         let signings = try await wide(provider, provider.wallet) { client in
@@ -110,14 +105,6 @@ enum ClaimsBench {
             }
         }
         try await BenchNetwork.settle(members)
-    }
-
-    private static func govern(_ member: BenchMember, _ command: PeopleCommand) async throws {
-        _ = try await member.withClient {
-            try await $0.submit(
-                command.bytes, to: "people", version: command.version, member.wallet,
-                channel: "main")
-        }
     }
 
     private static func wide<Result: Sendable>(
@@ -200,25 +187,15 @@ enum ClaimsBench {
     private static func send(
         _ requests: PreparedRequests, to target: String, _ insurer: String, seconds: Int
     ) async throws -> Measured {
-        let (results, start) = (Results(), ContinuousClock.now)
-        let next = Atomic(0)
-        try await requests.send(connections: connections) { _ in
-            guard ContinuousClock.now < start + .seconds(seconds) else { return nil }
-            let number = next.add(1, ordering: .relaxed).oldValue
-            return .init(target, body: Array(claim(number, to: insurer).utf8))
-        } take: { _, answer in
+        try await requests.measure(connections: connections, for: .seconds(seconds)) { number in
+            .init(target, body: Array(claim(number, to: insurer).utf8))
+        } check: { answer in
             let words = try JSONDocument(parsing: answer.body).root["disposition"]?.string
             guard answer.status == 201 || words?.hasPrefix("Approved") == true else {
-                throw CommandFailure(
-                    .checkFailed, "not-approved",
+                throw CommandFailure.failedRun(
                     "a claim was not approved: \(words ?? "status \(answer.status)")",
-                    hint: "run it again; if it persists, this is a bug in Cairn")
-            }
-            results.measured.withLock { measured in
-                measured.done += 1
-                measured.latencies.add(answer.took)
+                    code: "not-approved")
             }
         }
-        return Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
     }
 }

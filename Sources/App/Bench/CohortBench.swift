@@ -1,4 +1,3 @@
-import CivilTime
 import CLIKit
 import CairnClient
 import Contracts
@@ -8,7 +7,6 @@ import LedgerCore
 import NodeSupport
 import StudiesContract
 import SwiftProtobuf
-import Synchronization
 
 /// Cohort queries over HTTP at one member, each paid for on the ledger and computed anew.
 enum CohortBench {
@@ -59,11 +57,8 @@ enum CohortBench {
         }
         let code = results[0]
         return BenchResult(
-            name: "cohort", value: code.perSecond, unit: "queries/s", bound: bound.perSecond,
-            boundName: "a FHIR search that counts the same records",
-            p50Ms: code.latencies.percentile(0.5), p99Ms: code.latencies.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
-            sample: code.done, seconds: code.seconds,
+            name: "cohort", code, unit: "queries/s", bound: bound.perSecond,
+            boundName: "a FHIR search that counts the same records", fsyncP99Ms: folder.fsyncP99(),
             details: [
                 .init(
                     name: "patients", words: "population:", value: Double(patients),
@@ -76,16 +71,11 @@ enum CohortBench {
 
     /// The administrator becomes the researcher, in a network whose patients opt out.
     private static func approveStudy(_ server: ServerProcess) async throws {
-        let wallet = try server.administrator()
-        try await CairnHTTPClient.with(server: try server.address(), credentials: .wallet(wallet)) {
-            client in
+        try await server.withClient { client, wallet in
             func submit(_ act: StudyContractCommand) async throws -> Digest {
                 try await client.submit(act.bytes, to: "studies", wallet, channel: "main")
             }
-            let grant = PeopleCommand.grantRole(
-                person: wallet.person, role: Role.researcher.rawValue)
-            _ = try await client.submit(
-                grant.bytes, to: "people", version: grant.version, wallet, channel: "main")
+            try await client.grant(.researcher, to: wallet)
             _ = try await submit(.vote(isOptOut: true))
             let cap = LedgerSetting.yearlyResearchBudget(StudyContract.budgetMax)
             _ = try await client.submit(cap.bytes, to: "settings", wallet, channel: "main")
@@ -122,14 +112,13 @@ enum CohortBench {
     }
 
     private static func load(_ patients: Int, _ requests: PreparedRequests) async throws {
-        let next = Atomic(0)
-        try await requests.send(connections: 2) { _ in
-            let first = next.add(bundlePatients, ordering: .relaxed).oldValue
+        try await requests.measure(connections: 2) { number in
+            let first = number * bundlePatients
             guard first < patients else { return nil }
             let all = (first..<min(first + bundlePatients, patients)).flatMap(entries)
             return .init("/fhir", body: JSONObject.transaction(all).bytes)
-        } take: { _, answer in
-            try require(answer.status == 200, "loading returned status \(answer.status)")
+        } check: { answer in
+            try answer.require(200, "loading returned", code: "not-counted")
         }
     }
 
@@ -137,9 +126,8 @@ enum CohortBench {
     private static func measure(
         _ criterion: String, by: String, seconds: Double, _ requests: PreparedRequests
     ) async throws -> Measured {
-        let (results, start) = (Results(), ContinuousClock.now)
-        try await requests.send(connections: 1) { _ in
-            let round = results.measured.withLock { $0.done }
+        let start = ContinuousClock.now
+        return try await requests.measure(connections: 1) { round in
             guard round == 0 || round < roundsMax && .now < start + .seconds(seconds) else {
                 return nil
             }
@@ -147,23 +135,13 @@ enum CohortBench {
                 #"{"criteria":["\#(criterion)"],"by":["\#(by)"],"#
                 + #""epsilon":0.\#((by.isEmpty ? 500 : 600) + round)}"#
             return .init("/api/v1/cohorts/count", body: Array(query.utf8))
-        } take: { _, answer in
-            try require(answer.status == 200, "a query returned status \(answer.status)")
+        } check: { answer in
+            try answer.require(200, "a query returned", code: "not-counted")
             let result = try JSONDocument(parsing: answer.body).root
             let spent = result["privacy"]?["epsilonSpent"]?.numberText
-            try require(result["total"]?.numberText != nil && spent != "0", "nothing was counted")
-            results.measured.withLock { measured in
-                measured.done += 1
-                measured.latencies.add(answer.took)
+            guard result["total"]?.numberText != nil, spent != "0" else {
+                throw CommandFailure.failedRun("nothing was counted", code: "not-counted")
             }
         }
-        return Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
-    }
-
-    private static func require(_ holds: Bool, _ problem: String) throws {
-        guard !holds else { return }
-        throw CommandFailure(
-            .checkFailed, "not-counted", problem,
-            hint: "run it again; if it persists, this is a bug in Cairn")
     }
 }

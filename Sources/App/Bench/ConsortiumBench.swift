@@ -70,12 +70,8 @@ struct ConsortiumBench {
             Double(Self.ledgerBytes(members[1]) - empty)
             / Double(outcomes.reduce(0) { $0 + $1.final.done })
         var result = BenchResult(
-            name: "consortium", value: full.rate, unit: "transactions/s", bound: local.rate,
-            boundName: "three members on local ordering",
-            p50Ms: full.outcome.final.latencies.percentile(0.5),
-            p99Ms: full.outcome.final.latencies.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
-            sample: full.outcome.final.done, seconds: full.outcome.final.seconds)
+            name: "consortium", full.outcome.final, unit: "transactions/s", bound: local.rate,
+            boundName: "three members on local ordering", fsyncP99Ms: folder.fsyncP99())
         let report = ConsortiumReport(
             batch: batch, local: local, full: full, half: half.final, apart: apart,
             killed: killed.final, missed: missed, memoryKilobytes: memory, ledgerBytes: ledgerBytes)
@@ -123,10 +119,8 @@ struct ConsortiumBench {
 
     private func checked(_ outcome: FinalLoad.Outcome) throws -> FinalLoad.Outcome {
         guard outcome.final.done == 0 else { return outcome }
-        throw CommandFailure(
-            .checkFailed, "not-accepted",
-            "no transaction became final: \(outcome.cause ?? "none was sent")",
-            hint: "run it again; if it persists, this is a bug in Cairn")
+        throw CommandFailure.failedRun(
+            "no transaction became final: \(outcome.cause ?? "none was sent")")
     }
 
     /// A full load, and what the processes had used before and after it.

@@ -1,11 +1,9 @@
-import CivilTime
 import CLIKit
 import CairnClient
 import FHIR
 import Foundation
 import ImagingParser
 import LocalEtcd
-import Synchronization
 
 /// One CT series sent by STOW-RS to a node and then to Orthanc, and the time of its metadata.
 enum DICOMBench {
@@ -30,11 +28,8 @@ enum DICOMBench {
         let orthanc = try await measureOrthanc(slices, folder)
         let server = try ServerProcess(data: folder.path + "/data")
         defer { server.stop() }
-        let token = try await CairnHTTPClient.with(
-            server: try server.address(), credentials: .wallet(try server.administrator())
-        ) { try await $0.token().token }
         let own = try await measure(
-            slices, try server.address(), [("Authorization", "Bearer \(token)")])
+            slices, server.address, [("Authorization", "Bearer \(try await server.token())")])
         let details = [("", "", own), ("orthanc_", "Orthanc, ", orthanc)].flatMap {
             key, name, figures in
             [
@@ -47,12 +42,8 @@ enum DICOMBench {
             ]
         }
         return BenchResult(
-            name: "dicom", value: own.batched.perSecond, unit: "instances/s",
-            bound: orthanc.batched.perSecond, boundName: "Orthanc",
-            p50Ms: own.batched.latencies.percentile(0.5),
-            p99Ms: own.batched.latencies.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 512 * 1024), sample: slices,
-            seconds: own.batched.seconds, details: details)
+            name: "dicom", own.batched, unit: "instances/s", bound: orthanc.batched.perSecond,
+            boundName: "Orthanc", fsyncP99Ms: folder.fsyncP99(bytes: 512 * 1024), details: details)
     }
 
     /// With its default settings, which also sync each file.
@@ -96,20 +87,17 @@ enum DICOMBench {
         let first = series(1, slices: slices)
         let batched = try await store(first, batch: batch, posts)
         let single = try await store(series(2, slices: slices), batch: 1, posts)
-        let reads = Atomic(0)
-        let results = Results()
-        try await PreparedRequests(server: server, headers: accept).send(connections: 1) { _ in
-            reads.add(1, ordering: .relaxed).oldValue < metadataReads
+        let reads = PreparedRequests(server: server, headers: accept)
+        let metadata = try await reads.measure(connections: 1) { number in
+            number < metadataReads
                 ? .init("/dicomweb/studies/\(first.study)/series/\(first.series)/metadata") : nil
-        } take: { _, answer in
+        } check: { answer in
             guard
                 try JSONDocument(parsing: answer.body).root.elements.count(where: { _ in true })
                     == slices
             else { throw failure("the metadata lacks instances (status \(answer.status))") }
-            results.measured.withLock { $0.latencies.add(answer.took) }
         }
-        return Figures(
-            batched: batched, single: single, metadata: results.measured.withLock { $0.latencies })
+        return Figures(batched: batched, single: single, metadata: metadata.latencies)
     }
 
     private static func series(_ number: Int, slices: Int) -> SampleCT {
@@ -127,24 +115,21 @@ enum DICOMBench {
     private static func store(_ series: SampleCT, batch: Int, _ requests: PreparedRequests)
         async throws -> Measured
     {
-        let next = Atomic(1)
-        let (results, pixels) = (Results(), series.pixels(series.slices / 2))
-        let start = ContinuousClock.now
-        try await requests.send(connections: connections) { _ in
-            let first = next.add(batch, ordering: .relaxed).oldValue
+        let pixels = series.pixels(series.slices / 2)
+        var measured = try await requests.measure(connections: connections) { number in
+            let first = 1 + number * batch
             guard first <= series.slices else { return nil }
             let files = (first...min(first + batch - 1, series.slices)).map {
                 series.file($0, pixels: pixels)
             }
             return .init("/dicomweb/studies", body: multipart.body(files, contentType: type))
-        } take: { _, answer in
+        } check: { answer in
             guard answer.status == 200 else {
                 throw failure("STOW-RS gave status \(answer.status)")
             }
-            results.measured.withLock { $0.latencies.add(answer.took) }
         }
-        results.measured.withLock { $0.done = series.slices }
-        return Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
+        measured.done = series.slices
+        return measured
     }
 
     private static func failure(_ message: String) -> CommandFailure {

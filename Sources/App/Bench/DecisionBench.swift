@@ -75,7 +75,7 @@ enum DecisionBench {
             name: "decision", value: warm.perSecond, unit: "decisions/s", bound: bound.perSecond,
             boundName: "decisions without the rule lookup", p50Ms: cold.percentile(0.5),
             p99Ms: cold.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 4 << 10),
+            fsyncP99Ms: folder.fsyncP99(bytes: 4 << 10),
             sample: warm.done, seconds: warm.seconds,
             details: [
                 microseconds("warm_us", "with the rules in memory:", 1_000 / warm.perSecond),

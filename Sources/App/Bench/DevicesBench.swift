@@ -6,7 +6,6 @@ import DevicesParser
 import FHIR
 import FHIRAPI
 import Identity
-import Synchronization
 
 /// Signed SenML packs over HTTP, each durable before its answer.
 enum DevicesBench {
@@ -28,18 +27,16 @@ enum DevicesBench {
         let keys = try await enrol(at: server)
         let firstMs = WallClock.nowMs() - backlogMs
         let requests = PreparedRequests(
-            server: try server.address(), headers: [("Content-Type", "application/jose")])
-        let next = Atomic(0)
-        let (results, start) = (Results(), ContinuousClock.now)
-        try await requests.send(connections: connections) { _ in
-            guard ContinuousClock.now < start + .seconds(seconds) else { return nil }
-            let (round, device) = next.add(1, ordering: .relaxed).oldValue
-                .quotientAndRemainder(dividingBy: devices)
+            server: server.address, headers: [("Content-Type", "application/jose")])
+        let readings = try await requests.measure(
+            connections: connections, for: .seconds(seconds), items: 2 * samples
+        ) { number in
+            let (round, device) = number.quotientAndRemainder(dividingBy: devices)
             let (key, atMs) = (keys[device], firstMs + UInt64(round * samples) * stepMs)
             return .init(
                 "/api/v1/devices/\(DeviceKey.deviceID(key.publicKey))/readings",
                 body: try? SignedPack.sign(pack(atMs: atMs), with: key, atMs: WallClock.nowMs()))
-        } take: { _, answer in
+        } check: { answer in
             guard answer.status == 200,
                 try JSONDocument(parsing: Array(answer.body)).root["summarised"]?.numberText
                     == "\(2 * samples)"
@@ -49,27 +46,17 @@ enum DevicesBench {
                     "a pack was not stored whole: status \(answer.status)",
                     hint: "run the benchmark again")
             }
-            results.measured.withLock { measured in
-                measured.done += 1
-                measured.latencies.add(answer.took)
-            }
         }
-        let packs = Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
         return BenchResult(
-            name: "devices", value: packs.perSecond * Double(2 * samples), unit: "readings/s",
-            bound: try bound(keys[0], atMs: firstMs),
+            name: "devices", readings, unit: "readings/s", bound: try bound(keys[0], atMs: firstMs),
             boundName: "verifying and parsing the packs alone, on one core",
-            p50Ms: packs.latencies.percentile(0.5), p99Ms: packs.latencies.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 16 * 1024),
-            sample: packs.done * 2 * samples, seconds: packs.seconds)
+            fsyncP99Ms: folder.fsyncP99(bytes: 16 * 1024))
     }
 
     private static func enrol(at server: ServerProcess) async throws -> [WalletKey] {
         let keys = (0..<devices).map { _ in WalletKey.generate() }
         let policy = try JSONDocument(parsing: Array(policy.utf8)).root
-        try await CairnHTTPClient.with(
-            server: try server.address(), credentials: .wallet(try server.administrator())
-        ) { client in
+        try await server.withClient { client, _ in
             for (number, key) in keys.enumerated() {
                 let id = "wearer-\(number)"
                 let patient = JSONObject(["resourceType": "Patient", "id": id])

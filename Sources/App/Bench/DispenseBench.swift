@@ -1,8 +1,5 @@
-import CivilTime
-import CLIKit
 import CairnClient
 import FHIR
-import Identity
 import LedgerCore
 import Synchronization
 
@@ -15,7 +12,9 @@ enum DispenseBench {
     static func run(seconds: Int, folder: BenchFolder) async throws -> BenchResult {
         let server = try ServerProcess(data: folder.path + "/data")
         defer { server.stop() }
-        let requests = try await pharmacist(server)
+        // The administrator is a practitioner already.
+        try await server.withClient { try await $0.grant(.pharmacist, to: $1) }
+        let requests = try await server.requests()
         let tokens = try await prescribe(requests)
         let bound = try await measure(requests, seconds: max(1, seconds / 2)) { number in
             post(
@@ -28,33 +27,13 @@ enum DispenseBench {
         }
         let processorMs = 1_000 * (server.processorSeconds() - before)
         return BenchResult(
-            name: "dispense", value: dispensed.perSecond, unit: "dispenses/s",
-            bound: bound.perSecond, boundName: "writing a MedicationDispense",
-            p50Ms: dispensed.latencies.percentile(0.5), p99Ms: dispensed.latencies.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
-            sample: dispensed.done, seconds: dispensed.seconds,
+            name: "dispense", dispensed, unit: "dispenses/s", bound: bound.perSecond,
+            boundName: "writing a MedicationDispense", fsyncP99Ms: folder.fsyncP99(),
             details: [
                 .init(
                     name: "server_cpu_ms", words: "the node's processor time:",
                     value: processorMs / Double(max(1, dispensed.done)), unit: "ms per dispense")
             ])
-    }
-
-    /// Makes the administrator, who is a practitioner already, a pharmacist too.
-    private static func pharmacist(_ server: ServerProcess) async throws -> PreparedRequests {
-        let wallet = try server.administrator()
-        let token = try await CairnHTTPClient.with(
-            server: try server.address(), credentials: .wallet(wallet)
-        ) { client in
-            let grant = PeopleCommand.grantRole(
-                person: wallet.person, role: Role.pharmacist.rawValue)
-            _ = try await client.submit(
-                grant.bytes, to: "people", version: grant.version, wallet, channel: "main")
-            return try await client.token().token
-        }
-        return PreparedRequests(
-            server: try server.address(),
-            headers: [("Authorization", "Bearer \(token)"), ("Content-Type", "application/json")])
     }
 
     private static func about(_ number: Int) -> String {
@@ -93,13 +72,11 @@ enum DispenseBench {
     private static func each(
         _ requests: PreparedRequests, _ make: @escaping @Sendable (Int) -> PreparedRequests.Request
     ) async throws -> [[UInt8]] {
-        let next = Atomic(0)
         let bodies = Mutex<[[UInt8]]>([])
-        try await requests.send(connections: connections) { _ in
-            let number = next.add(1, ordering: .relaxed).oldValue
-            return number < prescriptions ? make(number) : nil
-        } take: { _, answer in
-            try require(200, answer)
+        try await requests.measure(connections: connections) { number in
+            number < prescriptions ? make(number) : nil
+        } check: { answer in
+            try answer.require(200, code: "not-dispensed")
             bodies.withLock { $0.append(answer.body) }
         }
         return bodies.withLock { $0 }
@@ -109,25 +86,10 @@ enum DispenseBench {
         _ requests: PreparedRequests, seconds: Int,
         _ make: @escaping @Sendable (Int) -> PreparedRequests.Request
     ) async throws -> Measured {
-        let (results, start) = (Results(), ContinuousClock.now)
-        let next = Atomic(0)
-        try await requests.send(connections: connections) { _ in
-            guard ContinuousClock.now < start + .seconds(seconds) else { return nil }
-            return make(next.add(1, ordering: .relaxed).oldValue % prescriptions)
-        } take: { _, answer in
-            try require(201, answer)
-            results.measured.withLock { measured in
-                measured.done += 1
-                measured.latencies.add(answer.took)
-            }
+        try await requests.measure(connections: connections, for: .seconds(seconds)) { number in
+            make(number % prescriptions)
+        } check: { answer in
+            try answer.require(201, code: "not-dispensed")
         }
-        return Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
-    }
-
-    private static func require(_ status: Int, _ answer: PreparedRequests.Answer) throws {
-        guard answer.status != status else { return }
-        throw CommandFailure(
-            .checkFailed, "not-dispensed", "a request returned status \(answer.status)",
-            hint: "run it again; if it persists, this is a bug in Cairn")
     }
 }

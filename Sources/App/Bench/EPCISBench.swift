@@ -1,10 +1,7 @@
-import CivilTime
 import CLIKit
 import CairnClient
 import FHIR
-import Identity
 import SupplyChainContract
-import Synchronization
 
 /// Serials commissioned through `POST /epcis/capture`, then single packs verified among them.
 enum EPCISBench {
@@ -21,21 +18,16 @@ enum EPCISBench {
         let server = try ServerProcess(data: folder.path + "/data")
         defer { server.stop() }
         let product = Array(#"{"gtin":"\#(gtin)","name":"Tablets"}"#.utf8)
-        _ = try await CairnHTTPClient.with(
-            server: try server.address(), credentials: .wallet(try server.administrator())
-        ) {
-            try await $0.send(
+        _ = try await server.withClient { client, _ in
+            try await client.send(
                 ClientRequest(.post, "/api/v1/packs/products", body: .bytes(product, digest: nil)))
         }
         let bound = try await capture(min(packs, boundPacks), of: otherGTIN, server)
         let captured = try await capture(packs, of: gtin, server)
         let verified = try await verify(among: packs, seconds, try await server.requests())
         return BenchResult(
-            name: "epcis", value: captured.perSecond, unit: "serials/s", bound: bound.perSecond,
-            boundName: "capture without the contract", p50Ms: captured.latencies.percentile(0.5),
-            p99Ms: captured.latencies.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
-            sample: captured.done, seconds: captured.seconds,
+            name: "epcis", captured, unit: "serials/s", bound: bound.perSecond,
+            boundName: "capture without the contract", fsyncP99Ms: folder.fsyncP99(),
             details: [
                 .init(
                     name: "verified", words: "verified:", value: Double(verified.done),
@@ -71,49 +63,31 @@ enum EPCISBench {
     private static func capture(_ packs: Int, of gtin: String, _ server: ServerProcess) async throws
         -> Measured
     {
-        let next = Atomic(0)
-        let results = Results()
-        let requests = try await server.requests()
-        let start = ContinuousClock.now
-        try await requests.send(connections: 4) { _ in
-            let first = next.add(lotSize, ordering: .relaxed).oldValue
+        var measured = try await server.requests().measure(connections: 4) { number in
+            let first = number * lotSize
             guard first < packs else { return nil }
             return .init(
                 "/epcis/capture", body: document(first..<min(first + lotSize, packs), of: gtin))
-        } take: { _, answer in
+        } check: { answer in
             guard answer.status == 202,
                 try JSONDocument(parsing: answer.body).root["success"]?.bool == true
-            else { throw failure("a capture failed with status \(answer.status)") }
-            results.measured.withLock { $0.latencies.add(answer.took) }
+            else { throw CommandFailure.failedRun("a capture failed with status \(answer.status)") }
         }
-        results.measured.withLock { $0.done = packs }
-        return Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
+        measured.done = packs
+        return measured
     }
 
     private static func verify(among packs: Int, _ seconds: Int, _ requests: PreparedRequests)
         async throws -> Measured
     {
-        let (results, start) = (Results(), ContinuousClock.now)
-        try await requests.send(connections: 1) { _ in
-            guard ContinuousClock.now < start + .seconds(seconds) else { return nil }
+        try await requests.measure(connections: 1, for: .seconds(seconds)) { _ in
             let number = Int.random(in: 0..<packs)
             let code = #"]d201\#(gtin)21\#(serial(number))\u001d1799120010L\#(number / lotSize)"#
             return .init("/api/v1/packs/verify", body: Array(#"{"code":"\#(code)"}"#.utf8))
-        } take: { _, answer in
+        } check: { answer in
             guard try JSONDocument(parsing: answer.body).root["result"]?.string == "genuine" else {
-                throw failure("a commissioned pack was not verified as genuine")
-            }
-            results.measured.withLock { measured in
-                measured.done += 1
-                measured.latencies.add(answer.took)
+                throw CommandFailure.failedRun("a commissioned pack was not verified as genuine")
             }
         }
-        return Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
-    }
-
-    private static func failure(_ message: String) -> CommandFailure {
-        CommandFailure(
-            .checkFailed, "not-accepted", message,
-            hint: "run it again; if it persists, this is a bug in Cairn")
     }
 }

@@ -12,10 +12,7 @@ enum FileBench {
         let bound = try await VaultBound.put(folder: folder.path)
         let server = try ServerProcess(data: folder.path + "/data")
         defer { server.stop() }
-        let wallet = try server.administrator()
-        let (up, down, kilobytes) = try await CairnHTTPClient.with(
-            server: try server.address(), credentials: .wallet(wallet)
-        ) { client in
+        let (up, down, kilobytes) = try await server.withClient { client, wallet in
             let sender = FileSender(
                 client: client, stamps: StampBuilder(wallet: wallet, channel: "main"))
             var (up, down, kilobytes) = (Measured(), Measured(), 0)
@@ -32,11 +29,9 @@ enum FileBench {
         }
         let megabytes = Double(VaultBench.fileBytes) / 1e6
         return BenchResult(
-            name: "file", value: up.perSecond * megabytes, unit: "MB/s", bound: bound,
+            name: "file", up, scale: megabytes, unit: "MB/s", bound: bound,
             boundName: "hashing, encryption, erasure coding and disk I/O in sequence",
-            p50Ms: up.latencies.percentile(0.5), p99Ms: up.latencies.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 2 << 20), sample: up.done,
-            seconds: up.seconds,
+            fsyncP99Ms: folder.fsyncP99(bytes: 2 << 20),
             details: [
                 .init(
                     name: "get", words: "download:", value: down.perSecond * megabytes,

@@ -1,9 +1,7 @@
-import CivilTime
 import CLIKit
 import CairnClient
 import HL7v2
 import HL7v2Parser
-import Identity
 import LocalEtcd
 import Synchronization
 
@@ -26,11 +24,9 @@ enum HL7Bench {
         let measured = try await send(to: port, seconds: seconds, numbers: patients..<Int.max)
         let bound = try await post(to: server, seconds: seconds)
         return BenchResult(
-            name: "hl7", value: measured.perSecond, unit: "messages/s", bound: bound.perSecond,
+            name: "hl7", measured, unit: "messages/s", bound: bound.perSecond,
             boundName: "the report and its results alone, as FHIR transactions",
-            p50Ms: measured.latencies.percentile(0.5), p99Ms: measured.latencies.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 16 * 1024),
-            sample: measured.done, seconds: measured.seconds)
+            fsyncP99Ms: folder.fsyncP99(bytes: 16 * 1024))
     }
 
     private static func message(_ number: Int) -> [UInt8] {
@@ -62,7 +58,8 @@ enum HL7Bench {
                             guard let number = next.withLock({ $0.next() }) else { return }
                             let code = try await client.send(message(number))
                             guard code == "AA" else {
-                                throw failure("a message was answered with \(code)")
+                                throw CommandFailure.failedRun(
+                                    "a message was answered with \(code)")
                             }
                             results.add(.now - begun)
                         }
@@ -70,34 +67,20 @@ enum HL7Bench {
                 }
             }
         }
-        return Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
+        return Measured(sum: [results.measured], since: start)
     }
 
     /// The same resources without matching, original and Provenance, on as many connections.
     private static func post(to server: ServerProcess, seconds: Int) async throws -> Measured {
-        let token = try await CairnHTTPClient.with(
-            server: try server.address(), credentials: .wallet(try server.administrator())
-        ) { try await $0.token().token }
-        let requests = PreparedRequests(
-            server: try server.address(),
-            headers: [
-                ("Authorization", "Bearer \(token)"), ("Content-Type", "application/fhir+json"),
-            ])
+        let requests = try await server.requests("application/fhir+json")
         let tables = try MappingTables()
         let bundles = try (0..<patients).map { try bundle($0, tables) }
-        let next = Atomic(0)
-        let (results, start) = (Results(), ContinuousClock.now)
-        try await requests.send(connections: connections) { _ in
-            guard ContinuousClock.now < start + .seconds(seconds) else { return nil }
-            return .init(
-                "/fhir", body: bundles[next.add(1, ordering: .relaxed).oldValue % patients])
-        } take: { _, answer in
-            guard answer.status == 200 else {
-                throw failure("a bundle failed with status \(answer.status)")
-            }
-            results.add(answer.took)
+        return try await requests.measure(connections: connections, for: .seconds(seconds)) {
+            number in
+            .init("/fhir", body: bundles[number % patients])
+        } check: { answer in
+            try answer.require(200, "a bundle failed with", code: "not-accepted")
         }
-        return Results.sum([results], seconds: (ContinuousClock.now - start).totalSeconds)
     }
 
     private static func bundle(_ number: Int, _ tables: MappingTables) throws -> [UInt8] {
@@ -121,20 +104,5 @@ enum HL7Bench {
             "entry": .list(entries),
         ])
         return bundle.resolved(links)?.json ?? []
-    }
-
-    private static func failure(_ message: String) -> CommandFailure {
-        CommandFailure(
-            .checkFailed, "not-accepted", message,
-            hint: "run it again; if it persists, this is a bug in Cairn")
-    }
-}
-
-extension Results {
-    fileprivate func add(_ latency: Duration) {
-        measured.withLock { measured in
-            measured.done += 1
-            measured.latencies.add(latency)
-        }
     }
 }

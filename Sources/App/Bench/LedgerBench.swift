@@ -73,11 +73,9 @@ enum LedgerBench {
         try node.close()
         if prefill > 0 { details += try Prefill.start(data) }
         return BenchResult(
-            name: "ledger", value: measured.perSecond, unit: "transactions/s", bound: bound.rate,
-            boundName: "P-256 verification alone, all cores",
-            p50Ms: measured.latencies.percentile(0.5), p99Ms: measured.latencies.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
-            sample: measured.done, seconds: measured.seconds, details: details)
+            name: "ledger", measured, unit: "transactions/s", bound: bound.rate,
+            boundName: "P-256 verification alone, all cores", fsyncP99Ms: folder.fsyncP99(),
+            details: details)
     }
 
     /// Submits transactions one after the other, so many a second; times count from the moment at

@@ -27,45 +27,44 @@ enum LedgerLoad {
         var command = WirePeopleCommand()
         command.addKey.person = wallet.person.bytes.field
         command.addKey.key = try key.publicKey().wire
-        let intent = intentBytes(
-            node, author: wallet.person, contract: .people, command: Wire.encode(command))
-        let stamp = try EStamp(
-            intent: Intent.id(of: intent), purpose: .author,
-            signingWith: wallet.defaultKey.signingKey)
-        _ = try await node.engine.submit(
-            try UnverifiedTransaction(
-                intentBytes: intent, stamps: [stamp], attachment: Attachment()))
+        try await submit(Wire.encode(command), to: .people, by: wallet, at: node)
         return Author(person: wallet.person, key: key)
     }
 
-    static func intentBytes(
-        _ node: CairnNode, author: Identifier, contract: Contracts.Name, command: [UInt8]
-    ) -> [UInt8] {
+    /// Submits one command, signed with the wallet's own key.
+    static func submit(
+        _ command: [UInt8], to contract: Contracts.Name, by wallet: Wallet, at node: CairnNode
+    ) async throws {
+        let author = Author(person: wallet.person, key: wallet.defaultKey.signingKey)
+        _ = try await node.engine.submit(
+            try signed(command, to: contract, by: author, at: node, Attachment()))
+    }
+
+    private static func signed(
+        _ command: [UInt8], to contract: Contracts.Name, by author: Author, at node: CairnNode,
+        _ attachment: Attachment
+    ) throws -> UnverifiedTransaction {
         var random = SystemRandomNumberGenerator()
         let now = WallClock.nowMs()
-        return Intent(
-            network: node.identity.genesis.digest, channel: CairnNode.channel, author: author,
+        let intent = Intent(
+            network: node.identity.genesis.digest, channel: CairnNode.channel,
+            author: author.person,
             notBeforeMs: now - Duration.minutes(1).ms, notAfterMs: now + 500_000,
             nonce: Identifier(using: &random), contract: contract.rawValue,
             contractVersion: ContractRegistry.standard.versions(of: contract)?.upperBound
                 ?? Contracts.version, command: command
         ).bytes
+        let stamp = try EStamp(
+            intent: Intent.id(of: intent), purpose: .author, signingWith: author.key)
+        return try UnverifiedTransaction(
+            intentBytes: intent, stamps: [stamp], attachment: attachment)
     }
 
     /// Records transactions, each with its own stamp, made on all cores.
     static func prepare(
         _ count: Int, writes: Int, author: Author, node: CairnNode
     ) async throws -> [UnverifiedTransaction] {
-        let chunk = 500
-        return try await withThrowingTaskGroup(of: [UnverifiedTransaction].self) { group in
-            for start in stride(from: 0, to: count, by: chunk) {
-                let size = min(chunk, count - start)
-                group.addTask { try (0..<size).map { _ in try transaction(author, node, writes) } }
-            }
-            var all = [UnverifiedTransaction]()
-            for try await part in group { all += part }
-            return all
-        }
+        try await Workers.prepare(count, chunk: 500) { try transaction(author, node, writes) }
     }
 
     private static func transaction(
@@ -78,16 +77,12 @@ enum LedgerLoad {
                 record: Identifier(using: &random), previous: 0,
                 commitment: Commitment(scheme: .elements, value: Digest(value) ?? .zero))
         }
-        let intent = intentBytes(
-            node, author: author.person, contract: .records, command: RecordsCommand.bytes(writes))
         var attachment = Attachment()
         attachment.writes = writes.map { _ in
             .init(locator: Identifier(using: &random), paddedSizeBytes: 1024)
         }
-        let stamp = try EStamp(
-            intent: Intent.id(of: intent), purpose: .author, signingWith: author.key)
-        return try UnverifiedTransaction(
-            intentBytes: intent, stamps: [stamp], attachment: attachment)
+        return try signed(
+            RecordsCommand.bytes(writes), to: .records, by: author, at: node, attachment)
     }
 
     /// Submits everything with so many transactions under way at once, for so long at most.
@@ -112,13 +107,7 @@ enum LedgerLoad {
                     return measured
                 }
             }
-            var all = Measured()
-            for await part in group {
-                all.done += part.done
-                all.latencies.add(part.latencies)
-            }
-            all.seconds = (clock.now - start).totalSeconds
-            return all
+            return Measured(sum: await group.reduce(into: []) { $0.append($1) }, since: start)
         }
     }
 

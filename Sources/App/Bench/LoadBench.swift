@@ -17,10 +17,7 @@ enum LoadBench {
         let bound = try await validationRate(bundles.prefix(64).map(\.bytes))
         let server = try ServerProcess(data: folder.path + "/data")
         defer { server.stop() }
-        let wallet = try server.administrator()
-        let measured = try await CairnHTTPClient.with(
-            server: try server.address(), credentials: .wallet(wallet)
-        ) { client in
+        let measured = try await server.withClient { client, wallet in
             try await Workers.run(connections, seconds: seconds) { worker, round in
                 let index = round * connections + worker
                 guard index < bundles.count else { return nil }
@@ -29,11 +26,8 @@ enum LoadBench {
             }
         }
         return BenchResult(
-            name: "load", value: Double(measured.done) / measured.seconds,
-            unit: "resources/s", bound: bound, boundName: "parsing and validating, all cores",
-            p50Ms: measured.latencies.percentile(0.5), p99Ms: measured.latencies.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
-            sample: measured.done, seconds: measured.seconds)
+            name: "load", measured, unit: "resources/s", bound: bound,
+            boundName: "parsing and validating, all cores", fsyncP99Ms: folder.fsyncP99())
     }
 
     private static func post(

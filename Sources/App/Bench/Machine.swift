@@ -33,11 +33,6 @@ enum Machine {
         return line[line.index(after: colon)...].trimmingCharacters(in: .whitespaces)
     }
 
-    /// 99th percentile in ms of appending `bytes` and fsyncing them, alone, in `folder`.
-    static func fsyncP99(folder: String, bytes: Int) -> Double {
-        fsync(folder: folder, bytes: bytes).percentile(0.99)
-    }
-
     /// How long it takes to read a page of 4 KiB from anywhere in a file that the system
     /// does not have in memory.
     static func pageReads(file: String, count: Int = 300) -> Latencies {
@@ -97,6 +92,11 @@ struct BenchFolder: Sendable {
         try FileManager.default.createDirectory(
             atPath: path, withIntermediateDirectories: true,
             attributes: [.posixPermissions: 0o700])
+    }
+
+    /// 99th percentile in ms of appending `bytes` here and fsyncing them, alone.
+    func fsyncP99(bytes: Int = 256 << 10) -> Double {
+        Machine.fsync(folder: path, bytes: bytes).percentile(0.99)
     }
 
     func remove() { try? FileManager.default.removeItem(atPath: path) }

@@ -1,8 +1,5 @@
-import CivilTime
-import CLIKit
 import CairnClient
 import FHIR
-import Identity
 import SampleData
 import Synchronization
 
@@ -30,11 +27,8 @@ enum MatchBench {
         let (matched, found) = try await match(Array(asked), of: people, seconds, requests)
         let percent = 100 * Double(found) / Double(max(1, matched.done))
         return BenchResult(
-            name: "match", value: matched.perSecond, unit: "matches/s", bound: bound.perSecond,
-            boundName: "search by identifier", p50Ms: matched.latencies.percentile(0.5),
-            p99Ms: matched.latencies.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
-            sample: matched.done, seconds: matched.seconds,
+            name: "match", matched, unit: "matches/s", bound: bound.perSecond,
+            boundName: "search by identifier", fsyncP99Ms: folder.fsyncP99(),
             details: [
                 .init(
                     name: "patients", words: "population:", value: Double(patients),
@@ -51,17 +45,16 @@ enum MatchBench {
     private static func load(
         _ patients: Int, of people: SampleRegistrations, _ requests: PreparedRequests
     ) async throws {
-        let next = Atomic(0)
-        try await requests.send(connections: 2) { _ in
-            let first = next.add(bundleEntries, ordering: .relaxed).oldValue
+        try await requests.measure(connections: 2) { number in
+            let first = number * bundleEntries
             guard first < patients else { return nil }
             let entries = (first..<min(first + bundleEntries, patients)).map { index in
                 let resource = Array(#"{"id":"p\#(index)","#.utf8) + people.first(index).dropFirst()
                 return JSONObject.updating("Patient/p\(index)", with: JSONValue.raw(resource[...]))
             }
             return .init("/fhir", body: JSONObject.transaction(entries).bytes)
-        } take: { _, answer in
-            try requireSuccess(answer)
+        } check: { answer in
+            try answer.require(200, code: "not-matched")
         }
     }
 
@@ -72,33 +65,21 @@ enum MatchBench {
             Array(#"{"resourceType":"Parameters","parameter":[{"name":"resource","resource":"#.utf8)
                 + people.second($0) + Array("}]}".utf8)
         }
-        let (results, start) = (Results(), ContinuousClock.now)
-        let found = Mutex(0)
-        try await requests.send(connections: 1) { _ in
-            guard ContinuousClock.now < start + .seconds(seconds) else { return nil }
-            let round = results.measured.withLock { $0.done }
-            return .init("/fhir/Patient/$match", body: bodies[round % bodies.count])
-        } take: { _, answer in
-            try requireSuccess(answer)
+        let tally = Mutex((answers: 0, found: 0))
+        let measured = try await requests.measure(connections: 1, for: .seconds(seconds)) { round in
+            .init("/fhir/Patient/$match", body: bodies[round % bodies.count])
+        } check: { answer in
+            try answer.require(200, code: "not-matched")
             let best = try JSONDocument(parsing: answer.body).root["entry"]?.elements.first { _ in
                 true
             }
-            results.measured.withLock { measured in
-                if best?["resource"]?["id"]?.string == "p\(asked[measured.done % asked.count])" {
-                    found.withLock { $0 += 1 }
+            tally.withLock { tally in
+                if best?["resource"]?["id"]?.string == "p\(asked[tally.answers % asked.count])" {
+                    tally.found += 1
                 }
-                measured.done += 1
-                measured.latencies.add(answer.took)
+                tally.answers += 1
             }
         }
-        let elapsed = (ContinuousClock.now - start).totalSeconds
-        return (Results.sum([results], seconds: elapsed), found.withLock { $0 })
-    }
-
-    private static func requireSuccess(_ answer: PreparedRequests.Answer) throws {
-        guard answer.status != 200 else { return }
-        throw CommandFailure(
-            .checkFailed, "not-matched", "a request returned status \(answer.status)",
-            hint: "run it again; if it persists, this is a bug in Cairn")
+        return (measured, tally.withLock { $0.found })
     }
 }

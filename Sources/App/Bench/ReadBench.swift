@@ -1,9 +1,6 @@
-import CivilTime
-import CLIKit
 import CairnClient
 import FHIR
 import Identity
-import Synchronization
 
 /// Reads over HTTP by this process from a server process, each with a token: of single resources,
 /// or of the ledger's transactions and the proofs that they are in its log.
@@ -20,17 +17,10 @@ enum ReadBench {
     ) async throws -> BenchResult {
         let server = try ServerProcess(data: folder.path + "/data")
         defer { server.stop() }
-        let wallet = try server.administrator()
-        let (token, targets) = try await CairnHTTPClient.with(
-            server: try server.address(), credentials: .wallet(wallet)
-        ) { client in
-            (
-                try await client.token().token,
-                ofLedger ? try await submit(client, wallet) : try await load(client)
-            )
+        let targets = try await server.withClient { client, wallet in
+            ofLedger ? try await submit(client, wallet) : try await load(client)
         }
-        let requests = PreparedRequests(
-            server: try server.address(), headers: [("Authorization", "Bearer \(token)")])
+        let requests = PreparedRequests(server: server.address, token: try await server.token())
         // Before the reads and after them: the machine may be busier in one half.
         let part = Duration.seconds(max(1, seconds / 4))
         let before = try await get(["/livez"], for: part, requests)
@@ -68,13 +58,10 @@ enum ReadBench {
                 seconds: seconds, in: folder.path + "/in-turn")
         }
         return BenchResult(
-            name: ofLedger ? "read --ledger" : "read", value: read.perSecond, unit: "reads/s",
+            name: ofLedger ? "read --ledger" : "read", read, unit: "reads/s",
             bound: (before.perSecond + after.perSecond) / 2,
-            boundName: "/livez on the same number of connections",
-            p50Ms: read.latencies.percentile(0.5),
-            p99Ms: read.latencies.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
-            sample: read.done, seconds: read.seconds, details: details)
+            boundName: "/livez on the same number of connections", fsyncP99Ms: folder.fsyncP99(),
+            details: details)
     }
 
     /// Stores some bundles of `cairn bench load` and gives the paths of their observations.
@@ -121,25 +108,10 @@ enum ReadBench {
         _ targets: [String], on connections: Int = ReadBench.connections, for duration: Duration,
         _ requests: PreparedRequests
     ) async throws -> Measured {
-        let results = (0..<connections).map { _ in Results() }
-        let clock = ContinuousClock()
-        let start = clock.now
-        let deadline = start + duration
-        try await requests.send(connections: connections) { connection in
-            guard clock.now < deadline else { return nil }
-            let round = results[connection].measured.withLock { $0.done }
-            return .init(targets[(round * connections + connection) % targets.count])
-        } take: { connection, answer in
-            guard answer.status == 200 else {
-                throw CommandFailure(
-                    .checkFailed, "not-read", "a read returned status \(answer.status)",
-                    hint: "run it again; if it persists, this is a bug in Cairn")
-            }
-            results[connection].measured.withLock { measured in
-                measured.done += 1
-                measured.latencies.add(answer.took)
-            }
+        try await requests.measure(connections: connections, for: duration) { number in
+            .init(targets[number % targets.count])
+        } check: { answer in
+            try answer.require(200, "a read returned", code: "not-read")
         }
-        return Results.sum(results, seconds: (clock.now - start).totalSeconds)
     }
 }

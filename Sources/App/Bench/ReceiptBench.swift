@@ -52,10 +52,9 @@ enum ReceiptBench {
             inFlight, seconds: seconds, in: folder.path + "/data")
         let writes = Machine.fsync(folder: folder.path, bytes: inFlight * receiptBytes)
         return BenchResult(
-            name: "receipts", value: measured.perSecond, unit: "receipts/s",
+            name: "receipts", measured, unit: "receipts/s",
             bound: Double(inFlight) * 1_000 / max(writes.percentile(0.5), 0.001),
             boundName: "sequential disk writes of \(inFlight) events each",
-            p50Ms: measured.latencies.percentile(0.5), p99Ms: measured.latencies.percentile(0.99),
-            fsyncP99Ms: writes.percentile(0.99), sample: measured.done, seconds: measured.seconds)
+            fsyncP99Ms: writes.percentile(0.99))
     }
 }

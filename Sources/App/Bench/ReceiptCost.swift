@@ -85,8 +85,7 @@ enum ReceiptCost {
         ) { client in
             (try await client.token().token, try await ReadBench.load(client))
         }
-        let requests = PreparedRequests(
-            server: address, headers: [("Authorization", "Bearer \(token)")])
+        let requests = PreparedRequests(server: address, token: token)
         let slice = Duration.milliseconds(seconds * 1_000 / (2 * rounds))
         // The first ones find nothing in memory.
         _ = try await ReadBench.get(targets, for: slice, requests)

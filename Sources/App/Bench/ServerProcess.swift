@@ -6,7 +6,7 @@ import Identity
 /// `cairn serve` as a process of its own, on any free port.
 final class ServerProcess {
     private let process = Process()
-    let url: String
+    let address: ServerAddress
     let wallet: String
 
     init(data: String, arguments: [String] = []) throws {
@@ -21,39 +21,37 @@ final class ServerProcess {
             line.append(byte)
         }
         let text = String(decoding: line, as: UTF8.self)
-        guard text.hasPrefix("ready ") else {
+        guard text.hasPrefix("ready "),
+            let address = ServerAddress(String(text.dropFirst("ready ".count)))
+        else {
             process.terminate()
             throw CommandFailure(
                 .server, "cannot-start", "the server did not start",
                 hint: "check the output of `cairn serve --data DIR`")
         }
-        url = String(text.dropFirst("ready ".count))
+        self.address = address
         wallet = data + "/wallets/administrator.wallet"
     }
 
-    /// Where it listens.
-    func address() throws -> ServerAddress {
-        guard let address = ServerAddress(url) else {
-            throw CommandFailure(
-                .server, "cannot-start", "the server did not report its address",
-                hint: "run it again")
+    /// Runs `body` with a client of its administrator, whose wallet has no passphrase.
+    func withClient<Result: Sendable>(
+        _ body: (CairnHTTPClient, Wallet) async throws -> Result
+    ) async throws -> Result {
+        let wallet = try WalletFile.read(wallet).unlock(passphrase: nil)
+        return try await CairnHTTPClient.with(server: address, credentials: .wallet(wallet)) {
+            try await body($0, wallet)
         }
-        return address
     }
 
-    /// Its administrator's wallet, which has no passphrase.
-    func administrator() throws -> Wallet {
-        try WalletFile.read(wallet).unlock(passphrase: nil)
+    /// A new token of the administrator; a long load may outlast an earlier one.
+    func token() async throws -> String {
+        try await withClient { client, _ in try await client.token().token }
     }
 
-    /// Requests with a new token of the administrator; a long load may outlast an earlier one.
+    /// Requests with a new token, and with bodies of this type.
     func requests(_ mediaType: String = "application/json") async throws -> PreparedRequests {
-        let token = try await CairnHTTPClient.with(
-            server: try address(), credentials: .wallet(try administrator())
-        ) { try await $0.token().token }
-        return PreparedRequests(
-            server: try address(),
-            headers: [("Authorization", "Bearer \(token)"), ("Content-Type", mediaType)])
+        PreparedRequests(
+            server: address, token: try await token(), headers: [("Content-Type", mediaType)])
     }
 
     /// Its resident memory now.

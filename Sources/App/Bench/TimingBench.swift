@@ -17,17 +17,12 @@ enum TimingBench {
     static func run(seconds: Int, folder: BenchFolder) async throws -> BenchResult {
         let server = try ServerProcess(data: folder.path + "/data")
         defer { server.stop() }
-        let wallet = try server.administrator()
         let (hidden, absent) = (ids(), ids())
-        let token = try await CairnHTTPClient.with(
-            server: try server.address(), credentials: .wallet(wallet)
-        ) { client in
+        try await server.withClient { client, wallet in
             try await load(hidden, client)
             try await hide(client, wallet)
-            return try await client.token().token
         }
-        let requests = PreparedRequests(
-            server: try server.address(), headers: [("Authorization", "Bearer \(token)")])
+        let requests = PreparedRequests(server: server.address, token: try await server.token())
         let clock = ContinuousClock()
         let start = clock.now
         let whole = Duration.seconds(seconds)
@@ -44,7 +39,7 @@ enum TimingBench {
             name: "timing", value: guess.read.right * 100, unit: "% of guesses right", bound: 50,
             boundName: "random guessing", p50Ms: absences.percentile(0.5),
             p99Ms: absences.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 4 << 10),
+            fsyncP99Ms: folder.fsyncP99(bytes: 4 << 10),
             sample: guess.read.sample, seconds: (clock.now - start).totalSeconds,
             details: details("read", "reads of hidden records:", guess.read)
                 + details("search", "searches for hidden records:", guess.search) + [
@@ -95,12 +90,7 @@ enum TimingBench {
 
     /// Has staff see whom they treat, and nobody else.
     private static func hide(_ client: CairnHTTPClient, _ wallet: Wallet) async throws {
-        let officer = PeopleCommand.grantRole(
-            person: wallet.person, role: Role.privacyOfficer.rawValue)
-        let intent = try StampedIntent(
-            contract: "people", command: officer.bytes, channel: "main", wallet: wallet,
-            nowMs: WallClock.nowMs(), nonce: Fresh.identifier(), version: officer.version)
-        _ = try await client.submit([intent], channel: "main")
+        try await client.grant(.privacyOfficer, to: wallet)
         var policy = WireAccessPolicy()
         policy.needsRelationship = true
         policy.relationshipDays = 30
@@ -136,9 +126,8 @@ enum TimingBench {
                 return state.isThere
             }
             guard try hasFound(answer) == (isSeen && isThere) else {
-                throw CommandFailure(
-                    .checkFailed, "not-hidden", "the server revealed a hidden record or failed",
-                    hint: "run it again; if it persists, this is a bug in Cairn")
+                throw CommandFailure.failedRun(
+                    "the server revealed a hidden record or failed", code: "not-hidden")
             }
         }
         return asked.flatMap { $0.state.withLock { $0.answers } }

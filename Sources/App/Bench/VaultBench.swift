@@ -18,10 +18,9 @@ enum VaultBench {
         let bench = try Bench(folder)
         defer { bench.vault.close() }
         let bound = try await VaultBound.put(folder: folder.path)
-        var (measured, clock) = (Measured(), ContinuousClock())
+        var measured = Measured()
         while measured.seconds < Double(seconds) {
-            let (_, took) = try await timed(&clock) { try await bench.put() }
-            measured.add(took)
+            measured.add(try await ContinuousClock().measure { _ = try await bench.put() })
             bench.dropAll()
         }
         return result("vault-put", measured, bound, folder)
@@ -34,12 +33,11 @@ enum VaultBench {
         let locator = try await bench.put()
         let bound = try await VaultBound.get(folder: folder.path)
         func measure(without lost: [Int]) async throws -> Measured {
-            var (measured, clock) = (Measured(), ContinuousClock())
+            var measured = Measured()
             while measured.seconds < Double(seconds) {
                 bench.dropCopies()
                 for provider in lost { bench.lose(provider: provider) }
-                let (_, took) = try await timed(&clock) { try await bench.get(locator) }
-                measured.add(took)
+                measured.add(try await ContinuousClock().measure { try await bench.get(locator) })
             }
             return measured
         }
@@ -65,29 +63,22 @@ enum VaultBench {
         _ = try await bench.put()
         let bound = try await VaultBound.repair(folder: folder.path)
         let scrubber = Scrubber(bench.vault) { WallClock.nowMs() }
-        var (measured, clock) = (Measured(), ContinuousClock())
+        var measured = Measured()
         while measured.seconds < Double(seconds) {
             bench.lose(provider: measured.done % 6 + 1)
-            let (tally, took) = try await timed(&clock) { try await scrubber.finish() }
+            let start = ContinuousClock.now
+            let tally = try await scrubber.finish()
+            measured.add(.now - start)
             guard tally.missing > 0, tally.isWhole else {
                 throw CommandFailure(
                     .checkFailed, "not-mended", "a lost storage backend was not repaired",
                     hint: "this is a bug in Cairn")
             }
-            measured.add(took)
         }
         return result(
             "vault-repair", measured, bound, folder,
             bytes: fileBytes / ErasureCode.standard.dataShards,
             boundName: "reading, hashing, erasure coding and disk I/O in sequence")
-    }
-
-    private static func timed<Value>(
-        _ clock: inout ContinuousClock, _ body: () async throws -> Value
-    ) async throws -> (Value, Duration) {
-        let start = clock.now
-        let value = try await body()
-        return (value, clock.now - start)
     }
 
     private static func result(
@@ -96,11 +87,8 @@ enum VaultBench {
         boundName: String = "hashing, encryption, erasure coding and disk I/O in sequence"
     ) -> BenchResult {
         BenchResult(
-            name: name, value: measured.perSecond * Double(bytes) / 1e6, unit: "MB/s",
-            bound: bound, boundName: boundName,
-            p50Ms: measured.latencies.percentile(0.5), p99Ms: measured.latencies.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 2 << 20),
-            sample: measured.done, seconds: measured.seconds)
+            name: name, measured, scale: Double(bytes) / 1e6, unit: "MB/s", bound: bound,
+            boundName: boundName, fsyncP99Ms: folder.fsyncP99(bytes: 2 << 20))
     }
 
     /// A vault in a folder of its own, and what goes through it.

@@ -21,16 +21,17 @@ enum VaultKeysBench {
         let grantee = try Grantee()
         let sync = Machine.fsync(folder: folder.path, bytes: 4_096)
         var hpke = Latencies()
-        for _ in 0..<200 { hpke.add(try timed { try grantee.sealAndOpen() }) }
+        for _ in 0..<200 { hpke.add(try ContinuousClock().measure { try grantee.sealAndOpen() }) }
         var measured = Measured()
         while measured.seconds < Double(seconds) {
-            measured.add(try timed { try stage.share(with: grantee) })
+            measured.add(try ContinuousClock().measure { try stage.share(with: grantee) })
         }
         // The key of the share, and its terms.
         let bound = hpke.percentile(0.5) + 2 * sync.percentile(0.5)
-        return result(
-            "vault-share", "shares/s", measured, boundMs: bound,
-            boundName: "X-Wing encryption, decryption and two disk syncs", sync)
+        return BenchResult(
+            name: "vault-share", measured, unit: "shares/s", bound: 1_000 / bound,
+            boundName: "X-Wing encryption, decryption and two disk syncs",
+            fsyncP99Ms: sync.percentile(0.99))
     }
 
     // MARK: Erasing
@@ -45,7 +46,7 @@ enum VaultKeysBench {
         var (measured, bytes) = (Measured(), Latencies())
         for locator in stage.locators where measured.seconds < Double(seconds) {
             var work: ErasureWork?
-            let took = try timed {
+            let took = try ContinuousClock().measure {
                 work = try stage.vault.destroyKeys(
                     of: [locator], for: .sha256(locator.bytes), plan: [])
             }
@@ -62,32 +63,15 @@ enum VaultKeysBench {
         }
         // Two states of the group's key, in two places each, and the rows.
         let bound = sealing * 1_000 + 5 * sync.percentile(0.5)
-        var figure = result(
-            "vault-erase", "erasures/s", measured, boundMs: bound,
-            boundName: "re-encrypting as many keys on all cores, and five disk syncs", sync)
-        figure.details = [
-            BenchResult.Detail(
-                name: "bytes_p50_ms", words: "deleting its fragments from six folders: p50",
-                value: bytes.percentile(0.5), unit: "ms")
-        ]
-        return figure
-    }
-
-    private static func timed(_ body: () throws -> Void) rethrows -> Duration {
-        let start = ContinuousClock.now
-        try body()
-        return ContinuousClock.now - start
-    }
-
-    private static func result(
-        _ name: String, _ unit: String, _ measured: Measured, boundMs: Double, boundName: String,
-        _ sync: Latencies
-    ) -> BenchResult {
-        BenchResult(
-            name: name, value: measured.perSecond, unit: unit, bound: 1_000 / boundMs,
-            boundName: boundName, p50Ms: measured.latencies.percentile(0.5),
-            p99Ms: measured.latencies.percentile(0.99), fsyncP99Ms: sync.percentile(0.99),
-            sample: measured.done, seconds: measured.seconds)
+        return BenchResult(
+            name: "vault-erase", measured, unit: "erasures/s", bound: 1_000 / bound,
+            boundName: "re-encrypting as many keys on all cores, and five disk syncs",
+            fsyncP99Ms: sync.percentile(0.99),
+            details: [
+                BenchResult.Detail(
+                    name: "bytes_p50_ms", words: "deleting its fragments from six folders: p50",
+                    value: bytes.percentile(0.5), unit: "ms")
+            ])
     }
 
     /// A custodian's vault with a patient's records.

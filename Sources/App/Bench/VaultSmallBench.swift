@@ -22,11 +22,9 @@ enum VaultSmallBench {
         }
         let latencies = try await read(bench)
         return BenchResult(
-            name: "vault-small", value: measured.perSecond, unit: "records/s", bound: bound,
+            name: "vault-small", measured, unit: "records/s", bound: bound,
             boundName: "hashing and encryption, each measured alone on all cores",
-            p50Ms: measured.latencies.percentile(0.5), p99Ms: measured.latencies.percentile(0.99),
-            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 1 << 20),
-            sample: measured.done, seconds: measured.seconds,
+            fsyncP99Ms: folder.fsyncP99(bytes: 1 << 20),
             details: [
                 BenchResult.Detail(
                     name: "read_p50_us", words: "one warm read: p50",

@@ -12,20 +12,28 @@ struct Measured: Sendable {
     var perSecond: Double { seconds > 0 ? Double(done) / seconds : 0 }
 }
 
+extension Measured {
+    /// The total of workers that began at `start` and have just ended.
+    init(sum parts: [Measured], since start: ContinuousClock.Instant) {
+        self.init(seconds: (ContinuousClock.now - start).totalSeconds)
+        for part in parts {
+            done += part.done
+            latencies.add(part.latencies)
+        }
+    }
+}
+
 /// What one connection measured.
 final class Results: Sendable {
-    let measured = Mutex(Measured())
+    private let state = Mutex(Measured())
 
-    /// All of them together.
-    static func sum(_ results: [Results], seconds: Double) -> Measured {
-        var total = Measured()
-        for part in results {
-            let measured = part.measured.withLock { $0 }
-            total.done += measured.done
-            total.latencies.add(measured.latencies)
+    var measured: Measured { state.withLock { $0 } }
+
+    func add(_ latency: Duration, items: Int = 1) {
+        state.withLock { measured in
+            measured.done += items
+            measured.latencies.add(latency)
         }
-        total.seconds = seconds
-        return total
     }
 }
 
@@ -55,13 +63,19 @@ enum Workers {
                     }
                 }
             }
-            var total = Measured()
-            for try await part in group {
-                total.done += part.done
-                total.latencies.add(part.latencies)
+            return Measured(sum: try await group.reduce(into: []) { $0.append($1) }, since: start)
+        }
+    }
+
+    /// Makes `count` things on all cores, `chunk` of them in each task.
+    static func prepare<Item: Sendable>(
+        _ count: Int, chunk: Int, _ make: @escaping @Sendable () throws -> Item
+    ) async throws -> [Item] {
+        try await withThrowingTaskGroup(of: [Item].self) { group in
+            for start in stride(from: 0, to: count, by: chunk) {
+                group.addTask { try (0..<min(chunk, count - start)).map { _ in try make() } }
             }
-            total.seconds = (clock.now - start).totalSeconds
-            return total
+            return try await group.reduce(into: []) { $0 += $1 }
         }
     }
 }
