@@ -1,16 +1,11 @@
 import HTTPKit
 
 extension APIOperation {
-    static var home: APIOperation {
+    /// A page, or a redirect to the page where the caller starts.
+    static func start(_ summary: String) -> APIOperation {
         APIOperation(
-            summary: "The console's start page.",
-            answers: [(200, [("text/html", APISchema.string)]), (303, [])], form: .page)
-    }
-
-    static var homePage: APIOperation {
-        APIOperation(
-            summary: "The work that waits for the caller's roles.",
-            answers: [(200, [("text/html", APISchema.string)]), (303, [])], form: .page)
+            summary: summary, answers: [(200, [("text/html", APISchema.string)]), (303, [])],
+            form: .page)
     }
 
     static var asset: APIOperation {

@@ -10,11 +10,12 @@ package enum ConsoleEndpoints: EndpointProvider {
     package static let endpoints: [Endpoint] = [
         // An unauthenticated browser gets the log-in page here.
         Endpoint(
-            .get, "/", name: "home", permission: .everyone, traits: [.page], documentation: .home
-        ) { try await $0.home($1) },
+            .get, "/", name: "home", permission: .everyone, traits: [.page],
+            documentation: .start("The console's start page.")
+        ) { try await $0.handlers.home($0.call) },
         Endpoint(
             .get, "/home", name: "homePage", permission: .ownPeople, traits: [.page, .onRecords],
-            documentation: .homePage
+            documentation: .start("The work that waits for the caller's roles.")
         ) { try await ConsoleHandler($0).homePage() },
         Endpoint(
             .get, "/assets/{name}", name: "asset", permission: .open, documentation: .asset
@@ -22,7 +23,7 @@ package enum ConsoleEndpoints: EndpointProvider {
         Endpoint(
             .get, "/patients", name: "findPatients", permission: .roles(Permissions.authors),
             traits: [.page, .onRecords, .inEmergencies], documentation: .page("Finds patients.")
-        ) { try await $0.findPatients($1) },
+        ) { try await $0.findPatients() },
         Endpoint(
             .get, "/patients/{id}", name: "patientPage", permission: ofPatient,
             traits: [.page, .onRecords, .inEmergencies],

@@ -10,27 +10,26 @@ package import NodeSupport
 package import RecordStore
 
 /// GET /patients: find a patient by name, identifier or birth date.
-extension Handlers {
-    /// Patients on one page: more than that is a reason to type another letter.
-    static let patientsShown = 50
-
-    package func findPatients(_ call: Call) async throws -> Response {
-        let parameters = FHIRParameters(try call.parameters())
+extension RouteContext {
+    package func findPatients() async throws -> Response {
+        let parameters = try parameters
         try parameters.requireOnly(["q"])
         let words = parameters.value("q") ?? ""
-        var (found, withheld, isAll) = try await found(words, try reader(call))
+        var (found, withheld, isAll) = try await handlers.found(words, try reader)
         // If auditing fails, show no patients but still render the page, for break-glass access.
         var problem: NodeError?
         do { try await call.accessContext.settle() } catch let error as NodeError {
             (found, withheld, isAll, problem) = ([], nil, true, error)
         }
-        let page = await RouteContext(self, call).page(
+        let page = await page(
             title: words.isEmpty ? "Patients" : "Patients: \(words)", kind: "find",
             query: words)
         let sections =
             try words.isEmpty && problem == nil
-            ? [] : sections(.patientSearch(words: words, isEmpty: found.isEmpty), for: call.caller)
-        let hold = try node.access.hold(on: call.requireCaller().person)
+            ? []
+            : handlers.sections(
+                .patientSearch(words: words, isEmpty: found.isEmpty), for: call.caller)
+        let hold = try node.access.hold(on: caller.person)
         return Response.page(
             page.html { html in
                 html.element("h1", "Find a patient")
@@ -56,6 +55,11 @@ extension Handlers {
                 FindPage.list(&html, found, nowMs: clock())
             }, status: problem == nil ? .ok : .serviceUnavailable)
     }
+}
+
+extension Handlers {
+    /// Patients on one page: more than that is a reason to type another letter.
+    static let patientsShown = 50
 
     /// Finds patients by name, identifier or date of birth; without words, the most recently
     /// updated. `isAll` is false if there may be more, as after a search timed out.

@@ -96,7 +96,7 @@ extension Endpoint {
     package static func page(
         _ pattern: String, name: String, permission: Permissions.Rule,
         traits: Traits = [.onRecords], summary: String, problems: [Int] = [404, 409, 410],
-        handler: @escaping ContextHandler
+        handler: @escaping Handler
     ) -> Endpoint {
         Endpoint(
             .get, pattern, name: name, permission: permission, traits: traits.union(.page),
@@ -106,7 +106,7 @@ extension Endpoint {
     /// The GET and POST routes of a form. The second is named `name` + "Submit".
     package static func form(
         _ pattern: String, name: String, permission: Permissions.Rule,
-        traits: Traits = [.onRecords], summary: String, handler: @escaping ContextHandler
+        traits: Traits = [.onRecords], summary: String, handler: @escaping Handler
     ) -> [Endpoint] {
         [
             Endpoint(
@@ -121,7 +121,7 @@ extension Endpoint {
     /// The route to which a form or a button is posted.
     package static func post(
         _ pattern: String, name: String, permission: Permissions.Rule,
-        traits: Traits = [.onRecords], summary: String, handler: @escaping ContextHandler
+        traits: Traits = [.onRecords], summary: String, handler: @escaping Handler
     ) -> Endpoint {
         Endpoint(
             .post, pattern, name: name, permission: permission, traits: traits.union(.page),

@@ -29,15 +29,15 @@ package enum FHIREndpoints: EndpointProvider {
         ) { try await FHIRHandler($0).labels() },
         Endpoint(
             .get, "/fhir/metadata", name: "capabilities", permission: .open, traits: [.anyOrigin],
-            documentation: .capabilities
+            documentation: .read("The CapabilityStatement.", problems: [406])
         ) { try FHIRHandler($0).capabilities() },
         Endpoint(
             .post, "/fhir", name: "bundle", permission: authors, traits: writingOne,
-            documentation: .bundle
+            documentation: .write("A transaction or batch.", statuses: [200])
         ) { try await FHIRHandler($0).bundle() },
         Endpoint(
             .post, "/fhir/Binary", name: "createBinary", permission: authors, traits: writingOne,
-            documentation: .createBinary
+            documentation: .upload("Uploads a file.")
         ) { try await FHIRHandler($0).createBinary() },
         Endpoint(
             .options, "/fhir/Binary", name: "uploadLimits", permission: authors,
@@ -45,19 +45,19 @@ package enum FHIREndpoints: EndpointProvider {
         ) { try FHIRHandler($0).uploadLimits() },
         Endpoint(
             .put, "/fhir/Binary/{id}", name: "updateBinary", permission: authors,
-            traits: writingOne, documentation: .updateBinary
+            traits: writingOne, documentation: .upload("Uploads a file with the given id.")
         ) { try await FHIRHandler($0).updateBinary() },
         Endpoint(
             .get, "/fhir/Binary/{id}", name: "readBinary", permission: readers, traits: readingOne,
-            documentation: .readBinary
+            documentation: .download("Downloads a file or a byte range of it.")
         ) { try await FHIRHandler($0).readBinary() },
         Endpoint(
             .get, "/fhir/Binary/{id}/_history/{vid}", name: "vreadBinary", permission: readers,
-            traits: readingOne, documentation: .vreadBinary
+            traits: readingOne, documentation: .download("One version of a file.")
         ) { try await FHIRHandler($0).vreadBinary() },
         Endpoint(
             .post, "/fhir/{type}", name: "create", permission: authors, traits: writingOne,
-            documentation: .create
+            documentation: .write("Creates a resource.", statuses: [200, 201, 204])
         ) { try await FHIRHandler($0).create() },
         Endpoint(
             .get, "/fhir/{type}", name: "search", permission: readers, traits: reading,
@@ -69,43 +69,47 @@ package enum FHIREndpoints: EndpointProvider {
         ) { try await FHIRHandler($0).searchType() },
         Endpoint(
             .get, "/fhir/{type}/{id}", name: "read", permission: readers, traits: readingOne,
-            documentation: .read
+            documentation: .read("One resource.")
         ) { try await FHIRHandler($0).read() },
         Endpoint(
             .put, "/fhir/{type}/{id}", name: "update", permission: authors, traits: writingOne,
-            documentation: .update
+            documentation: .write("Creates or updates a resource.", statuses: [200, 201, 204])
         ) { try await FHIRHandler($0).update() },
         Endpoint(
             .delete, "/fhir/{type}/{id}", name: "delete", permission: authors, traits: writing,
-            documentation: .delete
+            documentation: .write("Deletes a resource.", body: [], statuses: [200, 204])
         ) { try await FHIRHandler($0).delete() },
         Endpoint(
             .get, "/fhir/{type}/{id}/_history", name: "history", permission: readers,
-            traits: reading, documentation: .history
+            traits: reading, documentation: .versions("The versions of a resource, newest first.")
         ) { try await FHIRHandler($0).history() },
         Endpoint(
             .get, "/fhir/{type}/{id}/_history/{vid}", name: "vread", permission: readers,
-            traits: readingOne, documentation: .vread
+            traits: readingOne, documentation: .read("One version of a resource.")
         ) { try await FHIRHandler($0).vread() },
         Endpoint(
             .patch, "/fhir/{type}/{id}", name: "patch", permission: authors, traits: writingOne,
-            documentation: .patch
+            documentation: .patching("Patches a resource.")
         ) { try await FHIRHandler($0).patch() },
         Endpoint(
             .put, "/fhir/{type}", name: "conditionalUpdate", permission: authors, traits: writing,
-            documentation: .conditionalUpdate
+            documentation: .write(
+                "Updates the resource that the query matches, or creates one.",
+                statuses: [200, 201])
         ) { try await FHIRHandler($0).update() },
         Endpoint(
             .patch, "/fhir/{type}", name: "conditionalPatch", permission: authors, traits: writing,
-            documentation: .conditionalPatch
+            documentation: .patching("Patches the resource that the query matches.")
         ) { try await FHIRHandler($0).patch() },
         Endpoint(
             .delete, "/fhir/{type}", name: "conditionalDelete", permission: authors,
-            traits: writing, documentation: .conditionalDelete
+            traits: writing,
+            documentation: .write(
+                "Deletes the resource that the query matches.", body: [], statuses: [200, 204])
         ) { try await FHIRHandler($0).delete() },
         Endpoint(
             .get, "/fhir/_history", name: "systemHistory", permission: readers, traits: reading,
-            documentation: .systemHistory
+            documentation: .versions("The versions of all resources, newest first.")
         ) { try await FHIRHandler($0).history(type: nil) },
         Endpoint(
             .get, "/fhir/{type}/_history", name: "typeHistory", permission: readers,

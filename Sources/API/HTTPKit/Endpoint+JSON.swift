@@ -63,7 +63,7 @@ extension Endpoint {
     package init<Input, Output>(
         _ route: Route<Input, Output>, name: String, permission: Permissions.Rule,
         traits: Traits = [], documentation: @autoclosure @escaping @Sendable () -> APIOperation,
-        handler: @escaping ContextHandler
+        handler: @escaping Handler
     ) {
         let method: HTTPRequest.Method =
             switch route.method {

@@ -6,9 +6,7 @@ package import NodeSupport
 /// handler. Every route is an endpoint, and the permission has no default.
 package struct Endpoint: Sendable {
     /// Answers a request that is authenticated and permitted.
-    package typealias Handler = @Sendable (Handlers, Call) async throws -> Response
-    /// The same, for a `RouteHandler`.
-    package typealias ContextHandler = @Sendable (RouteContext) async throws -> Response
+    package typealias Handler = @Sendable (RouteContext) async throws -> Response
 
     /// How the server treats the requests, beyond checking the permission.
     package struct Traits: OptionSet, Sendable {
@@ -66,17 +64,6 @@ package struct Endpoint: Sendable {
         self.traits = traits
         self.documentation = documentation
         self.handler = handler
-    }
-
-    package init(
-        _ method: HTTPRequest.Method, _ pattern: String, name: String, permission: Permissions.Rule,
-        traits: Traits = [], documentation: @autoclosure @escaping @Sendable () -> APIOperation,
-        handler: @escaping ContextHandler
-    ) {
-        self.init(
-            method, pattern, name: name, permission: permission, traits: traits,
-            documentation: documentation()
-        ) { try await handler(RouteContext($0, $1)) }
     }
 }
 

@@ -59,12 +59,13 @@ package struct Handlers: Sendable {
             throw sealed
         }
         let (call, waitsForFinal) = try FinalWait.split(call)
-        let response: Response
-        if let decoding = try RequestDecoding(call) {
-            response = try await decoding.answer { try await call.endpoint.handler(self, $0) }
-        } else {
-            response = try await call.endpoint.handler(self, call)
-        }
+        let handler = call.endpoint.handler
+        let response =
+            if let decoding = try RequestDecoding(call) {
+                try await decoding.answer { try await handler(RouteContext(self, $0)) }
+            } else {
+                try await handler(RouteContext(self, call))
+            }
         return waitsForFinal ? try await FinalWait.finish(response, node) : response
     }
 }

@@ -11,7 +11,7 @@ package enum LedgerEndpoints: EndpointProvider {
     private static let ledger: [Endpoint] = [
         Endpoint(
             .get, "/livez", name: "livez", permission: .open, traits: [.health],
-            documentation: .one("Liveness check.", "text/plain", APISchema.string)
+            documentation: .text("Liveness check.")
         ) { try LedgerHandler($0).livez() },
         Endpoint(
             .get, "/readyz", name: "readyz", permission: .open, traits: [.health],
@@ -19,7 +19,7 @@ package enum LedgerEndpoints: EndpointProvider {
         ) { try LedgerHandler($0).readyz() },
         Endpoint(
             .get, "/metrics", name: "metrics", permission: .roles([.administrator, .auditor]),
-            documentation: .one("Prometheus metrics.", "text/plain", APISchema.string)
+            documentation: .text("Prometheus metrics.")
         ) { try LedgerHandler($0).scrape() },
         .json(
             Route<NoBody, Discovery>(.get, "/.well-known/cairn"), name: "discovery",
@@ -74,8 +74,7 @@ package enum LedgerEndpoints: EndpointProvider {
         ) { try await LedgerHandler($0).storagePlaces() },
         Endpoint(
             .get, "/api/v1/genesis", name: "genesis", permission: .everyone,
-            documentation: .one(
-                "The network's genesis file.", "application/octet-stream", APISchema.binary)
+            documentation: .bytes("The network's genesis file.")
         ) { try LedgerHandler($0).genesis() },
         .json(
             Route<NoBody, HeadReport>(.get, "/api/v1/ledger/{channel}/head"), name: "head",
@@ -113,7 +112,10 @@ package enum LedgerEndpoints: EndpointProvider {
         ) { try LedgerHandler($0).transaction() },
         Endpoint(
             .get, "/api/v1/ledger/{channel}/snapshot", name: "snapshot",
-            permission: .roles([.administrator]), documentation: .snapshot
+            permission: .roles([.administrator]),
+            documentation: .bytes(
+                "A verifiable snapshot of the ledger state (docs/reference/file-formats.md).",
+                problems: [404, 409, 410, 429, 503])
         ) { try await LedgerHandler($0).snapshot() },
         Endpoint(
             .get, "/api/v1/ledger/{channel}/audit", name: "audit",
@@ -131,9 +133,7 @@ package enum LedgerEndpoints: EndpointProvider {
             permission: .everyone, summary: "Blocks, newest first.",
             query: page(
                 GatewayLimits.pageItemsMax,
-                .init(
-                    name: "before", summary: "Only return blocks below this height.",
-                    schema: APISchema.count)), problems: [404]
+                .count("before", "Only return blocks below this height.")), problems: [404]
         ) { try LedgerHandler($0).blocks() },
         .json(
             Route<NoBody, BlockReport>(.get, "/api/v1/ledger/{channel}/blocks/{block}"),
@@ -147,22 +147,27 @@ package enum LedgerEndpoints: EndpointProvider {
             permission: explorers, summary: "A block's transactions, refused ones included.",
             query: page(
                 GatewayLimits.pageTransactionsMax,
-                .init(
-                    name: "from", summary: "The first index.", schema: APISchema.count)),
+                .count("from", "The first index.")),
             problems: [404, 410]
         ) { try LedgerHandler($0).blockTransactions() },
         // Hashes and signatures over hashes, open so that outsiders can audit the log.
         Endpoint(
             .get, "/api/v1/ledger/{channel}/log/checkpoint", name: "logCheckpoint",
-            permission: .open, documentation: .logCheckpoint
+            permission: .open,
+            documentation: .text(
+                "The newest published checkpoint (C2SP tlog-checkpoint).", problems: [404])
         ) { try LedgerHandler($0).logCheckpoint() },
         Endpoint(
             .get, "/api/v1/ledger/{channel}/log/checkpoint/{size}", name: "stampedCheckpoint",
-            permission: .open, documentation: .stampedCheckpoint
+            permission: .open,
+            documentation: .text("The signed note of a timestamped checkpoint.", problems: [404])
         ) { try LedgerHandler($0).stampedCheckpoint() },
         Endpoint(
             .get, "/api/v1/ledger/{channel}/log/checkpoint/{size}/timestamp", name: "timestamp",
-            permission: .open, documentation: .timestamp
+            permission: .open,
+            documentation: .one(
+                "The RFC 3161 response for the SHA-256 of the checkpoint's note.",
+                "application/timestamp-reply", APISchema.binary, problems: [404])
         ) { try LedgerHandler($0).timestamp() },
         .json(
             Route<NoBody, TimestampList>(.get, "/api/v1/ledger/{channel}/log/timestamps"),
@@ -170,17 +175,19 @@ package enum LedgerEndpoints: EndpointProvider {
             permission: .open, summary: "Sizes of timestamped checkpoints, newest first.",
             query: page(
                 GatewayLimits.pageItemsMax,
-                .init(
-                    name: "before", summary: "Only return sizes below this one.",
-                    schema: APISchema.count)), problems: [404]
+                .count("before", "Only return sizes below this one.")), problems: [404]
         ) { try LedgerHandler($0).logTimestamps() },
         Endpoint(
             .get, "/api/v1/ledger/{channel}/log/tile/entries/{tile...}", name: "logEntries",
-            permission: .everyone, documentation: .logEntries
+            permission: .everyone,
+            documentation: .bytes(
+                "A bundle of entries (C2SP tlog-tiles): digests of transactions and of headers.",
+                problems: [404, 410])
         ) { try LedgerHandler($0).logEntries() },
         Endpoint(
             .get, "/api/v1/ledger/{channel}/log/tile/{level}/{tile...}", name: "logTile",
-            permission: .open, documentation: .logTile
+            permission: .open,
+            documentation: .bytes("A tile of hashes (C2SP tlog-tiles).", problems: [404])
         ) { try LedgerHandler($0).logTile() },
         .json(
             Route<NoBody, ConsistencyReport>(.get, "/api/v1/ledger/{channel}/log/consistency"),
@@ -188,12 +195,8 @@ package enum LedgerEndpoints: EndpointProvider {
             permission: .open,
             summary: "A consistency proof between the log sizes `from` and `to`.",
             query: [
-                .init(
-                    name: "from", summary: "The smaller size.", schema: APISchema.count,
-                    isRequired: true),
-                .init(
-                    name: "to", summary: "The larger size; the published checkpoint's by default.",
-                    schema: APISchema.count),
+                .count("from", "The smaller size.", isRequired: true),
+                .count("to", "The larger size; the published checkpoint's by default."),
             ], problems: [404]
         ) { try LedgerHandler($0).logConsistency() },
         .json(
@@ -201,12 +204,8 @@ package enum LedgerEndpoints: EndpointProvider {
             name: "logInclusion", permission: .open,
             summary: "An inclusion proof for a leaf in the log of `size` leaves.",
             query: [
-                .init(
-                    name: "leaf", summary: "Zero-based leaf index.", schema: APISchema.count,
-                    isRequired: true),
-                .init(
-                    name: "size", summary: "Log size; the published checkpoint's by default.",
-                    schema: APISchema.count),
+                .count("leaf", "Zero-based leaf index.", isRequired: true),
+                .count("size", "Log size; the published checkpoint's by default."),
             ], problems: [404]
         ) { try LedgerHandler($0).logInclusion() },
         Endpoint(
@@ -218,7 +217,7 @@ package enum LedgerEndpoints: EndpointProvider {
             documentation: .one(
                 "This document.", APIOperation.json,
                 APISchema.standard("OpenAPI 3.1", "https://spec.openapis.org/oas/v3.1.0"))
-        ) { try $0.openAPI($1) },
+        ) { try $0.openAPI() },
         Endpoint(
             .get, "/api/v1/ledger/{channel}/state-proof/{kind}/{id}", name: "stateProof",
             permission: explorers,
@@ -227,12 +226,14 @@ package enum LedgerEndpoints: EndpointProvider {
         Endpoint(
             .get, "/api/v1/proofs/{record}", name: "proofOfRecord",
             permission: .roles(Permissions.authors.union([.auditor])),
-            traits: [.onRecords, .onOneRecord], documentation: .proofOfRecord
+            traits: [.onRecords, .onOneRecord],
+            documentation: .proof("A proof of a record (docs/reference/proof-format.md).")
         ) { try await LedgerHandler($0).proofOfRecord() },
         Endpoint(
             .get, "/api/v1/proofs/{type}/{id}", name: "proofOfResource",
             permission: .roles(Permissions.authors.union([.auditor])),
-            traits: [.onRecords, .onOneRecord], documentation: .proofOfResource
+            traits: [.onRecords, .onOneRecord],
+            documentation: .proof("A proof of a resource (docs/reference/proof-format.md).")
         ) { try await LedgerHandler($0).proofOfResource() },
     ]
 

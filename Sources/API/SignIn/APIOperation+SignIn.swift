@@ -2,7 +2,7 @@ import HTTPKit
 
 extension APIOperation {
     /// An authorization page, or an error redirect for a registered client's invalid request.
-    private static func question(_ summary: String, problems: [Int]) -> APIOperation {
+    static func question(_ summary: String, problems: [Int]) -> APIOperation {
         APIOperation(
             summary: summary, query: asked,
             answers: [(200, [("text/html", APISchema.string)]), (302, [])], problems: problems,
@@ -54,21 +54,12 @@ extension APIOperation {
             APISchema.standard("RFC 7517", "https://www.rfc-editor.org/rfc/rfc7517"))
     }
 
-    static var authorize: APIOperation {
-        question(
-            "The authorization endpoint; continues to the approval page.", problems: [404, 503])
-    }
-
     static var authorizeForm: APIOperation {
         APIOperation(
             summary: "The authorization endpoint, with its parameters in a form.",
             body: [("application/x-www-form-urlencoded", APISchema.any)],
             answers: [(200, [("text/html", APISchema.string)]), (303, [])],
             problems: [404, 413, 429, 503], form: .page)
-    }
-
-    static var applicationRequest: APIOperation {
-        question("The page on which a person approves an application.", problems: [404, 410, 503])
     }
 
     static var answerApplication: APIOperation {

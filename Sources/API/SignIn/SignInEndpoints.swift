@@ -26,7 +26,8 @@ package enum SignInEndpoints: EndpointProvider {
         ) { try SignInHandler($0).signingKeys() },
         Endpoint(
             .get, "/oauth/authorize", name: "authorize", permission: .open, traits: [.page],
-            documentation: .authorize
+            documentation: .question(
+                "The authorization endpoint; continues to the approval page.", problems: [404, 503])
         ) { try await SignInHandler($0).answerQuestion() },
         // The form comes from the application's origin. It reads no cookie and changes nothing.
         Endpoint(
@@ -36,7 +37,9 @@ package enum SignInEndpoints: EndpointProvider {
         // The approval page.
         Endpoint(
             .get, "/oauth/request", name: "applicationRequest", permission: .everyone,
-            traits: [.page], documentation: .applicationRequest
+            traits: [.page],
+            documentation: .question(
+                "The page on which a person approves an application.", problems: [404, 410, 503])
         ) { try await SignInHandler($0).answerQuestion() },
         Endpoint(
             .post, "/oauth/request", name: "answerApplication", permission: .everyone,

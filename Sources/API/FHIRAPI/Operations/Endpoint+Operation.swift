@@ -36,11 +36,12 @@ extension Endpoint {
             method, pattern, name: name, permission: .roles(Permissions.readers),
             traits: [.forApplications, .onRecords, .inEmergencies],
             documentation: operationEntry(summary, takesBody: method == .post)
-        ) { handlers, call in
+        ) { context in
+            let call = context.call
             if method != .post { try call.body.requireNone() }
             if call.body.isAnnounced { try ContentNegotiation.requireJSONBody(call) }
             let json = try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) {
-                try await handler(handlers, call, $0)
+                try await handler(context.handlers, call, $0)
             }
             return Response.json(json, isFHIR: true)
         }

@@ -136,12 +136,12 @@ enum APIDocument {
     }
 }
 
-extension Handlers {
+extension RouteContext {
     /// GET /api/v1/openapi.json: the same for everyone.
-    package func openAPI(_ call: Call) throws -> Response {
-        try RouteContext(self, call).requireNoQuery()
+    package func openAPI() throws -> Response {
+        try requireNoQuery()
         return Response.bytes(
-            APIDocument.json(routes, version: configuration.version),
+            APIDocument.json(handlers.routes, version: handlers.configuration.version),
             mediaType: "application/json; charset=utf-8")
     }
 }

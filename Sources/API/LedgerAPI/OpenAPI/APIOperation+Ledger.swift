@@ -2,7 +2,6 @@ import HTTPKit
 
 extension APIOperation {
     private static let protobuf = "application/x-protobuf"
-    private static let octets = "application/octet-stream"
 
     static var addCheckpoint: APIOperation {
         APIOperation(
@@ -23,16 +22,13 @@ extension APIOperation {
                 Parameter(
                     name: "blocks", summary: "End the stream after this many blocks.",
                     schema: APISchema.number(1, Int(Int32.max))),
-                Parameter(
-                    name: "missed",
-                    summary: "Start with at most this many recent blocks, limited to those "
-                        + "after Last-Event-ID if it is given.",
-                    schema: APISchema.count),
+                .count(
+                    "missed",
+                    "Start with at most this many recent blocks, limited to those "
+                        + "after Last-Event-ID if it is given."),
             ],
             headers: [
-                Parameter(
-                    name: "Last-Event-ID", summary: "The height of the last block seen.",
-                    schema: APISchema.count)
+                .count("Last-Event-ID", "The height of the last block seen.")
             ],
             answers: [(200, [("text/event-stream", APISchema.string)])],
             problems: [404, 429])
@@ -58,64 +54,41 @@ extension APIOperation {
             problems: [404, 410])
     }
 
-    static var logCheckpoint: APIOperation {
-        one(
-            "The newest published checkpoint (C2SP tlog-checkpoint).", "text/plain",
-            APISchema.string, problems: [404])
+    /// One answer of plain text.
+    static func text(_ summary: String, problems: [Int] = []) -> APIOperation {
+        one(summary, "text/plain", APISchema.string, problems: problems)
     }
 
-    static var stampedCheckpoint: APIOperation {
-        one(
-            "The signed note of a timestamped checkpoint.", "text/plain",
-            APISchema.string, problems: [404])
-    }
-
-    static var timestamp: APIOperation {
-        one(
-            "The RFC 3161 response for the SHA-256 of the checkpoint's note.",
-            "application/timestamp-reply", APISchema.binary, problems: [404])
-    }
-
-    static var logEntries: APIOperation {
-        one(
-            "A bundle of entries (C2SP tlog-tiles): digests of transactions and of headers.",
-            octets, APISchema.binary, problems: [404, 410])
-    }
-
-    static var logTile: APIOperation {
-        one(
-            "A tile of hashes (C2SP tlog-tiles).", octets, APISchema.binary, problems: [404])
-    }
-
-    private static func place(_ name: String, _ summary: String) -> Parameter {
-        Parameter(name: name, summary: summary, schema: APISchema.count)
-    }
-
-    static var snapshot: APIOperation {
-        one(
-            "A verifiable snapshot of the ledger state (docs/reference/file-formats.md).",
-            octets,
-            APISchema.binary, problems: [404, 409, 410, 429, 503])
+    /// One answer of bytes.
+    static func bytes(_ summary: String, query: [Parameter] = [], problems: [Int] = [])
+        -> APIOperation
+    {
+        one(summary, "application/octet-stream", APISchema.binary, query: query, problems: problems)
     }
 
     static var audit: APIOperation {
-        one(
-            "The log entries between two states, with their proofs.", octets,
-            APISchema.binary,
+        bytes(
+            "The log entries between two states, with their proofs.",
             query: [
-                place("from", "Height of the first state."),
-                place("fromSize", "Alternatively, the log size at that state."),
-                place("to", "Height of the second state; the newest by default."),
-                place("toSize", "Alternatively, the log size at that state."),
+                .count("from", "Height of the first state."),
+                .count("fromSize", "Alternatively, the log size at that state."),
+                .count("to", "Height of the second state; the newest by default."),
+                .count("toSize", "Alternatively, the log size at that state."),
             ],
             problems: [404, 409, 410, 503])
     }
 
     static var stateProof: APIOperation {
-        one(
-            "A proof of a state entry (docs/reference/proof-format.md).", octets,
-            APISchema.binary,
-            query: [place("height", "A height; the newest state by default."), since],
+        bytes(
+            "A proof of a state entry (docs/reference/proof-format.md).",
+            query: [.count("height", "A height; the newest state by default."), since],
             problems: [404, 410, 503])
+    }
+}
+
+extension APIOperation.Parameter {
+    /// A height, a size or an index.
+    static func count(_ name: String, _ summary: String, isRequired: Bool = false) -> Self {
+        Self(name: name, summary: summary, schema: APISchema.count, isRequired: isRequired)
     }
 }

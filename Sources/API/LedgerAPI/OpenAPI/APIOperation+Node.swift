@@ -1,9 +1,9 @@
 import HTTPKit
 
 extension APIOperation {
-    private static func proof(_ summary: String) -> APIOperation {
-        one(
-            summary, "application/octet-stream", APISchema.binary,
+    static func proof(_ summary: String) -> APIOperation {
+        bytes(
+            summary,
             query: [
                 Parameter(
                     name: "version", summary: "Record version; the newest by default.",
@@ -33,13 +33,5 @@ extension APIOperation {
             summary: "Issues a bearer token; requires a request signed with the caller's key.",
             body: [(json, APISchema.object([]))], bodyIsRequired: false,
             answers: [(200, [(json, APISchema.of(TokenReport.self))])], problems: [413, 429, 503])
-    }
-
-    static var proofOfRecord: APIOperation {
-        proof("A proof of a record (docs/reference/proof-format.md).")
-    }
-
-    static var proofOfResource: APIOperation {
-        proof("A proof of a resource (docs/reference/proof-format.md).")
     }
 }
