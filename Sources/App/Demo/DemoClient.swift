@@ -51,6 +51,21 @@ struct DemoClient: Sendable {
                 body: .bytes(Array(body), digest: nil)))
     }
 
+    /// Signs a command of a contract, and waits until it is in a block.
+    func submit(_ command: [UInt8], to contract: String) async throws {
+        _ = try await with {
+            try await $0.submit(command, to: contract, wallet, channel: Self.channel)
+        }
+    }
+
+    /// Has an administrator give themselves a role, unless they have it.
+    func takeRole(_ role: String) async throws {
+        let roles = try await list("roles", at: "/api/v1/people/me")
+        guard !roles.contains(where: { $0.string == role }) else { return }
+        let grant = PeopleCommand.grantRole(person: wallet.person, role: role)
+        try await submit(grant.bytes, to: "people")
+    }
+
     private func send(_ request: ClientRequest) async throws -> JSONView {
         try await with { try await $0.answer(to: .untyped(request)) }
     }

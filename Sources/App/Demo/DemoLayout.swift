@@ -100,9 +100,4 @@ struct DemoLayout: Sendable {
     func wallet(_ member: DemoMember) -> String { "\(data(member))/wallets/administrator.wallet" }
     func wallet(_ user: DemoUser) -> String { "\(people)/\(user.label).wallet" }
     func browserWallet(_ user: DemoUser) -> String { "\(browserWallets)/\(user.label).wallet" }
-
-    /// The options that run a command at a member as its administrator.
-    func administrator(of member: DemoMember) -> [String] {
-        ["--server", url(member), "--wallet", wallet(member)]
-    }
 }

@@ -20,9 +20,8 @@ struct DemoSample {
         if showingProgress { Output.line("Loading sixty invented patients:") }
         try await generate()
         try await concurrently(DemoMember.sampled) { member in
-            let output = try await DemoProcess.run(
-                ["load", "\(layout.sample)/\(member.folder)"] + layout.administrator(of: member),
-                in: layout.folder)
+            let output = try await layout.run(
+                ["load", "\(layout.sample)/\(member.folder)"], at: member)
             guard showingProgress, let summary = output.split(separator: "\n").last else { return }
             Output.line("  \(DemoReport.padded(member.name))\(summary)")
         }

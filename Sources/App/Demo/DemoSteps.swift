@@ -72,4 +72,11 @@ extension DemoLayout {
         try await DemoProcess.run(
             arguments + ["--server", url(user.member), "--wallet", wallet(user)], in: folder)
     }
+
+    /// Runs a command at a member as its administrator, and returns its output.
+    @discardableResult
+    func run(_ arguments: [String], at member: DemoMember) async throws -> String {
+        try await DemoProcess.run(
+            arguments + ["--server", url(member), "--wallet", wallet(member)], in: folder)
+    }
 }

@@ -124,9 +124,7 @@ struct DemoStory {
         }
         let isProposed = proposals.contains { $0.proposer == "\(clinic.wallet.person)" }
         guard !isProposed else { return }
-        try await DemoProcess.run(
-            ["network", "role", "midwife", "--like", "nurse"] + layout.administrator(of: .clinic),
-            in: layout.folder)
+        try await layout.run(["network", "role", "midwife", "--like", "nurse"], at: .clinic)
     }
 
     /// Waits until a reader at the hospital finds at least what the clinic holds of the patient.

@@ -115,8 +115,7 @@ struct NetworkActivateCommand: AsyncParsableCommand {
     func run() async throws {
         let named = versions.compactMap(Self.parsed)
         let release = release ?? Installation.release
-        try await acting.server.withClient { client, wallet in
-            let status = try await client.contracts(channel: acting.channel.channel)
+        try await acting.decide { status, _ in
             let running = Dictionary(
                 status.contracts.map { ($0.name, $0.newest) }, uniquingKeysWith: { a, _ in a })
             let more = status.program.filter { $0.value > running[$0.key] ?? 0 }
@@ -138,9 +137,7 @@ struct NetworkActivateCommand: AsyncParsableCommand {
                     """,
                     hint: "upgrade all members' nodes first")
             }
-            try await acting.act(
-                Act.activate(chosen, height: status.height + after, release: release), status,
-                client, wallet)
+            return Act.activate(chosen, height: status.height + after, release: release)
         }
     }
 }
@@ -154,14 +151,13 @@ struct NetworkCancelCommand: AsyncParsableCommand {
     @OptionGroup package var acting: Acting
 
     func run() async throws {
-        try await acting.server.withClient { client, wallet in
-            let status = try await client.contracts(channel: acting.channel.channel)
+        try await acting.decide { status, _ in
             guard let pending = status.pending else {
                 throw CommandFailure(
                     .refused, "nothing-waits", "no activation is pending",
                     hint: "`cairn network contracts` lists the active versions")
             }
-            try await acting.act(Act.cancel(height: pending.height), status, client, wallet)
+            return Act.cancel(height: pending.height)
         }
     }
 }
@@ -179,10 +175,7 @@ struct NetworkPauseCommand: AsyncParsableCommand {
     @OptionGroup package var acting: Acting
 
     func run() async throws {
-        try await acting.server.withClient { client, wallet in
-            let status = try await client.contracts(channel: acting.channel.channel)
-            try await acting.act(Act.pause(contract), status, client, wallet)
-        }
+        try await acting.decide { _, _ in Act.pause(contract) }
     }
 }
 
@@ -198,9 +191,6 @@ struct NetworkResumeCommand: AsyncParsableCommand {
     @OptionGroup package var acting: Acting
 
     func run() async throws {
-        try await acting.server.withClient { client, wallet in
-            let status = try await client.contracts(channel: acting.channel.channel)
-            try await acting.act(Act.resume(contract), status, client, wallet)
-        }
+        try await acting.decide { _, _ in Act.resume(contract) }
     }
 }

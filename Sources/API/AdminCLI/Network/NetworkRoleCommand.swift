@@ -47,10 +47,7 @@ struct NetworkRoleCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let (command, acting) = (Act.role(name, like: like.flatMap(Role.init(rawValue:))), acting)
-        try await acting.server.withClient { client, wallet in
-            let status = try await client.contracts(channel: acting.channel.channel)
-            try await acting.act(command, of: ("members", 4), status, client, wallet)
-        }
+        let like = like.flatMap(Role.init(rawValue:))
+        try await acting.decide(of: ("members", 4)) { _, _ in Act.role(name, like: like) }
     }
 }

@@ -81,15 +81,13 @@ struct OrderingEtcdCommand: AsyncParsableCommand {
     func run() async throws {
         let urls = try EtcdEndpoints.parse(
             endpoints.split(separator: ",", omittingEmptySubsequences: false).map(String.init))
-        try await acting.server.withClient { client, wallet in
-            let status = try await client.contracts(channel: acting.channel.channel)
+        let contract = ("members", Consensus.membersVersion)
+        try await acting.decide(of: contract, "etcd orders from the next block") { status, client in
             try status.requireConsensusCommands()
             guard try await client.ordering(channel: acting.channel.channel).endpoints != urls
             else { throw CommandFailure.unchanged("etcd already orders at these endpoints") }
             try await check.run(urls, client)
-            try await acting.act(
-                Act.useEtcd(urls), of: ("members", Consensus.membersVersion), status, client,
-                wallet, "etcd orders from the next block")
+            return Act.useEtcd(urls)
         }
     }
 }
@@ -121,15 +119,13 @@ struct NetworkQuorumCommand: AsyncParsableCommand {
     @OptionGroup package var acting: Acting
 
     func run() async throws {
-        try await acting.server.withClient { client, wallet in
-            let status = try await client.contracts(channel: acting.channel.channel)
+        let contract = ("members", Consensus.membersVersion)
+        try await acting.decide(of: contract, "the quorum is \(quorum.name)") { status, client in
             try status.requireConsensusCommands()
             guard try await client.ordering(channel: acting.channel.channel).quorum != quorum else {
                 throw CommandFailure.unchanged("the quorum is already \(quorum.name)")
             }
-            try await acting.act(
-                Act.setQuorum(quorum), of: ("members", Consensus.membersVersion), status, client,
-                wallet, "the quorum is \(quorum.name)")
+            return Act.setQuorum(quorum)
         }
     }
 }

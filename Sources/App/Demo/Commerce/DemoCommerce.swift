@@ -34,16 +34,8 @@ struct DemoCommerce: DemoSetup {
     /// Records a person's name. A new member's administrator gets their role too, so that the
     /// member's wallet can do the member's work.
     private func appoint(_ user: DemoUser) async throws {
-        let administrator = try layout.client(user.member)
         try await recordName(of: user)
-        let me = try await administrator.get("/api/v1/people/me")
-        let hasRole = me?.items("roles").contains { $0.string == user.role } ?? false
-        guard user.member != .hospital, !hasRole else { return }
-        let command = PeopleCommand.grantRole(person: administrator.wallet.person, role: user.role)
-        _ = try await administrator.with {
-            try await $0.submit(
-                command.bytes, to: "people", administrator.wallet, channel: DemoClient.channel)
-        }
+        if user.member != .hospital { try await layout.client(user.member).takeRole(user.role) }
     }
 }
 

@@ -44,16 +44,8 @@ extension DemoResearch {
             return
         }
         // In a small practice the administrator is the privacy officer too.
-        let (client, role) = (try layout.client(member), "privacy-officer")
-        let roles = try await client.list("roles", at: "/api/v1/people/me")
-        if !roles.contains(where: { $0.string == role }) {
-            let command = PeopleCommand.grantRole(person: client.wallet.person, role: role)
-            _ = try await client.with {
-                try await $0.submit(
-                    command.bytes, to: "people", client.wallet, channel: DemoClient.channel)
-            }
-        }
-        _ = try await DemoProcess.run(enable + layout.administrator(of: member), in: layout.folder)
+        try await layout.client(member).takeRole("privacy-officer")
+        try await layout.run(enable, at: member)
     }
 
     private func recordIllness(_ member: DemoMember) async throws {

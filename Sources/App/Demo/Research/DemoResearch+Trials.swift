@@ -50,10 +50,7 @@ extension DemoResearch {
 
     /// Signs the command that a route has prepared.
     private func sign(_ prepared: JSONView, as client: DemoClient) async throws {
-        let command = Hex.decode(prepared["command"]?.string ?? "") ?? []
-        _ = try await client.with {
-            try await $0.submit(command, to: "studies", client.wallet, channel: DemoClient.channel)
-        }
+        try await client.submit(Hex.decode(prepared["command"]?.string ?? "") ?? [], to: "studies")
     }
 
     private func publishTrial() async throws {

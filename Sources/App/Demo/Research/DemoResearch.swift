@@ -43,9 +43,7 @@ struct DemoResearch: DemoSetup {
         try await concurrently(Self.sites) { member in
             try await layout.step("study-\(member.folder)") {
                 try await catchUp(member, with: .institute)
-                try await DemoProcess.run(
-                    ["study", "approve", Self.study] + layout.administrator(of: member),
-                    in: layout.folder)
+                try await layout.run(["study", "approve", Self.study], at: member)
             }
             try await layout.step("research-forms-\(member.folder)") {
                 try await recordForms(at: member)
