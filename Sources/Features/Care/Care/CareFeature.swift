@@ -48,11 +48,7 @@ extension CareFeature: PageContributor {
         guard case .patientSearch = slot, let caller,
             !CareRoles.reception.isDisjoint(with: caller.roles)
         else { return nil }
-        return { html in
-            html.element("p", [("class", "buttons")]) {
-                $0.linkButton("Register a new patient", "/care/register")
-            }
-        }
+        return { $0.buttonRow("Register a new patient", "/care/register") }
     }
 
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {

@@ -75,7 +75,7 @@ extension CareHandler {
         guard !items.isEmpty else { return nil }
         return { [items] html in
             html.styleSheet("care.css")
-            html.section("Planned care", id: "planned") { $0.worklist(items, empty: "") }
+            html.section("Planned care", id: "planned", listing: items)
         }
     }
 

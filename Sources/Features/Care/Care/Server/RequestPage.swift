@@ -62,9 +62,9 @@ extension CareHandler {
             html.styleSheet("care.css")
             if let patient { html.patient(patient, nowMs: nowMs) }
             Self.question(request, from: sender, &html)
-            html.section("Attachments", id: "attachments") {
-                $0.worklist(attachments, empty: "Nothing is attached.")
-            }
+            html.section(
+                "Attachments", id: "attachments", listing: attachments,
+                empty: "Nothing is attached.")
             if hasAnswers || !isRecipient(request) {
                 Self.answers(all, isVisible: isOwn || request.isCopy, &html)
             }

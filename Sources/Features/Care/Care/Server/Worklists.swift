@@ -24,18 +24,16 @@ extension CareHandler {
         let requests =
             isDoctor ? try await received().filter(\.isWaiting).map(\.item) + sent() : nil
         return { html in
-            html.section("Today's appointments", id: "appointments") {
-                $0.worklist(booked, empty: "None today. Book one on a patient's page.")
-            }
-            html.section("Open visits", id: "visits") {
-                $0.worklist(
-                    visits, empty: "None. Open one from an appointment or a patient's page.")
-            }
+            html.section(
+                "Today's appointments", id: "appointments", listing: booked,
+                empty: "None today. Book one on a patient's page.")
+            html.section(
+                "Open visits", id: "visits", listing: visits,
+                empty: "None. Open one from an appointment or a patient's page.")
             guard let requests else { return }
-            html.section("Referrals and opinions", id: "requests") {
-                $0.worklist(
-                    requests, empty: "No request waits for you, and you wait for no answer.")
-            }
+            html.section(
+                "Referrals and opinions", id: "requests", listing: requests,
+                empty: "No request waits for you, and you wait for no answer.")
         }
     }
 
@@ -58,13 +56,13 @@ extension CareHandler {
                 }
                 html.element("button", [("class", "plain")], "Show")
                 for (label, days) in [("Previous day", -1), ("Next day", 1)] {
-                    html.element("a", [("href", "?day=\(start.adding(.days(days)).day)")], label)
+                    html.link(label, "?day=\(start.adding(.days(days)).day)")
                 }
             }
-            html.section("Appointments on \(FHIRTime.words(day))", id: "appointments") {
-                $0.worklist(booked, empty: "None. Book one on a patient's page.")
-            }
-            html.section("Open visits", id: "visits") { $0.worklist(visits, empty: "None.") }
+            html.section(
+                "Appointments on \(FHIRTime.words(day))", id: "appointments", listing: booked,
+                empty: "None. Book one on a patient's page.")
+            html.section("Open visits", id: "visits", listing: visits, empty: "None.")
         }
     }
 
@@ -73,12 +71,12 @@ extension CareHandler {
         try requireNoQuery()
         let (received, sent) = (try await received().map(\.item), try await sent())
         return await page(title: "Referrals and opinions") { html in
-            html.section("Received", id: "received") {
-                $0.worklist(received, empty: "No open request from another member.")
-            }
-            html.section("Sent", id: "sent") {
-                $0.worklist(sent, empty: "None is open. Refer or ask from a patient's page.")
-            }
+            html.section(
+                "Received", id: "received", listing: received,
+                empty: "No open request from another member.")
+            html.section(
+                "Sent", id: "sent", listing: sent,
+                empty: "None is open. Refer or ask from a patient's page.")
         }
     }
 

@@ -18,12 +18,11 @@ struct DirectoryCommand: AsyncParsableCommand {
             Each line begins with a value for `cairn consent give --for`. docs/guides/network.md \
             explains where the entries come from.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn directory okafor
-                          cairn directory cardiology
-                        """))
+            """,
+        examples: """
+              cairn directory okafor
+              cairn directory cardiology
+            """)
 
     @Argument(help: "Part of a name, role or attribute. (default: all)")
     var text: String?

@@ -16,7 +16,8 @@ struct InboxCommand: AsyncParsableCommand {
             orders and patients sent by other members. Everyone sees changes to their own keys \
             and roles, and the release requests and break-glass accesses that concern them.
 
-            """ + CommandStatus.discussion(examples: "  cairn inbox --days 7"))
+            """,
+        examples: "  cairn inbox --days 7")
 
     @Option(help: "Number of days to show, 1 to 365.")
     var days: UInt64 = 30

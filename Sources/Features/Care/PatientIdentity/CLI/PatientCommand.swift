@@ -26,7 +26,7 @@ struct PatientCommand: ParsableCommand {
     {
         CommandConfiguration(
             commandName: name, abstract: abstract,
-            discussion: CommandStatus.discussion(examples: "  cairn patient \(name) \(example)"))
+            examples: "  cairn patient \(name) \(example)")
     }
 
     private static func line(_ patient: LinkAPI.Patient) -> String {

@@ -63,7 +63,7 @@ final class Reindexer: BackgroundWorker {
             return hasWorked ? min(spent, Reindexer.retryPause) : Reindexer.idlePause
         } catch {
             guard !Task.isCancelled else { return .zero }
-            failure.withLock { $0 = (error as? NodeError)?.message ?? "\(error)" }
+            failure.withLock { $0 = error.nodeMessage }
             return Reindexer.retryPause
         }
     }

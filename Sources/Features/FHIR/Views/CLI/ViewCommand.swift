@@ -18,8 +18,7 @@ extension TableFormat: ExpressibleByArgument {}
 struct ViewCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "view", abstract: "Turn FHIR resources into tables with SQL on FHIR.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn view run patients.json Patient.ndjson --format csv"),
+        examples: "  cairn view run patients.json Patient.ndjson --format csv",
         subcommands: [ViewRunCommand.self])
 }
 
@@ -34,13 +33,12 @@ struct ViewRunCommand: ParsableCommand {
             resource, exits with 1; the output is then incomplete.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn view run patients.json Patient.ndjson > patients.csv
-                          cairn view run results.json bundles/ --format ndjson
-                          gunzip -c export.ndjson.gz | cairn view run results.json -
-                        """))
+            """,
+        examples: """
+              cairn view run patients.json Patient.ndjson > patients.csv
+              cairn view run results.json bundles/ --format ndjson
+              gunzip -c export.ndjson.gz | cairn view run results.json -
+            """)
 
     @Argument(help: "The ViewDefinition, a JSON file.", completion: .file())
     var view: String

@@ -21,12 +21,11 @@ struct BackupCommand: AsyncParsableCommand {
             and no file is written. The state and index are not copied; the first start after a \
             restore rebuilds them.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn backup --data ./data --to ../backup --keys ../safe/cairn.keys
-                          cairn backup --data ./data --to ../backup --escrow
-                        """))
+            """,
+        examples: """
+              cairn backup --data ./data --to ../backup --keys ../safe/cairn.keys
+              cairn backup --data ./data --to ../backup --escrow
+            """)
 
     @Option(help: "The node's data directory.")
     var data = "./data"
@@ -112,11 +111,10 @@ struct RestoreCommand: AsyncParsableCommand {
             ordering node accepts writes only once a node of every other member has connected and \
             none is ahead.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn restore --from ../backup --keys ../safe/cairn.keys --data ./data
-                        """))
+            """,
+        examples: """
+              cairn restore --from ../backup --keys ../safe/cairn.keys --data ./data
+            """)
 
     @Option(help: "The backup directory.")
     var from: String

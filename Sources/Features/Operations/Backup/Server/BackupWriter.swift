@@ -139,13 +139,7 @@ package struct BackupWriter: Sendable {
         if FileSystem.exists(source.wallets) {
             names += try FileSystem.names(in: source.wallets).map { "wallets/\($0)" }
         }
-        let files = try names.map {
-            (
-                path: $0,
-                content: try FileSystem.read(
-                    "\(source.path)/\($0)", limitBytes: KeysBackup.fileBytesMax)
-            )
-        }
+        let files = try names.map(keyFile)
         var attempt = 1
         while true {
             var count = 0
@@ -199,14 +193,11 @@ package struct BackupWriter: Sendable {
         let known = try runningKeys?() ?? source.openKeys().keys
         let keys = [(path: "keys/node.keys", content: known.rendered)]
         let path = "keys/keyrings.generation"
-        if FileSystem.isAbsent("\(source.path)/\(path)") { return keys }
-        return keys + [
-            (
-                path,
-                try FileSystem.read(
-                    "\(source.path)/\(path)", limitBytes: KeysBackup.fileBytesMax)
-            )
-        ]
+        return try FileSystem.isAbsent("\(source.path)/\(path)") ? keys : keys + [keyFile(path)]
+    }
+
+    private func keyFile(_ path: String) throws -> (path: String, content: [UInt8]) {
+        (path, try FileSystem.read("\(source.path)/\(path)", limitBytes: KeysBackup.fileBytesMax))
     }
 
     private func removeScratch() throws {

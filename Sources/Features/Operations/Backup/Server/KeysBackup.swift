@@ -141,13 +141,9 @@ package struct KeysBackup {
             guard let size = try KeysBackup.size(file), size <= KeysBackup.partBytesMax,
                 let sealed = try file.whole(size)
             else { throw KeysBackup.damaged(path) }
-            var isLast = false
-            var opened = parts.open(sealed, number: number, isLast: false)
-            if opened == nil {
-                isLast = true
-                opened = parts.open(sealed, number: number, isLast: true)
-            }
-            guard let opened else {
+            let inner = parts.open(sealed, number: number, isLast: false)
+            let isLast = inner == nil
+            guard let opened = inner ?? parts.open(sealed, number: number, isLast: true) else {
                 guard number == 0 else { throw KeysBackup.damaged(path) }
                 throw NodeError(
                     .forbidden,

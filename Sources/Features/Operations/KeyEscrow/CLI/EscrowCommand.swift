@@ -15,15 +15,14 @@ struct EscrowCommand: ParsableCommand {
             them. A threshold of holders can recover the keys; fewer cannot. `cairn backup \
             --escrow` copies the data. See docs/operations/backup.md.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn escrow set --holder https://a --holder https://b --holder https://c
-                          cairn escrow status
-                          cairn escrow recover --from ../backup --data ./data
-                          cairn escrow release 5d0c… 91ab…
-                          cairn escrow offline-key create --out safe.key --public offline.pub
-                        """),
+            """,
+        examples: """
+              cairn escrow set --holder https://a --holder https://b --holder https://c
+              cairn escrow status
+              cairn escrow recover --from ../backup --data ./data
+              cairn escrow release 5d0c… 91ab…
+              cairn escrow offline-key create --out safe.key --public offline.pub
+            """,
         subcommands: [
             EscrowSetCommand.self, EscrowStatusCommand.self, EscrowEndCommand.self,
             EscrowRecoverCommand.self, EscrowReleaseCommand.self, OfflineKeyCommand.self,
@@ -41,11 +40,10 @@ struct EscrowSetCommand: AsyncParsableCommand {
             needs a backup under an offline key: holders release their shares with a transaction, \
             which is impossible without that node.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn escrow set --holder https://a --holder https://b --holder https://c
-                        """))
+            """,
+        examples: """
+              cairn escrow set --holder https://a --holder https://b --holder https://c
+            """)
 
     @Option(help: "The node's data directory.")
     var data = "./data"
@@ -87,7 +85,7 @@ struct EscrowSetCommand: AsyncParsableCommand {
 struct EscrowStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status", abstract: "Show the escrow holders and how current their keys are.",
-        discussion: CommandStatus.discussion(examples: "  cairn escrow status --data ./data"))
+        examples: "  cairn escrow status --data ./data")
 
     @Option(help: "The node's data directory.")
     var data = "./data"
@@ -106,7 +104,7 @@ struct EscrowEndCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "end",
         abstract: "End escrow and have all holders destroy their copies of the keys.",
-        discussion: CommandStatus.discussion(examples: "  cairn escrow end --data ./data"))
+        examples: "  cairn escrow end --data ./data")
 
     @Option(help: "The node's data directory.")
     var data = "./data"

@@ -18,11 +18,10 @@ struct EscrowRecoverCommand: AsyncParsableCommand {
             the command meanwhile. It then restores like `cairn restore`, without any key or \
             passphrase from the old machine.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn escrow recover --from ../backup --data ./data
-                        """))
+            """,
+        examples: """
+              cairn escrow recover --from ../backup --data ./data
+            """)
 
     @Option(help: "The directory of a backup made with --escrow.")
     var from: String

@@ -17,12 +17,11 @@ struct EscrowReleaseCommand: AsyncParsableCommand {
             recorded on the ledger, visible to every member.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn escrow release 5d0c… 91ab…
-                          cairn escrow release 5d0c… 91ab… --withdraw
-                        """))
+            """,
+        examples: """
+              cairn escrow release 5d0c… 91ab…
+              cairn escrow release 5d0c… 91ab… --withdraw
+            """)
 
     @Argument(help: "The id of the member that owns the keys.")
     var member: String

@@ -52,21 +52,16 @@ package enum EscrowWiring {
         case .piece?, .file?: break
         default: pauses = []
         }
-        while let seconds = pauses.popFirst() {
+        while true {
             do throws(PeerError) {
                 return try await client.post(path, body)
             } catch {
                 switch error {
-                case .unreachable, .broken: break
+                case .unreachable, .broken: if pauses.isEmpty { throw PeerWiring.words(error) }
                 case .stranger, .refused: throw PeerWiring.words(error)
                 }
             }
-            try await Task.sleep(for: .seconds(seconds))
-        }
-        do throws(PeerError) {
-            return try await client.post(path, body)
-        } catch {
-            throw PeerWiring.words(error)
+            try await Task.sleep(for: .seconds(pauses.removeFirst()))
         }
     }
 

@@ -7,8 +7,7 @@ struct OfflineKeyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "offline-key",
         abstract: "Manage the offline key that decrypts key backups.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn escrow offline-key create --out safe.key --public offline.pub"),
+        examples: "  cairn escrow offline-key create --out safe.key --public offline.pub",
         subcommands: [OfflineKeyCreateCommand.self])
 }
 
@@ -24,10 +23,8 @@ struct OfflineKeyCreateCommand: AsyncParsableCommand {
             FILE --offline-key safe.key` decrypts them.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples:
-                        "  cairn escrow offline-key create --out safe.key --public offline.pub"))
+            """,
+        examples: "  cairn escrow offline-key create --out safe.key --public offline.pub")
 
     @Option(help: "The file for the private key; it must not exist.")
     var out: String

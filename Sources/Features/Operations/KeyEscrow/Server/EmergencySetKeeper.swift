@@ -46,7 +46,7 @@ package struct EmergencySetKeeper: Sendable {
                 do {
                     try await bringAbout(connect, &away)
                 } catch {
-                    let words = (error as? NodeError)?.message ?? "\(error)"
+                    let words = error.nodeMessage
                     FailureLog.attempt("saving the escrow status") { try note(words) }
                     try? await Task.sleep(for: .milliseconds(retryMs))
                 }
@@ -108,7 +108,7 @@ package struct EmergencySetKeeper: Sendable {
             do {
                 work.connections[url] = try await connect(url)
             } catch {
-                work.state.problem = "\(url): \((error as? NodeError)?.message ?? "\(error)")"
+                work.state.problem = "\(url): \(error.nodeMessage)"
             }
         }
         let connections = work.connections
@@ -247,7 +247,7 @@ package struct EmergencySetKeeper: Sendable {
                 _ = try await connection.post(EscrowPath.set.text, Wire.encode(WireHeldSet()))
                 work.state.holders.removeAll { $0.url == url }
             } catch {
-                work.state.problem = "\(url): \((error as? NodeError)?.message ?? "\(error)")"
+                work.state.problem = "\(url): \(error.nodeMessage)"
             }
         }
         guard !work.plan.holders.isEmpty else {
@@ -335,7 +335,7 @@ package struct EmergencySetKeeper: Sendable {
                         _ = try await connection.post(EscrowPath.set.text, body)
                         return (url, nil)
                     } catch {
-                        return (url, (error as? NodeError)?.message ?? "\(error)")
+                        return (url, error.nodeMessage)
                     }
                 }
             }

@@ -78,7 +78,7 @@ struct EmergencySetOpener: EmergencySetSource {
                 do {
                     try found.take(answer.get(), from: url)
                 } catch {
-                    problems.append("\(url): \((error as? NodeError)?.message ?? "\(error)")")
+                    problems.append("\(url): \(error.nodeMessage)")
                 }
                 guard let set = try found.opened() else { continue }
                 try await willStore()

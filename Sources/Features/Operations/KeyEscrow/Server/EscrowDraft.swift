@@ -55,10 +55,10 @@ struct EscrowDraft {
         next.createdMs = createdMs
         next.threshold = plan.threshold
         written.note(in: &next)
-        next.leastThreshold =
-            old.map { old in
-                old.deposit.isEmpty ? plan.threshold : min(old.leastThreshold, plan.threshold)
-            } ?? plan.threshold
+        next.leastThreshold = plan.threshold
+        if let old, !old.deposit.isEmpty {
+            next.leastThreshold = min(old.leastThreshold, plan.threshold)
+        }
         for url in plan.holders {
             var holder = WireEscrowHolder()
             holder.url = url

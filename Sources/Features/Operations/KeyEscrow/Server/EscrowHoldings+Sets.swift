@@ -140,15 +140,9 @@ extension EscrowHoldings {
             let all = try ids(of: wanted, at: owner).filter { one == nil || $0 == one }
             guard let id = all.first(where: { !FileSystem.isAbsent("\(folder)/\($0).part") })
             else { return nil }
-            let part = try FileSystem.read(
-                "\(folder)/\(id).part", limitBytes: EscrowLimit.messageBytes)
-            // One that was written over, before it was removed.
-            guard
-                let holding = try? Wire.decode(
-                    WireEscrowHolding.self, from: part, what: "part",
-                    limitBytes: EscrowLimit.messageBytes)
-            else { return nil }
-            return (try read("\(folder)/\(id).set"), holding)
+            return try EscrowHoldings.holding(
+                at: "\(folder)/\(id).part", limitBytes: EscrowLimit.messageBytes
+            ).map { (try read("\(folder)/\(id).set"), $0) }
         }
     }
 

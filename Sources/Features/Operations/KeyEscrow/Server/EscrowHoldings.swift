@@ -156,28 +156,37 @@ package struct EscrowHoldings: Sendable {
 
     /// Writes over a part, then removes it.
     static func erase(_ path: String) throws {
+        try overwrite(path) {}
+        unlink(path)
+    }
+
+    /// Writes zeros over the file that is at a path now, once `replace` has run.
+    private static func overwrite(_ path: String, after replace: () throws -> Void) throws {
         let descriptor = open(path, O_WRONLY | O_CLOEXEC)
         guard descriptor >= 0 else { throw FileStream.failure("cannot write", path) }
         defer { close(descriptor) }
+        try replace()
         let size = Int(lseek(descriptor, 0, SEEK_END))
         guard pwrite(descriptor, [UInt8](repeating: 0, count: size), size, 0) == size,
             fsync(descriptor) == 0
         else { throw FileStream.failure("cannot write", path) }
-        unlink(path)
+    }
+
+    /// Reads a part; `nil` for one that was written over and not yet removed.
+    static func holding(
+        at path: String, limitBytes: Int = 2 * EscrowLimit.messageBytes
+    ) throws -> WireEscrowHolding? {
+        let bytes = try FileSystem.read(path, limitBytes: limitBytes)
+        return try? Wire.decode(
+            WireEscrowHolding.self, from: bytes, what: "deposit", limitBytes: limitBytes)
     }
 
     /// What is kept of a member's keys, the newest first.
     private func holdings(of owner: Identifier) throws -> [WireEscrowHolding] {
         if FileSystem.isAbsent(parts(owner)) { return [] }
         return try FileSystem.names(in: parts(owner)).filter { $0.hasSuffix(".part") }
-            .compactMap { name in
-                let bytes = try FileSystem.read(
-                    "\(parts(owner))/\(name)", limitBytes: 2 * EscrowLimit.messageBytes)
-                // One that was written over, before it was removed.
-                return try? Wire.decode(
-                    WireEscrowHolding.self, from: bytes, what: "deposit",
-                    limitBytes: 2 * EscrowLimit.messageBytes)
-            }.sorted { $0.deposit.createdMs > $1.deposit.createdMs }
+            .compactMap { try EscrowHoldings.holding(at: "\(parts(owner))/\($0)") }
+            .sorted { $0.deposit.createdMs > $1.deposit.createdMs }
     }
 
     /// This node's part of a deposit; `nil` where it is not what the deposit says.
@@ -225,22 +234,10 @@ package struct EscrowHoldings: Sendable {
     }
 
     private static func sealAnew(_ path: String, _ identity: NodeIdentity) throws {
-        guard !FileSystem.isAbsent(path) else { return }
-        let bytes = try FileSystem.read(path, limitBytes: 2 * EscrowLimit.messageBytes)
-        // One that was written over, before it was removed, does not open.
-        guard
-            let holding = try? Wire.decode(
-                WireEscrowHolding.self, from: bytes, what: "deposit",
-                limitBytes: 2 * EscrowLimit.messageBytes),
+        guard !FileSystem.isAbsent(path), let holding = try holding(at: path),
             let secret = opened(holding.deposit, identity)
         else { return }
-        let old = open(path, O_WRONLY | O_CLOEXEC)
-        guard old >= 0 else { throw FileStream.failure("cannot write", path) }
-        defer { close(old) }
-        try keep(holding, secret, at: path, identity)
-        guard pwrite(old, [UInt8](repeating: 0, count: bytes.count), bytes.count, 0) == bytes.count,
-            fsync(old) == 0
-        else { throw FileStream.failure("cannot write", path) }
+        try overwrite(path) { try keep(holding, secret, at: path, identity) }
     }
 
     // MARK: To whoever recovers the keys

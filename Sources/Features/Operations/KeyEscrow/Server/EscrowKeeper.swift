@@ -69,7 +69,7 @@ package struct EscrowKeeper: Sendable {
                     }
                 }
             } catch {
-                let words = (error as? NodeError)?.message ?? "\(error)"
+                let words = error.nodeMessage
                 FailureLog.attempt("saving the escrow status") { try note(words) }
                 if words != told { tell(words) }
                 told = words
@@ -120,7 +120,7 @@ package struct EscrowKeeper: Sendable {
             do {
                 round.connections[url] = try await connect(url)
             } catch {
-                round.problems[url] = (error as? NodeError)?.message ?? "\(error)"
+                round.problems[url] = error.nodeMessage
             }
         }
         do {
@@ -287,7 +287,7 @@ private struct Round {
             state.holders[index].deposit = Data()
             try files.keep(state)
         } catch {
-            state.holders[index].problem = (error as? NodeError)?.message ?? "\(error)"
+            state.holders[index].problem = error.nodeMessage
         }
     }
 
@@ -307,7 +307,7 @@ private struct Round {
             state.holders[index].receipt = answer.field
             try files.keep(state)
         } catch {
-            state.holders[index].problem = (error as? NodeError)?.message ?? "\(error)"
+            state.holders[index].problem = error.nodeMessage
         }
     }
 }

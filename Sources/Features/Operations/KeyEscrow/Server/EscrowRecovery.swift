@@ -195,7 +195,7 @@ package struct EscrowRecovery: Sendable {
                 if try EscrowDraft.digest(path).digest == found.digest.bytes.field { return }
                 problems.append("\(holder): the file was altered")
             } catch {
-                problems.append("\(holder): \((error as? NodeError)?.message ?? "\(error)")")
+                problems.append("\(holder): \(error.nodeMessage)")
             }
         }
         unlink(path)

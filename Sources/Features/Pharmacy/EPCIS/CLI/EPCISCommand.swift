@@ -14,11 +14,10 @@ extension EPCISFeature: CommandProvider {
 struct EPCISCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "epcis", abstract: "Capture and query GS1 EPCIS 2.0 events.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn epcis capture shipment.jsonld
-                  cairn epcis events EQ_bizStep=shipping
-                """), subcommands: [CaptureCommand.self, EventsCommand.self])
+        examples: """
+              cairn epcis capture shipment.jsonld
+              cairn epcis events EQ_bizStep=shipping
+            """, subcommands: [CaptureCommand.self, EventsCommand.self])
 }
 
 /// `cairn epcis capture`
@@ -29,12 +28,11 @@ struct CaptureCommand: AsyncParsableCommand {
             Each file is one capture job. A refused file does not stop the others. Sending a file \
             again stores no event twice.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn epcis capture shipment.jsonld
-                          cairn epcis capture --proceed events/*.jsonld
-                        """))
+            """,
+        examples: """
+              cairn epcis capture shipment.jsonld
+              cairn epcis capture --proceed events/*.jsonld
+            """)
 
     @Argument(help: "The documents.", completion: .file())
     var files: [String]

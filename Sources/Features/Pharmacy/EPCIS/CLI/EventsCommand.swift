@@ -12,12 +12,11 @@ struct EventsCommand: AsyncParsableCommand {
             of 1,000 events.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn epcis events --epc urn:epc:id:sgtin:0614141.107346.2018
-                          cairn epcis events EQ_bizStep=shipping GE_eventTime=2026-03-01
-                        """))
+            """,
+        examples: """
+              cairn epcis events --epc urn:epc:id:sgtin:0614141.107346.2018
+              cairn epcis events EQ_bizStep=shipping GE_eventTime=2026-03-01
+            """)
 
     @Argument(help: "Standard query parameters, each as NAME=VALUE.")
     var parameters: [String] = []

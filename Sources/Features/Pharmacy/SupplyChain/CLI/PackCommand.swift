@@ -19,12 +19,11 @@ struct PackCommand: AsyncParsableCommand {
             A CODE is a GS1 DataMatrix string, its bracketed form, a Digital Link, or a \
             container's SSCC. See docs/guides/supply-chain.md.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn pack verify '(01)09521234543213(21)S1(10)L7(17)300600'
-                          cairn pack stock
-                        """),
+            """,
+        examples: """
+              cairn pack verify '(01)09521234543213(21)S1(10)L7(17)300600'
+              cairn pack stock
+            """,
         subcommands: [
             Verify.self, Trace.self, Stock.self, Shipments.self, Register.self, Location.self,
             Commission.self, Aggregate.self, Unpack.self, Ship.self, Receive.self, Cancel.self,
@@ -36,7 +35,7 @@ struct PackCommand: AsyncParsableCommand {
     {
         CommandConfiguration(
             commandName: name, abstract: abstract,
-            discussion: CommandStatus.discussion(examples: "  cairn pack \(name) \(example)"))
+            examples: "  cairn pack \(name) \(example)")
     }
 
     /// What every subcommand takes that changes something.

@@ -16,13 +16,12 @@ struct AccessLogCommand: ParsableCommand {
             audited too. See docs/guides/audit-log.md for what is recorded.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn access-log 41
-                          cairn access-log save 41 --out 41.access
-                          cairn access-log check 41.access --trust members.keys
-                        """),
+            """,
+        examples: """
+              cairn access-log 41
+              cairn access-log save 41 --out 41.access
+              cairn access-log check 41.access --trust members.keys
+            """,
         subcommands: [
             AccessListCommand.self, AccessSaveCommand.self, AccessCheckCommand.self,
             AccessReportCommand.self,
@@ -35,7 +34,7 @@ struct AccessListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "List the newest reads of a patient's records.",
-        discussion: CommandStatus.discussion(examples: "  cairn access-log list 41 --count 20"))
+        examples: "  cairn access-log list 41 --count 20")
 
     @Argument(help: "The patient's id.")
     var patient: String
@@ -85,8 +84,7 @@ struct AccessSaveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "save",
         abstract: "Save a patient's audit events with a proof of completeness.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn access-log save 41 --out 41.access"))
+        examples: "  cairn access-log save 41 --out 41.access")
 
     @Argument(help: "The patient's id.")
     var patient: String
@@ -116,11 +114,10 @@ struct AccessCheckCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "check",
         abstract: "Verify offline that a saved list is complete, and print it.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn access-log check 41.access --trust members.keys
-                  cairn access-log check 41.access --earlier may.access --trust members.keys
-                """))
+        examples: """
+              cairn access-log check 41.access --trust members.keys
+              cairn access-log check 41.access --earlier may.access --trust members.keys
+            """)
 
     @Argument(help: "The saved list.")
     var file: String
@@ -211,7 +208,8 @@ struct AccessReportCommand: AsyncParsableCommand {
             Entries need review and do not prove misuse. docs/guides/audit-log.md explains the \
             reasons. Requires the role auditor or privacy-officer.
 
-            """ + CommandStatus.discussion(examples: "  cairn access-log report --days 30"))
+            """,
+        examples: "  cairn access-log report --days 30")
 
     @Option(help: "The number of days to cover, up to 31.")
     var days = 7

@@ -15,14 +15,13 @@ struct EmergencyCommand: ParsableCommand {
             why, and another person reviews the access. See docs/guides/break-glass.md.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn emergency 4711 --reason unconscious
-                          cairn emergency 4711 --born 1980-05-17 --reason unconscious --at Clinic
-                          cairn emergency list
-                          cairn emergency review 07be… --finding justified
-                        """),
+            """,
+        examples: """
+              cairn emergency 4711 --reason unconscious
+              cairn emergency 4711 --born 1980-05-17 --reason unconscious --at Clinic
+              cairn emergency list
+              cairn emergency review 07be… --finding justified
+            """,
         subcommands: [
             EmergencyOpenCommand.self, EmergencyListCommand.self, EmergencyReviewCommand.self,
         ],
@@ -34,8 +33,7 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "open",
         abstract: "Open a patient's records by identifier.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn emergency open 4711 --reason unconscious --at Clinic"))
+        examples: "  cairn emergency open 4711 --reason unconscious --at Clinic")
 
     @Argument(
         help: """
@@ -55,9 +53,7 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
         help: "The name or id of another member whose records you need.")
     var member: String?
 
-    @OptionGroup var channel: ChannelOptions
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
+    @OptionGroup var signing: SigningOptions
 
     func run() async throws {
         let parts = identifier.split(
@@ -66,10 +62,10 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
         var form = [("identifier", parts.last ?? ""), ("reason", reason)]
         if parts.count == 2 { form.append(("system", parts[0])) }
         if let born { form.append(("birthdate", born)) }
-        try await server.withClient { client, _ in
+        try await signing.server.withClient { client, _ in
             var fields = form
             if let member {
-                let found = try await MemberLookup.find(member, client, channel.channel)
+                let found = try await MemberLookup.find(member, client, signing.channel)
                 fields.append(("custodian", "\(found.id)"))
             }
             let body = fields.map { "\($0.0)=\(RequestTarget.segment($0.1))" }
@@ -78,7 +74,7 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
             call.request.headers.append(("Content-Type", "application/x-www-form-urlencoded"))
             call.request.body = .bytes(Array(body.utf8), digest: nil)
             var note: String?
-            try await client.show(call, output) { granted in
+            try await client.show(call, signing.output) { granted in
                 note = "emergency \(granted.id)" + (granted.problem.map { ": \($0)" } ?? "")
                 return granted.lines
             }
@@ -106,7 +102,7 @@ struct EmergencyListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "List break-glass accesses by this member or to its records, with yearly counts.",
-        discussion: CommandStatus.discussion(examples: "  cairn emergency list"))
+        examples: "  cairn emergency list")
 
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
@@ -126,9 +122,8 @@ struct EmergencyReviewCommand: AsyncParsableCommand {
             who opened the records.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: "  cairn emergency review 07be… --finding justified"))
+            """,
+        examples: "  cairn emergency review 07be… --finding justified")
 
     @Argument(help: "The access's id, from `cairn emergency list`.")
     var id: String
@@ -136,28 +131,24 @@ struct EmergencyReviewCommand: AsyncParsableCommand {
     @Option(help: "justified or not-justified.")
     var finding: String
 
-    @OptionGroup var channel: ChannelOptions
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
+    @OptionGroup var signing: SigningOptions
 
     func validate() throws {
-        guard Digest(hex: id) != nil else {
-            throw ValidationError("the id must be 64 lower-case hexadecimal digits")
-        }
+        _ = try LedgerArgument.id(id)
         guard ["justified", "not-justified"].contains(finding) else {
             throw ValidationError("the finding must be justified or not-justified")
         }
     }
 
     func run() async throws {
-        guard let emergency = Digest(hex: id) else { return }
+        let emergency = try LedgerArgument.id(id)
         var command = WireEmergencyCommand()
         command.review.emergency = emergency.bytes.field
         command.review.finding = finding
         let bytes = Wire.encode(command)
-        try await server.withClient { client, wallet in
-            try await client.submit(bytes, to: "emergency", wallet, channel: channel.channel)
-            output.tell(
+        try await signing.server.withClient { client, wallet in
+            try await client.submit(bytes, to: "emergency", wallet, channel: signing.channel)
+            signing.output.tell(
                 "\(emergency): \(finding)",
                 [("emergency", "\(emergency)"), ("finding", finding)])
         }

@@ -31,7 +31,7 @@ extension BreakGlassService {
             } catch let error as NodeError where error.code == .notFound {
                 return tell(error.message, of: glass.id)
             } catch {
-                tell((error as? NodeError)?.message ?? "\(error)", of: glass.id)
+                tell(error.nodeMessage, of: glass.id)
                 throw error
             }
         }

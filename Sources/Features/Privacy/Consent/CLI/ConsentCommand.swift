@@ -15,15 +15,14 @@ struct ConsentCommand: ParsableCommand {
             break-glass access, legal duties, and an order with its result. See \
             docs/guides/consent.md.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn consent give 41 --for role:practitioner@Clinic --until 2027-06-30
-                          cairn consent give 41 --for Clinic --sensitivity hiv --except role:nurse
-                          cairn consent refuse 41 --for person:90d1…
-                          cairn consent list 41
-                          cairn consent end 07be…
-                        """),
+            """,
+        examples: """
+              cairn consent give 41 --for role:practitioner@Clinic --until 2027-06-30
+              cairn consent give 41 --for Clinic --sensitivity hiv --except role:nurse
+              cairn consent refuse 41 --for person:90d1…
+              cairn consent list 41
+              cairn consent end 07be…
+            """,
         subcommands: [
             ConsentGiveCommand.self, ConsentRefuseCommand.self, ConsentListCommand.self,
             ConsentEndCommand.self,
@@ -35,21 +34,18 @@ struct ConsentGiveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "give",
         abstract: "Record a consent that permits access to a patient's records.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn consent give 41 --for role:practitioner@Clinic"))
+        examples: "  cairn consent give 41 --for role:practitioner@Clinic")
 
     @OptionGroup var consent: ConsentOptions
     @Option(help: "The witness's wallet, when staff record the patient's decision.")
     var witness: String?
 
-    @OptionGroup var channel: ChannelOptions
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
+    @OptionGroup var signing: SigningOptions
 
     func validate() throws { _ = try consent.draft(forbids: false) }
 
     func run() async throws {
-        try await consent.carryOut(.consent, witness: witness, channel.channel, server, output)
+        try await consent.carryOut(.consent, witness: witness, signing)
     }
 }
 
@@ -63,20 +59,19 @@ struct ConsentRefuseCommand: AsyncParsableCommand {
             there, and nobody there can read it. Existing copies remain until their share ends. \
             Without --for, the objection applies to every member, including this one's staff.
 
-            """ + CommandStatus.discussion(examples: "  cairn consent refuse 41 --for role:nurse"))
+            """,
+        examples: "  cairn consent refuse 41 --for role:nurse")
 
     @OptionGroup var consent: ConsentOptions
     @Option(help: "The witness's wallet, when staff record the patient's decision.")
     var witness: String?
 
-    @OptionGroup var channel: ChannelOptions
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
+    @OptionGroup var signing: SigningOptions
 
     func validate() throws { _ = try consent.draft(forbids: true) }
 
     func run() async throws {
-        try await consent.carryOut(.objection, witness: witness, channel.channel, server, output)
+        try await consent.carryOut(.objection, witness: witness, signing)
     }
 }
 
@@ -85,7 +80,7 @@ struct ConsentListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "List a patient's consents and objections as FHIR Consents.",
-        discussion: CommandStatus.discussion(examples: "  cairn consent list 41"))
+        examples: "  cairn consent list 41")
 
     @Argument(help: "The patient's id.")
     var subject: String
@@ -107,7 +102,8 @@ struct ConsentEndCommand: AsyncParsableCommand {
             Access under it ends with the next block, and copies shared under it are destroyed. \
             Anything already read, printed or copied into another record remains.
 
-            """ + CommandStatus.discussion(examples: "  cairn consent end 07be…"))
+            """,
+        examples: "  cairn consent end 07be…")
 
     @Argument(help: "The consent's id, from `cairn consent list`.")
     var id: String
@@ -118,33 +114,27 @@ struct ConsentEndCommand: AsyncParsableCommand {
     @Option(help: "The witness's wallet, when staff act for the patient.")
     var witness: String?
 
-    @OptionGroup var channel: ChannelOptions
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
+    @OptionGroup var signing: SigningOptions
 
-    func validate() throws { _ = try ConsentContractCommand.ending(id, reason) }
+    func validate() throws {
+        _ = try LedgerArgument.id(id)
+        try LedgerArgument.checkReason(reason)
+    }
 
     func run() async throws {
-        let (id, act) = try ConsentContractCommand.ending(id, reason)
-        try await server.withClient { client, wallet in
-            _ = try await act.submit(client, wallet, witness: witness, channel.channel)
-            output.tell("ended \(id)", [("consent", "\(id)")])
-        }
+        try await signing.end("consent", id: id, reason: reason, witness: witness)
     }
 }
 
-extension ConsentContractCommand {
-    /// Ends what an id names that somebody typed in.
-    static func ending(_ text: String, _ reason: String) throws -> (
-        id: Digest, act: ConsentContractCommand
-    ) {
-        guard let id = Digest(hex: text) else {
-            throw ValidationError("the id must be 64 lower-case hexadecimal digits")
+extension SigningOptions {
+    /// Ends a consent, an objection or a duty. `kind` names its id in JSON output.
+    func end(_ kind: String, id text: String, reason: String, witness: String?) async throws {
+        let id = try LedgerArgument.id(text)
+        let act = ConsentContractCommand.end(id, reason: reason)
+        try await server.withClient { client, wallet in
+            _ = try await act.submit(client, wallet, witness: witness, channel)
+            output.tell("ended \(id)", [(kind, "\(id)")])
         }
-        guard Name.isValid(reason) else {
-            throw ValidationError("the reason must be lower-case letters, digits and hyphens")
-        }
-        return (id, .end(id, reason: reason))
     }
 }
 

@@ -171,15 +171,14 @@ struct ConsentOptions: ParsableArguments {
     ///
     /// - Parameter kind: a consent, an objection, or a duty with its statute.
     func carryOut(
-        _ kind: AccessRule.Kind, statute: String? = nil, witness: String?, _ channel: String,
-        _ server: ServerOptions, _ output: OutputOptions
+        _ kind: AccessRule.Kind, statute: String? = nil, witness: String?, _ signing: SigningOptions
     ) async throws {
         let (asked, member) = try draft(forbids: kind == .objection)
         let (subject, whom, except) = (subject, whom ?? "", try OptionList.parts(except))
-        try await server.withClient { client, wallet in
+        try await signing.server.withClient { client, wallet in
             var draft = asked
             if let member {
-                draft.grantee = try await MemberLookup.find(member, client, channel).id
+                draft.grantee = try await MemberLookup.find(member, client, signing.channel).id
             }
             try await ConsentOptions.lookUp(whom, &draft.provision, at: &draft.grantee, client)
             for (place, text) in except.enumerated() {
@@ -195,9 +194,9 @@ struct ConsentOptions: ParsableArguments {
             let verb = kind == .objection ? "forbidding" : "permitting"
             Output.error(TerminalText.escaped("\(verb) access to \(patient)") + "\n")
             let id = try await ConsentContractCommand.open(command).submit(
-                client, wallet, witness: witness, channel)
+                client, wallet, witness: witness, signing.channel)
             let what = kind == .duty ? "duty" : "consent"
-            output.tell("\(what) \(id)", [(what, "\(id)")])
+            signing.output.tell("\(what) \(id)", [(what, "\(id)")])
         }
     }
 }

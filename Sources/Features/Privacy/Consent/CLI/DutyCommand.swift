@@ -15,13 +15,12 @@ struct DutyCommand: ParsableCommand {
             A legal duty overrides the patient's objections.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn duty open 41 --statute ifsg-7 --for Office --purpose pubhlth
-                          cairn duty list
-                          cairn duty end 07be…
-                        """),
+            """,
+        examples: """
+              cairn duty open 41 --statute ifsg-7 --for Office --purpose pubhlth
+              cairn duty list
+              cairn duty end 07be…
+            """,
         subcommands: [DutyOpenCommand.self, DutyListCommand.self, DutyEndCommand.self])
 }
 
@@ -30,16 +29,13 @@ struct DutyOpenCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "open",
         abstract: "Grant access to a patient's records that a statute requires.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn duty open 41 --statute ifsg-7 --for 'Health Office'"))
+        examples: "  cairn duty open 41 --statute ifsg-7 --for 'Health Office'")
 
     @Option(help: "The statute's code: lower-case letters, digits, hyphens.")
     var statute: String
 
     @OptionGroup var terms: ConsentOptions
-    @OptionGroup var channel: ChannelOptions
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
+    @OptionGroup var signing: SigningOptions
 
     func validate() throws {
         guard Name.isValid(statute) else {
@@ -49,8 +45,7 @@ struct DutyOpenCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        try await terms.carryOut(
-            .duty, statute: statute, witness: nil, channel.channel, server, output)
+        try await terms.carryOut(.duty, statute: statute, witness: nil, signing)
     }
 }
 
@@ -59,7 +54,7 @@ struct DutyListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "List the legal duties that apply to this member's records.",
-        discussion: CommandStatus.discussion(examples: "  cairn duty list"))
+        examples: "  cairn duty list")
 
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
@@ -74,7 +69,7 @@ struct DutyEndCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "end",
         abstract: "End a legal duty that is fulfilled or no longer applies.",
-        discussion: CommandStatus.discussion(examples: "  cairn duty end 07be…"))
+        examples: "  cairn duty end 07be…")
 
     @Argument(help: "The duty's id, from `cairn duty list`.")
     var id: String
@@ -82,17 +77,14 @@ struct DutyEndCommand: AsyncParsableCommand {
     @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
     var reason = "met"
 
-    @OptionGroup var channel: ChannelOptions
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
+    @OptionGroup var signing: SigningOptions
 
-    func validate() throws { _ = try ConsentContractCommand.ending(id, reason) }
+    func validate() throws {
+        _ = try LedgerArgument.id(id)
+        try LedgerArgument.checkReason(reason)
+    }
 
     func run() async throws {
-        let (id, act) = try ConsentContractCommand.ending(id, reason)
-        try await server.withClient { client, wallet in
-            _ = try await act.submit(client, wallet, witness: nil, channel.channel)
-            output.tell("ended \(id)", [("duty", "\(id)")])
-        }
+        try await signing.end("duty", id: id, reason: reason, witness: nil)
     }
 }

@@ -21,14 +21,13 @@ struct EraseCommand: AsyncParsableCommand {
             (docs/guides/erasure.md).
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn erase Observation/7f3a --ground unlawful --out wrong-patient.cert
-                          cairn erase --subject 41 --ground retention-ended --out 41.cert
-                          cairn erase --subject 41 --ground patient-request --ask
-                          cairn audit erasure 41.cert --trust genesis.cairn
-                        """))
+            """,
+        examples: """
+              cairn erase Observation/7f3a --ground unlawful --out wrong-patient.cert
+              cairn erase --subject 41 --ground retention-ended --out 41.cert
+              cairn erase --subject 41 --ground patient-request --ask
+              cairn audit erasure 41.cert --trust genesis.cairn
+            """)
 
     @OptionGroup var choice: RecordChoice
 
@@ -44,7 +43,7 @@ struct EraseCommand: AsyncParsableCommand {
     @Flag(help: "Only request the erasure; a privacy officer decides.")
     var ask = false
 
-    @OptionGroup var erasing: Erasing
+    @OptionGroup var erasing: SigningOptions
 
     func validate() throws {
         guard ErasureGround(rawValue: ground) != nil else {
@@ -57,9 +56,7 @@ struct EraseCommand: AsyncParsableCommand {
         guard !ask || reason == nil else {
             throw ValidationError("--reason applies to a decision and cannot be used with --ask")
         }
-        if let reason, !Name.isValid(reason) {
-            throw ValidationError("the reason must be lower-case letters, digits and hyphens")
-        }
+        try LedgerArgument.checkReason(reason)
     }
 
     func run() async throws {

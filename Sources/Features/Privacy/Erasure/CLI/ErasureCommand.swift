@@ -11,13 +11,12 @@ struct ErasureCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "erasure",
         abstract: "Manage erasure requests, legal holds and retention.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn erasure list
-                  cairn erasure approve 9ac1… --reason checked --out 41.cert
-                  cairn erasure hold --subject 41 --reason lawsuit
-                  cairn erasure retention schedule.txt
-                """),
+        examples: """
+              cairn erasure list
+              cairn erasure approve 9ac1… --reason checked --out 41.cert
+              cairn erasure hold --subject 41 --reason lawsuit
+              cairn erasure retention schedule.txt
+            """,
         subcommands: [
             ErasureListCommand.self, ErasureShowCommand.self, ErasureApproveCommand.self,
             ErasureRefuseCommand.self,
@@ -31,7 +30,7 @@ struct ErasureListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "List open erasures, legal holds and the retention schedule.",
-        discussion: CommandStatus.discussion(examples: "  cairn erasure list"))
+        examples: "  cairn erasure list")
 
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
@@ -46,8 +45,7 @@ struct ErasureApproveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "approve",
         abstract: "Approve an erasure request. This cannot be undone.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn erasure approve 9ac1… --reason checked --out 41.cert"))
+        examples: "  cairn erasure approve 9ac1… --reason checked --out 41.cert")
 
     @OptionGroup var which: ErasureChoice
     @OptionGroup var why: ErasureReason
@@ -55,7 +53,7 @@ struct ErasureApproveCommand: AsyncParsableCommand {
     @Option(help: "The file to write the certificate to.")
     var out: String
 
-    @OptionGroup var erasing: Erasing
+    @OptionGroup var erasing: SigningOptions
 
     func run() async throws {
         let id = try which.digest()
@@ -72,12 +70,11 @@ struct ErasureRefuseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "refuse",
         abstract: "Refuse an erasure request; the requester may appeal once.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn erasure refuse 9ac1… --reason must-be-kept"))
+        examples: "  cairn erasure refuse 9ac1… --reason must-be-kept")
 
     @OptionGroup var which: ErasureChoice
     @OptionGroup var why: ErasureReason
-    @OptionGroup var erasing: Erasing
+    @OptionGroup var erasing: SigningOptions
 
     func run() async throws {
         try await erasing.submit(
@@ -90,12 +87,11 @@ struct ErasureAppealCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "appeal",
         abstract: "Appeal a refusal, for a different person to decide.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn erasure appeal 9ac1… --reason not-needed-any-more"))
+        examples: "  cairn erasure appeal 9ac1… --reason not-needed-any-more")
 
     @OptionGroup var which: ErasureChoice
     @OptionGroup var why: ErasureReason
-    @OptionGroup var erasing: Erasing
+    @OptionGroup var erasing: SigningOptions
 
     func run() async throws {
         try await erasing.submit(.appeal(which.digest(), reason: why.reason), done: "appealed")
@@ -107,15 +103,14 @@ struct ErasureCertificateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "certificate",
         abstract: "Save an erasure certificate, with its timestamp once available.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn erasure certificate 9ac1… --out 41.cert"))
+        examples: "  cairn erasure certificate 9ac1… --out 41.cert")
 
     @OptionGroup var which: ErasureChoice
 
     @Option(help: "The file to write.")
     var out: String
 
-    @OptionGroup var erasing: Erasing
+    @OptionGroup var erasing: SigningOptions
 
     func run() async throws {
         let id = try which.digest()
@@ -126,7 +121,7 @@ struct ErasureCertificateCommand: AsyncParsableCommand {
 
     /// Waits until it is done; where that takes longer, says how to come by it later.
     static func save(
-        _ id: Digest, to out: String, _ client: CairnHTTPClient, _ erasing: Erasing
+        _ id: Digest, to out: String, _ client: CairnHTTPClient, _ erasing: SigningOptions
     ) async throws {
         let certificate: [UInt8]
         do {

@@ -4,17 +4,12 @@ import CairnClient
 import Identity
 import LedgerCore
 
-/// What the commands share that erase records, or keep them from it.
-struct Erasing: ParsableArguments {
-    @OptionGroup var channel: ChannelOptions
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
-
+extension SigningOptions {
     /// Stamps a command of the contract erasure and hands it in; gives the transaction's id.
     func submit(
         _ act: ErasureContractCommand, _ client: CairnHTTPClient, _ wallet: Wallet
     ) async throws -> Digest {
-        try await client.submit(act.bytes, to: "erasure", wallet, channel: channel.channel)
+        try await client.submit(act.bytes, to: "erasure", wallet, channel: channel)
     }
 
     /// The same, as all that a command does.
@@ -73,12 +68,7 @@ struct ErasureChoice: ParsableArguments {
 
     func validate() throws { _ = try digest() }
 
-    func digest() throws -> Digest {
-        guard let digest = Digest(hex: id) else {
-            throw ValidationError("the id must be 64 lower-case hexadecimal digits")
-        }
-        return digest
-    }
+    func digest() throws -> Digest { try LedgerArgument.id(id) }
 }
 
 /// Why something is done, as a code.
@@ -86,9 +76,5 @@ struct ErasureReason: ParsableArguments {
     @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
     var reason: String
 
-    func validate() throws {
-        guard Name.isValid(reason) else {
-            throw ValidationError("the reason must be lower-case letters, digits and hyphens")
-        }
-    }
+    func validate() throws { try LedgerArgument.checkReason(reason) }
 }

@@ -9,7 +9,7 @@ struct ErasureShowCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "show",
         abstract: "Show who has signed for an erasure, and what remains with whom.",
-        discussion: CommandStatus.discussion(examples: "  cairn erasure show 9ac1…"))
+        examples: "  cairn erasure show 9ac1…")
 
     @OptionGroup var which: ErasureChoice
     @OptionGroup var server: ServerOptions

@@ -12,16 +12,15 @@ struct ErasureHoldCommand: AsyncParsableCommand {
             With --subject, the hold also covers the patient's future records.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn erasure hold DocumentReference/7f3a --reason lawsuit
-                          cairn erasure hold --subject 41 --reason lawsuit
-                        """))
+            """,
+        examples: """
+              cairn erasure hold DocumentReference/7f3a --reason lawsuit
+              cairn erasure hold --subject 41 --reason lawsuit
+            """)
 
     @OptionGroup var choice: RecordChoice
     @OptionGroup var why: ErasureReason
-    @OptionGroup var erasing: Erasing
+    @OptionGroup var erasing: SigningOptions
 
     func run() async throws {
         try await erasing.server.withClient { client, wallet in
@@ -41,12 +40,11 @@ struct ErasureHoldCommand: AsyncParsableCommand {
 struct ErasureLiftCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "lift", abstract: "Lift a legal hold.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn erasure lift 07be… --reason case-closed"))
+        examples: "  cairn erasure lift 07be… --reason case-closed")
 
     @OptionGroup var which: ErasureChoice
     @OptionGroup var why: ErasureReason
-    @OptionGroup var erasing: Erasing
+    @OptionGroup var erasing: SigningOptions
 
     func run() async throws {
         try await erasing.submit(.lift(which.digest(), reason: why.reason), done: "lifted")
@@ -67,13 +65,13 @@ struct ErasureRetentionCommand: AsyncParsableCommand {
               imagingstudy de change 30
 
 
-            """
-                + CommandStatus.discussion(examples: "  cairn erasure retention schedule.txt"))
+            """,
+        examples: "  cairn erasure retention schedule.txt")
 
     @Argument(help: "The file with the rules.")
     var file: String
 
-    @OptionGroup var erasing: Erasing
+    @OptionGroup var erasing: SigningOptions
 
     func run() async throws {
         let text = String(

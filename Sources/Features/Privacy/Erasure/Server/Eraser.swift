@@ -193,7 +193,7 @@ package final class Eraser: Sendable {
                         state.problem = nil
                     }
                 } catch {
-                    let words = (error as? NodeError)?.message ?? "\(error)"
+                    let words = error.nodeMessage
                     state.withLock { state in
                         if error is ErasurePending {
                             state.elsewhere.insert(id)

@@ -22,12 +22,11 @@ struct PortalCommand: ParsableCommand {
             A wallet derives a separate key for each other member, so the ledger does not link \
             them. See docs/guides/patients.md.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn portal key Clinic
-                          cairn portal connect Clinic
-                        """),
+            """,
+        examples: """
+              cairn portal key Clinic
+              cairn portal connect Clinic
+            """,
         subcommands: [PortalKeyCommand.self, PortalConnectCommand.self])
 }
 
@@ -36,11 +35,10 @@ struct PortalKeyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "key",
         abstract: "Show the person id and public key for another member to enrol.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn portal key Clinic
-                  cairn portal key Clinic --out clinic.wallet
-                """))
+        examples: """
+              cairn portal key Clinic
+              cairn portal key Clinic --out clinic.wallet
+            """)
 
     @Argument(help: "The other member: its name or id.")
     var member: String
@@ -57,9 +55,7 @@ struct PortalKeyCommand: AsyncParsableCommand {
     @Flag(help: "Encrypt that wallet with a passphrase.")
     var passphrase = false
 
-    @OptionGroup var channel: ChannelOptions
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
+    @OptionGroup var signing: SigningOptions
 
     func validate() throws {
         if let person { _ = try PeopleChange.person(person) }
@@ -69,8 +65,8 @@ struct PortalKeyCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let derived = try await server.withClient { client, wallet in
-            let other = try await MemberLookup.find(member, client, channel.channel).id
+        let derived = try await signing.server.withClient { client, wallet in
+            let other = try await MemberLookup.find(member, client, signing.channel).id
             return try wallet.derived(
                 for: other, person: try person.map(PeopleChange.person) ?? wallet.person(at: other),
                 server: memberServer)
@@ -79,7 +75,7 @@ struct PortalKeyCommand: AsyncParsableCommand {
             try derived.write(to: out, passphrase: passphrase ? WalletOpening.newPassphrase() : nil)
         }
         let key = "ed25519:" + Base64.encodeURL(derived.defaultKey.publicKey.bytes)
-        output.tell(
+        signing.output.tell(
             "person \(derived.person)\nkey    \(key)",
             [("person", "\(derived.person)"), ("key", key)])
     }
@@ -94,12 +90,11 @@ struct PortalConnectCommand: AsyncParsableCommand {
             Signs a consent there for yourself alone. That member must have enrolled the key from \
             `cairn portal key`.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn portal connect Clinic
-                          cairn portal connect Clinic --patient 41
-                        """))
+            """,
+        examples: """
+              cairn portal connect Clinic
+              cairn portal connect Clinic --patient 41
+            """)
 
     @Argument(help: "The other member: its name or id.")
     var member: String
@@ -107,23 +102,21 @@ struct PortalConnectCommand: AsyncParsableCommand {
     @Option(help: "The patient's id here, for guardians. (default: yourself, or your only ward)")
     var patient: String?
 
-    @OptionGroup var channel: ChannelOptions
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
+    @OptionGroup var signing: SigningOptions
 
     /// How long the first records may take to arrive, and how often that is checked.
     private static let patience = (total: Duration.seconds(30), step: Duration.milliseconds(100))
 
     func run() async throws {
-        try await server.withClient { client, wallet in
-            let other = try await MemberLookup.find(member, client, channel.channel)
+        try await signing.server.withClient { client, wallet in
+            let other = try await MemberLookup.find(member, client, signing.channel)
             let id = try await account(client).id
             try await connect(id, to: other.id, client, wallet)
             let end = ContinuousClock.now + Self.patience.total
             while ContinuousClock.now < end {
                 let connections = try await account(client).connections
                 if let found = connections.first(where: { $0.member == other.id }) {
-                    return output.tell("connected \(found.id)", [("connection", found.id)])
+                    return signing.output.tell("connected \(found.id)", [("connection", found.id)])
                 }
                 try await Task.sleep(for: Self.patience.step)
             }
@@ -168,8 +161,8 @@ struct PortalConnectCommand: AsyncParsableCommand {
                 StampedIntent.intent(
                     contract: Contracts.Name.basis.rawValue,
                     command: ConsentContractCommand.open(basis).bytes,
-                    channel: channel.channel, wallet: derived,
-                    nowMs: await client.stampClock(channel.channel)(), nonce: Fresh.identifier()))
+                    channel: signing.channel, wallet: derived,
+                    nowMs: await client.stampClock(signing.channel)(), nonce: Fresh.identifier()))
             try act.stamp(with: derived)
             _ = try await client.send(
                 post(act.bytes, "/api/v1/portal/transactions?member=\(member)"))

@@ -14,12 +14,11 @@ struct ApproveCommand: AsyncParsableCommand {
             `cairn network approve`.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn approve 07be…
-                          cairn approve 07be… --refuse not-needed
-                        """))
+            """,
+        examples: """
+              cairn approve 07be…
+              cairn approve 07be… --refuse not-needed
+            """)
 
     @Argument(help: "The release's id.")
     var id: String
@@ -30,29 +29,24 @@ struct ApproveCommand: AsyncParsableCommand {
             """)
     var refuse: String?
 
-    @OptionGroup var channel: ChannelOptions
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
+    @OptionGroup var signing: SigningOptions
 
     func validate() throws {
-        _ = try ReleaseID.read(id)
-        guard refuse.map(Name.isValid) ?? true else {
-            throw ValidationError("the reason must be lower-case letters, digits and hyphens")
-        }
+        _ = try LedgerArgument.id(id)
+        try LedgerArgument.checkReason(refuse)
     }
 
     func run() async throws {
-        let (id, refusal) = (try ReleaseID.read(id), refuse)
-        try await server.withClient { client, wallet in
+        let (id, refusal) = (try LedgerArgument.id(id), refuse)
+        try await signing.server.withClient { client, wallet in
             let known = try await ApproveCommand.find(id, client)
             let verb = refusal == nil ? "approving" : "refusing"
-            Output.error(
-                TerminalText.escaped("\(verb): \(known.text)") + "\n")
+            Output.error(TerminalText.escaped("\(verb): \(known.text)") + "\n")
             _ = try await ReleaseContractCommand.answer(
                 id, agrees: refusal == nil, reason: refusal ?? "agreed"
-            ).submit(client, wallet, channel.channel)
+            ).submit(client, wallet, signing.channel)
             let standing = try await ApproveCommand.find(id, client).standing.rawValue
-            output.tell(
+            signing.output.tell(
                 "release \(id): \(standing)", [("release", "\(id)"), ("standing", standing)])
         }
     }

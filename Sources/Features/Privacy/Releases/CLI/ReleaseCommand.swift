@@ -17,14 +17,13 @@ struct ReleaseCommand: ParsableCommand {
             request. Once approved, the file can be fetched once, encrypted to you; `cairn open` \
             decrypts it. See docs/guides/releases.md.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn release policy "outOf(2, role:administrator, role:administrator)"
-                          cairn release ask DocumentReference/7f3a --purpose hresch
-                          cairn release list
-                          cairn release fetch 07be… --out report.sealed
-                        """),
+            """,
+        examples: """
+              cairn release policy "outOf(2, role:administrator, role:administrator)"
+              cairn release ask DocumentReference/7f3a --purpose hresch
+              cairn release list
+              cairn release fetch 07be… --out report.sealed
+            """,
         subcommands: [
             ReleaseAskCommand.self, ReleaseListCommand.self, ReleaseFetchCommand.self,
             ReleasePolicyCommand.self,
@@ -36,11 +35,10 @@ struct ReleaseAskCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ask",
         abstract: "Request a file or the current version of a record.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn release ask Binary/91c0 --purpose treat
-                  cairn release ask Binary/91c0 --purpose hresch --at https://clinic
-                """))
+        examples: """
+              cairn release ask Binary/91c0 --purpose treat
+              cairn release ask Binary/91c0 --purpose hresch --at https://clinic
+            """)
 
     @Argument(help: "Type/ID.")
     var record: String
@@ -53,9 +51,7 @@ struct ReleaseAskCommand: AsyncParsableCommand {
     var days: UInt64 = 7
 
     @OptionGroup var holder: HolderOptions
-    @OptionGroup var channel: ChannelOptions
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
+    @OptionGroup var signing: SigningOptions
 
     func validate() throws {
         guard (1...30).contains(days) else { throw ValidationError("--days must be 1 to 30") }
@@ -66,7 +62,7 @@ struct ReleaseAskCommand: AsyncParsableCommand {
 
     func run() async throws {
         let untilMs = WallClock.nowMs() + Duration.days(days).ms
-        try await server.withClient { client, wallet in
+        try await signing.server.withClient { client, wallet in
             let card = try SealingCard(wallet)
             let prepared = try await holder.with(client, wallet) {
                 try await $0.prepareRelease(record, for: card)
@@ -74,8 +70,8 @@ struct ReleaseAskCommand: AsyncParsableCommand {
             let id = try await ReleaseContractCommand.ask(
                 prepared, purpose: purpose, untilMs: untilMs
             )
-            .submit(client, wallet, channel.channel)
-            output.tell("release \(id)", [("release", "\(id)")])
+            .submit(client, wallet, signing.channel)
+            signing.output.tell("release \(id)", [("release", "\(id)")])
         }
     }
 }
@@ -85,7 +81,7 @@ struct ReleaseListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "List release requests made by you or addressed to you.",
-        discussion: CommandStatus.discussion(examples: "  cairn release list"))
+        examples: "  cairn release list")
 
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
@@ -106,11 +102,10 @@ struct ReleaseFetchCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "fetch",
         abstract: "Fetch an approved file. It can be fetched only once.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn release fetch 07be… --out report.sealed
-                  cairn open report.sealed --out report.pdf
-                """))
+        examples: """
+              cairn release fetch 07be… --out report.sealed
+              cairn open report.sealed --out report.pdf
+            """)
 
     @Argument(help: "The release's id, from `cairn release list`.")
     var id: String
@@ -122,10 +117,10 @@ struct ReleaseFetchCommand: AsyncParsableCommand {
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
 
-    func validate() throws { _ = try ReleaseID.read(id) }
+    func validate() throws { _ = try LedgerArgument.id(id) }
 
     func run() async throws {
-        let id = try ReleaseID.read(id)
+        let id = try LedgerArgument.id(id)
         try await server.withClient { client, wallet in
             // Where it cannot be written, it is not asked for.
             let file = try FileStreaming(out)
@@ -149,11 +144,10 @@ struct ReleasePolicyCommand: AsyncParsableCommand {
             syntax. Changing a policy needs approval under the current one, with `cairn approve`; \
             patients are not asked.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn release policy "and(role:patient, role:administrator)"
-                        """))
+            """,
+        examples: """
+              cairn release policy "and(role:patient, role:administrator)"
+            """)
 
     @Argument(help: "The signature policy that a release must satisfy.")
     var policy: String
@@ -161,9 +155,7 @@ struct ReleasePolicyCommand: AsyncParsableCommand {
     @Option(help: "How many days an approved file can be fetched, 1 to 30.")
     var openDays: UInt64 = 1
 
-    @OptionGroup var channel: ChannelOptions
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
+    @OptionGroup var signing: SigningOptions
 
     func validate() throws {
         guard (1...30).contains(openDays) else {
@@ -173,17 +165,17 @@ struct ReleasePolicyCommand: AsyncParsableCommand {
 
     func run() async throws {
         let (text, openMs) = (policy, Duration.days(openDays).ms)
-        try await server.withClient { client, wallet in
+        try await signing.server.withClient { client, wallet in
             let now = WallClock.nowMs()
-            let status = try await client.contracts(channel: channel.channel)
+            let status = try await client.contracts(channel: signing.channel)
             guard
                 let policy = try PolicyOption.read(
                     text, status, sinceMs: now, nowMs: now, as: "the policy")
             else { return }
             let id = try await ReleaseContractCommand.policy(policy, openMs: openMs)
-                .submit(client, wallet, channel.channel)
+                .submit(client, wallet, signing.channel)
             let isWaiting = try await ReleaseID.find(id, client)?.standing == .pending
-            output.tell(
+            signing.output.tell(
                 isWaiting
                     ? "the release policy \(text) awaits approval: cairn approve \(id)"
                     : "the release policy is \(text)",
@@ -214,13 +206,6 @@ struct HolderOptions: ParsableArguments {
 }
 
 enum ReleaseID {
-    static func read(_ text: String) throws -> Digest {
-        guard let id = Digest(hex: text) else {
-            throw ValidationError("the id must be 64 lower-case hexadecimal digits")
-        }
-        return id
-    }
-
     /// One that the wallet's person asked for, or is asked about, as the node shows it.
     static func find(_ id: Digest, _ client: CairnHTTPClient) async throws -> ListedRelease? {
         try await client.answer(to: ReleaseRoutes.list.call()).releases.first { $0.id == "\(id)" }

@@ -17,14 +17,13 @@ struct ShareCommand: ParsableCommand {
             their custodian. Requires the practitioner or privacy-officer role. \
             docs/guides/sharing.md explains what other members can see.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn share 41 --with Clinic
-                          cairn share 41 --with Clinic --records Observation/7f3a --until 2027-06-30
-                          cairn share list
-                          cairn share end 07be…
-                        """),
+            """,
+        examples: """
+              cairn share 41 --with Clinic
+              cairn share 41 --with Clinic --records Observation/7f3a --until 2027-06-30
+              cairn share list
+              cairn share end 07be…
+            """,
         subcommands: [ShareOpenCommand.self, ShareListCommand.self, ShareEndCommand.self],
         defaultSubcommand: ShareOpenCommand.self)
 }
@@ -34,11 +33,10 @@ struct ShareOpenCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "open",
         abstract: "Share all of a patient's records, including future ones, or a selection.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn share open 41 --with Clinic
-                  cairn share 41 --with Clinic --records Observation/7f3a,Condition/9c01
-                """))
+        examples: """
+              cairn share open 41 --with Clinic
+              cairn share 41 --with Clinic --records Observation/7f3a,Condition/9c01
+            """)
 
     @Argument(help: "The patient's id.")
     var subject: String
@@ -55,9 +53,7 @@ struct ShareOpenCommand: AsyncParsableCommand {
     @Option(help: "The purpose: \(SharePurpose.allCases.map(\.rawValue).joined(separator: ", ")).")
     var purpose = SharePurpose.treat.rawValue
 
-    @OptionGroup var channel: ChannelOptions
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
+    @OptionGroup var signing: SigningOptions
 
     func validate() throws {
         guard SharePurpose(rawValue: purpose) != nil else {
@@ -78,18 +74,17 @@ struct ShareOpenCommand: AsyncParsableCommand {
 
     func run() async throws {
         let (names, untilMs) = (try OptionList.parts(records), try untilMs())
-        try await server.withClient { client, wallet in
-            let grantee = try await MemberLookup.find(member, client, channel.channel)
+        try await signing.server.withClient { client, wallet in
+            let grantee = try await MemberLookup.find(member, client, signing.channel)
             let prepared = try await client.prepareShare(subject: subject, records: names)
-            Output.error(
-                TerminalText.escaped(
-                    "sharing \(Counted.text(prepared.count, "record")) of \(prepared.subject) "
-                        + "with \(grantee.name)") + "\n")
+            let count = Counted.text(prepared.count, "record")
+            let note = "sharing \(count) of \(prepared.subject) with \(grantee.name)"
+            Output.error(TerminalText.escaped(note) + "\n")
             let command = SharingContractCommand.share(
                 prepared, with: grantee.id, purpose: purpose, untilMs: untilMs)
             let id = try await client.submit(
-                command.bytes, to: "sharing", wallet, channel: channel.channel)
-            output.tell("share \(id)", [("share", "\(id)")])
+                command.bytes, to: "sharing", wallet, channel: signing.channel)
+            signing.output.tell("share \(id)", [("share", "\(id)")])
         }
     }
 }
@@ -99,7 +94,7 @@ struct ShareListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "List this member's outgoing and incoming shares.",
-        discussion: CommandStatus.discussion(examples: "  cairn share list"))
+        examples: "  cairn share list")
 
     @OptionGroup var server: ServerOptions
     @OptionGroup var output: OutputOptions
@@ -118,7 +113,8 @@ struct ShareEndCommand: AsyncParsableCommand {
             Either member can end a share. Anything already read, printed or copied into another \
             record remains.
 
-            """ + CommandStatus.discussion(examples: "  cairn share end 07be… --reason moved-away"))
+            """,
+        examples: "  cairn share end 07be… --reason moved-away")
 
     @Argument(help: "The share's id, from `cairn share list`.")
     var id: String
@@ -126,25 +122,19 @@ struct ShareEndCommand: AsyncParsableCommand {
     @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
     var reason = "withdrawn"
 
-    @OptionGroup var channel: ChannelOptions
-    @OptionGroup var server: ServerOptions
-    @OptionGroup var output: OutputOptions
+    @OptionGroup var signing: SigningOptions
 
     func validate() throws {
-        guard Digest(hex: id) != nil else {
-            throw ValidationError("the id must be 64 lower-case hexadecimal digits")
-        }
-        guard Name.isValid(reason) else {
-            throw ValidationError("the reason must be lower-case letters, digits and hyphens")
-        }
+        _ = try LedgerArgument.id(id)
+        try LedgerArgument.checkReason(reason)
     }
 
     func run() async throws {
-        guard let share = Digest(hex: id) else { return }
-        try await server.withClient { client, wallet in
+        let share = try LedgerArgument.id(id)
+        try await signing.server.withClient { client, wallet in
             let bytes = SharingContractCommand.end(share, reason: reason).bytes
-            try await client.submit(bytes, to: "sharing", wallet, channel: channel.channel)
-            output.tell("ended \(share)", [("share", "\(share)")])
+            try await client.submit(bytes, to: "sharing", wallet, channel: signing.channel)
+            signing.output.tell("ended \(share)", [("share", "\(share)")])
         }
     }
 }

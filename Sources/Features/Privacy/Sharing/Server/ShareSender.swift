@@ -155,7 +155,7 @@ package final class ShareSender: Sendable {
                 return batch
             } catch {
                 // One that cannot be read at the moment does not keep others back.
-                troubled.withLock { $0[id] = "\((error as? NodeError)?.message ?? "\(error)")" }
+                troubled.withLock { $0[id] = error.nodeMessage }
             }
         }
         return nothing(for: peer.member)

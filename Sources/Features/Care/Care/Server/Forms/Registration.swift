@@ -183,9 +183,7 @@ extension CareHandler {
                 detail: match.summary, badge: match.isCopy ? "At another member" : nil)
         }
         form.introduction = { html in
-            html.section("Possibly registered already", id: "duplicates") {
-                $0.worklist(items, empty: "")
-            }
+            html.section("Possibly registered already", id: "duplicates", listing: items)
         }
         let error = FormError(
             nil, "Open the matching patient, or confirm that this is somebody else.")

@@ -66,7 +66,7 @@ extension CorrectionHandler {
             items.append(WorkItem(title, path: "/corrections#\(id)", detail: "\(count) \(words)"))
         }
         guard !items.isEmpty else { return nil }
-        return { $0.section("Corrections", id: "corrections") { $0.worklist(items, empty: "") } }
+        return { $0.section("Corrections", id: "corrections", listing: items) }
     }
 
     fileprivate func detailsButton(_ patient: StoredVersion) async throws
@@ -111,16 +111,11 @@ extension CorrectionHandler {
                 for request in requests {
                     request.write(&html)
                     guard mayCorrect else { continue }
-                    html.element("p") {
-                        $0.element("a", [("href", "/corrections/requests/\(request.id)")], "Answer")
-                    }
+                    html.element("p") { $0.link("Answer", "/corrections/requests/\(request.id)") }
                 }
                 if mayCorrect { html.correctionButtons(row, isRetracted: isRetracted) }
                 if mayRequest {
-                    html.element("p", [("class", "buttons")]) {
-                        $0.linkButton(
-                            "Request a correction", "/corrections/\(row.reference)/request")
-                    }
+                    html.buttonRow("Request a correction", "/corrections/\(row.reference)/request")
                 }
                 guard let keeper else { return }
                 html.paragraph("Only \(keeper) can correct this record.", style: "quiet")

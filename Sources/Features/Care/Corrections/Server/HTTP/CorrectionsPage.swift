@@ -28,22 +28,19 @@ extension CorrectionHandler {
         }
         return await page(title: "Corrections") { html in
             if caller.roles.contains(where: Permissions.authors.contains) {
-                html.section("Requests from patients", id: "requests") {
-                    $0.worklist(waiting, empty: "No request is waiting for an answer.")
-                }
+                html.section(
+                    "Requests from patients", id: "requests", listing: waiting,
+                    empty: "No request is waiting for an answer.")
             }
             if caller.speaksForPatients {
-                html.section("Your requests", id: "own-requests") {
-                    $0.worklist(
-                        own,
-                        empty: "You have made no requests. If a record is wrong, open it and "
-                            + "choose “Request a correction”.")
-                }
+                html.section(
+                    "Your requests", id: "own-requests", listing: own,
+                    empty: "You have made no requests. If a record is wrong, open it and "
+                        + "choose “Request a correction”.")
             }
-            html.section("Corrected after you read it", id: "corrected") {
-                $0.worklist(
-                    corrected, empty: "Nothing that you read was corrected in the last 30 days.")
-            }
+            html.section(
+                "Corrected after you read it", id: "corrected", listing: corrected,
+                empty: "Nothing that you read was corrected in the last 30 days.")
         }
     }
 

@@ -46,7 +46,7 @@ struct RecordHeading {
 
     func write(_ html: inout HTML) {
         html.element("p", [("class", "lead")]) { html in
-            html.element("a", [("href", path)], title)
+            html.link(title, path)
             for part in [detail, patient ?? ""] where !part.isEmpty { html.text(" · " + part) }
         }
     }

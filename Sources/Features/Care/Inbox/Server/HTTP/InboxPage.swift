@@ -31,14 +31,14 @@ extension InboxHandler {
             html.element("p") { html in
                 for patient in patients {
                     let id = patient.dropFirst("Patient/".count)
-                    html.element(
-                        "a", [("href", "/patients/\(id)/access")],
-                        patients.count == 1 ? "Access log" : "Access log of \(patient)")
+                    html.link(
+                        patients.count == 1 ? "Access log" : "Access log of \(patient)",
+                        "/patients/\(id)/access")
                     html.text(" · ")
                 }
-                html.element("a", [("href", "/releases")], "Release requests")
+                html.link("Release requests", "/releases")
                 html.text(" · ")
-                html.element("a", [("href", "/keys")], "Your keys")
+                html.link("Your keys", "/keys")
             }
         }
     }
@@ -100,7 +100,7 @@ struct InboxLine {
             html.element("strong", kind.headline + ".")
             html.text(" ")
             if let address {
-                html.element("a", [("href", address)], "View")
+                html.link("View", address)
             } else if let command {
                 html.element("code", command)
             }

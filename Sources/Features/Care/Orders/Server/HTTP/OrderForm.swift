@@ -145,11 +145,7 @@ extension OrderHandler {
                     html.parts([earlier.part] + earlier.values)
                 }
             }
-            if !orders.isEmpty {
-                html.section("Earlier orders", id: "earlier-orders") {
-                    $0.worklist(orders, empty: "")
-                }
-            }
+            html.section("Earlier orders", id: "earlier-orders", listing: orders)
         }
         return form
     }

@@ -37,15 +37,13 @@ extension OrdersFeature: PageContributor {
             guard !items.isEmpty else { return nil }
             return { html in
                 html.styleSheet("orders.css")
-                html.section("Open orders", id: "open-orders") { $0.worklist(items, empty: "") }
+                html.section("Open orders", id: "open-orders", listing: items)
             }
         case .record(let stored, _) where isTreating:
             guard let path = try await OrderHandler(context).orderPath(of: stored) else {
                 return nil
             }
-            return { html in
-                html.element("p", [("class", "buttons")]) { $0.linkButton("Open the order", path) }
-            }
+            return { $0.buttonRow("Open the order", path) }
         default: return nil
         }
     }

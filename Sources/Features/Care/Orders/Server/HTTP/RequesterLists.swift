@@ -127,9 +127,9 @@ extension OrderHandler {
             html.section("Open orders", id: "open") {
                 $0.limitedList(open, empty: "No open orders. Order from a patient's page.")
             }
-            html.section("Recently closed", id: "closed") {
-                $0.worklist(closed, empty: "Completed and cancelled orders appear here.")
-            }
+            html.section(
+                "Recently closed", id: "closed", listing: closed,
+                empty: "Completed and cancelled orders appear here.")
         }
     }
 

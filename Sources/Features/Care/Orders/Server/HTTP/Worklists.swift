@@ -46,11 +46,9 @@ extension OrderHandler {
                 }
             }
             if let reported {
-                html.section("Reported", id: "reported") {
-                    $0.worklist(
-                        reported,
-                        empty: "No results in the last \(OrderHandler.reportedDays) days.")
-                }
+                html.section(
+                    "Reported", id: "reported", listing: reported,
+                    empty: "No results in the last \(OrderHandler.reportedDays) days.")
             }
         }
     }

@@ -61,7 +61,7 @@ extension IdentityHandler {
             html.section("Identity review", id: "identity") { html in
                 html.worklist(items, empty: isComplete ? Self.emptyQueue : Self.stillComparing)
                 guard pairs.count > items.count else { return }
-                html.element("p") { $0.element("a", [("href", "/identity")], "Show all") }
+                html.element("p") { $0.link("Show all", "/identity") }
             }
         }
     }
@@ -129,7 +129,7 @@ extension IdentityHandler {
             ], button: "Compare", cancel: "/patients/\(patient.id)"
         ) { html in
             html.element("p", [("class", "lead")]) { html in
-                html.element("a", [("href", "/patients/\(patient.id)")], patient.name)
+                html.link(patient.name, "/patients/\(patient.id)")
                 html.element("span", [("class", "quiet")], " " + patient.details)
             }
             let items = relations.map {
@@ -138,15 +138,11 @@ extension IdentityHandler {
                     badge: $0.basis?.words ?? "Different person")
             }
             html.worklist(items, empty: "No record that you can see is linked to this one.")
-            guard !similar.isEmpty else { return }
-            html.section("Similar records", id: "similar") { html in
-                html.worklist(
-                    similar.map {
-                        WorkItem(
-                            $0.name, path: path($0.row.fhirID), detail: $0.details,
-                            badge: $0.grade.words)
-                    }, empty: "")
+            let others = similar.map {
+                WorkItem(
+                    $0.name, path: path($0.row.fhirID), detail: $0.details, badge: $0.grade.words)
             }
+            html.section("Similar records", id: "similar", listing: others)
         }
         return try await answer(form: form) { values in
             let id = String((values["other"] ?? "").split(separator: "/").last ?? "")

@@ -43,8 +43,7 @@ private struct ReviewPage {
                     html.element("td", "")
                     for (letter, patient) in [("A", one), ("B", other)] {
                         html.element("th", [("scope", "col")]) { html in
-                            html.element(
-                                "a", [("href", "/patients/\(patient.id)")], "Record \(letter)")
+                            html.link("Record \(letter)", "/patients/\(patient.id)")
                             html.element("div", [("class", "quiet")], patient.member)
                         }
                     }
@@ -124,7 +123,7 @@ private struct ReviewPage {
                 isMerged ? "Undo merge" : basis == nil ? "Different people" : "Unlink", .unlink,
                 forward)
         }
-        html.element("a", [("href", "/identity")], "Review queue")
+        html.link("Review queue", "/identity")
         html.raw("</div>")
         html.paragraph(
             "No entry is moved or deleted, and you can reverse your decision under Linked records "

@@ -138,7 +138,7 @@ extension PeopleHandler {
                     html.raw(#"Create a passkey</button></p><p role="status" id="state"></p>"#)
                     html.element("p", [("class", "quiet")]) { html in
                         html.text("Once your administrator has registered it, ")
-                        html.element("a", [("href", "/")], "log in")
+                        html.link("log in", "/")
                         html.text(".")
                     }
                 }

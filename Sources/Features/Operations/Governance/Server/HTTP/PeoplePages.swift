@@ -55,15 +55,13 @@ struct PeopleHandler: RouteHandler {
         }
         people.sort { ($0.name.lowercased(), $0.path) < ($1.name.lowercased(), $1.path) }
         return await page(title: "People") { html in
-            html.element("p", [("class", "buttons")]) {
-                $0.linkButton("Enrol a person", "/people/new", isPrimary: true)
-            }
-            html.section("Staff", id: "staff") { html in
-                html.worklist(people.filter { !$0.person.roles.isEmpty }.map(\.item), empty: "")
-            }
-            html.section("Suspended or removed", id: "former") {
-                $0.worklist(people.filter(\.person.roles.isEmpty).map(\.item), empty: "Nobody.")
-            }
+            html.buttonRow("Enrol a person", "/people/new", isPrimary: true)
+            html.section(
+                "Staff", id: "staff",
+                listing: people.filter { !$0.person.roles.isEmpty }.map(\.item), empty: "")
+            html.section(
+                "Suspended or removed", id: "former",
+                listing: people.filter(\.person.roles.isEmpty).map(\.item), empty: "Nobody.")
         }
     }
 

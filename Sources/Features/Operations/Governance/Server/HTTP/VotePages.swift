@@ -86,9 +86,9 @@ struct VoteHandler: RouteHandler {
                     }
                 }
             }
-            html.section("Recently closed", id: "closed") {
-                $0.worklist(closed, empty: "Proposals stay here until their deadline has passed.")
-            }
+            html.section(
+                "Recently closed", id: "closed", listing: closed,
+                empty: "Proposals stay here until their deadline has passed.")
         }
     }
 

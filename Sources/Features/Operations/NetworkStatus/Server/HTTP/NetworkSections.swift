@@ -62,17 +62,8 @@ private enum NetworkSections {
             html.paragraph(
                 "As each node reported it, \(FHIRTime.minute(Int64(clamping: nowMs))). "
                     + "Reload to update.", style: "quiet")
-            html.element("table", [("id", "nodes")]) { html in
-                html.element("thead") { html in
-                    html.element("tr") { html in
-                        for name in ["Node", "State"] + columns {
-                            html.element("th", [("scope", "col")], name)
-                        }
-                    }
-                }
-                html.element("tbody") { html in
-                    for node in nodes { row(&html, node) }
-                }
+            html.table([("id", "nodes")], columns: ["Node", "State"] + columns) { html in
+                for node in nodes { row(&html, node) }
             }
         }
     }

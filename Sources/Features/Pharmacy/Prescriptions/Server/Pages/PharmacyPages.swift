@@ -40,15 +40,12 @@ extension PrescriptionHandler {
         let recent = try await open(query).filter { $0.stored.sidecar.origin == nil }
             .map { item($0.stored, $0.json) }
         return { html in
-            if !recalled.isEmpty {
-                html.section("Recalls: patients to contact", id: "recalled-dispenses") {
-                    $0.worklist(recalled, empty: "")
-                }
-            }
+            html.section(
+                "Recalls: patients to contact", id: "recalled-dispenses", listing: recalled)
             html.section("Dispense a prescription", id: "dispense") { Self.scanForm().write(&$0) }
-            html.section("Recent dispenses", id: "dispenses") {
-                $0.worklist(recent, empty: "What your pharmacy dispenses appears here.")
-            }
+            html.section(
+                "Recent dispenses", id: "dispenses", listing: recent,
+                empty: "What your pharmacy dispenses appears here.")
         }
     }
 
@@ -105,9 +102,7 @@ extension PrescriptionHandler {
                 html.alert(
                     problem ?? "This prescription cannot be dispensed: it is \(view.status.words).")
                 details(&html)
-                html.element("p", [("class", "buttons")]) {
-                    $0.linkButton("Scan another", "/pharmacy")
-                }
+                html.buttonRow("Scan another", "/pharmacy")
             }
         }
         let fields = [

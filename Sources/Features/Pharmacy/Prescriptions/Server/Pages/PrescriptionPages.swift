@@ -44,11 +44,7 @@ extension PrescriptionsFeature: PageContributor {
         where stored.row.type == "MedicationRequest" && stored.sidecar.origin == nil
             && !holders.isDisjoint(with: caller.roles):
             guard try MedicationOrder(try stored.served()).quantity != nil else { return nil }
-            return { html in
-                html.element("p", [("class", "buttons")]) {
-                    $0.linkButton("Open the prescription", "/prescriptions/\(stored.row.fhirID)")
-                }
-            }
+            return { $0.buttonRow("Open the prescription", "/prescriptions/\(stored.row.fhirID)") }
         default: return nil
         }
     }
@@ -181,13 +177,11 @@ extension PrescriptionHandler {
                         "Cancel prescription", action: "/prescriptions/\(row.fhirID)/cancel")
                 }
             }
-            html.section("Dispenses", id: "dispenses") {
-                $0.worklist(
-                    dispenses,
-                    empty: view.entry.dispensed == 0
-                        ? "Nothing has been dispensed yet."
-                        : "The pharmacy's record goes to the prescriber and the patient.")
-            }
+            html.section(
+                "Dispenses", id: "dispenses", listing: dispenses,
+                empty: view.entry.dispensed == 0
+                    ? "Nothing has been dispensed yet."
+                    : "The pharmacy's record goes to the prescriber and the patient.")
         }
     }
 

@@ -42,7 +42,7 @@ extension SupplyChainFeature: PageContributor {
         }
         return { html in
             html.styleSheet("packs.css")
-            if !recalls.isEmpty { html.recalls(recalls) }
+            html.recalls(recalls)
             html.shipments(shipments)
             if caller.holds(.supplyChainOfficer) { html.packActions(for: caller) }
         }
@@ -61,8 +61,7 @@ extension PackPages {
         return await page(title: "Stock") { html in
             html.styleSheet("packs.css")
             html.packActions(for: caller)
-            let recalled = lots.filter { $0.status == .recalled }
-            if !recalled.isEmpty { html.recalls(recalled) }
+            html.recalls(lots.filter { $0.status == .recalled })
             if !shipments.isEmpty { html.shipments(shipments) }
             html.section("Expires within \(SupplyChain.soonDays) days", id: "expiring") { html in
                 html.lots(
@@ -111,7 +110,7 @@ extension HTML {
                 badge: lot.blocked > 0 ? "\(lot.blocked) to set aside" : "None in stock",
                 isUrgent: lot.blocked > 0)
         }
-        section("Recalls", id: "recalls") { $0.worklist(items, empty: "") }
+        section("Recalls", id: "recalls", listing: items)
     }
 
     fileprivate mutating func shipments(_ shipments: [ShipmentLine]) {
@@ -151,17 +150,9 @@ extension HTML {
         _ lots: [StockLine], _ columns: [(String, KeyPath<StockLine, Int64>)], empty: String
     ) {
         guard !lots.isEmpty else { return element("p", [("class", "quiet")], empty) }
-        element("table", [("class", "lots")]) { html in
-            html.element("thead") { html in
-                html.element("tr") { html in
-                    for name in ["Product and lot", "Expiry"] + columns.map(\.0) {
-                        html.element("th", [("scope", "col")], name)
-                    }
-                }
-            }
-            html.element("tbody") { html in
-                for lot in lots { html.element("tr") { $0.cells(of: lot, columns) } }
-            }
+        let headings = ["Product and lot", "Expiry"] + columns.map(\.0)
+        table([("class", "lots")], columns: headings) { html in
+            for lot in lots { html.element("tr") { $0.cells(of: lot, columns) } }
         }
     }
 

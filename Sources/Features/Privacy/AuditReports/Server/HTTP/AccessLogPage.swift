@@ -50,31 +50,28 @@ extension AccessLogHandler {
             guard let person = lookers[place].person else { continue }
             lookers[place].name = names[person] ?? "Person \(person)"
         }
-        let page = await page(title: "Access log", kind: "access")
-        return Response.page(
-            page.html { html in
-                html.element("h1", "Access log")
-                html.paragraph(Looker.lead(found), style: "lead")
-                html.element("ul") { html in
-                    for looker in lookers { looker.write(to: &html) }
-                }
-                if later > 0 {
-                    html.element(
-                        "p",
-                        trace.unseen.isEmpty
-                            ? "\(later) of them were required by law and are shown later or never."
-                            : "\(later) of them are hidden from guardians, or not shown yet.")
-                }
-                html.element("p") { html in
-                    html.element(
-                        "a",
-                        [
-                            ("href", "/patients/\(patient)/access/list"),
-                            ("download", "reads.access"),
-                        ],
-                        "Download the full list, with proof that it is complete")
-                }
-            })
+        return await page(title: "Access log", kind: "access") { html in
+            html.paragraph(Looker.lead(found), style: "lead")
+            html.element("ul") { html in
+                for looker in lookers { looker.write(to: &html) }
+            }
+            if later > 0 {
+                html.element(
+                    "p",
+                    trace.unseen.isEmpty
+                        ? "\(later) of them were required by law and are shown later or never."
+                        : "\(later) of them are hidden from guardians, or not shown yet.")
+            }
+            html.element("p") { html in
+                html.element(
+                    "a",
+                    [
+                        ("href", "/patients/\(patient)/access/list"),
+                        ("download", "reads.access"),
+                    ],
+                    "Download the full list, with proof that it is complete")
+            }
+        }
     }
 }
 

@@ -49,19 +49,14 @@ struct EmergencyForm {
             html.element("summary", "Emergency")
             // Without its script it sends nothing: who is wanted must not stand in an address.
             html.element("form", [("class", "stack"), ("method", "dialog")]) { html in
-                html.element("label") { html in
-                    html.text(label)
-                    html.void(
-                        "input",
-                        [
-                            ("name", "identifier"), ("value", words), ("required", ""),
-                            ("autocomplete", "off"),
-                        ])
-                }
-                html.element("label") { html in
-                    html.text("Date of birth, if you know it")
-                    html.void("input", [("name", "birthdate"), ("type", "date")])
-                }
+                html.input(
+                    label,
+                    [
+                        ("name", "identifier"), ("value", words), ("required", ""),
+                        ("autocomplete", "off"),
+                    ])
+                html.input(
+                    "Date of birth, if you know it", [("name", "birthdate"), ("type", "date")])
                 html.select("Why", "reason", EmergencyForm.reasons)
                 if !others.isEmpty {
                     html.select(
@@ -79,7 +74,7 @@ struct EmergencyForm {
                         html.text(
                             "Your device confirms your identity. It has no key yet: create one ")
                         html.text("before you need it, under ")
-                        html.element("a", [("href", "/keys")], "Your keys")
+                        html.link("Your keys", "/keys")
                         html.text(".")
                     }
                 }

@@ -27,12 +27,12 @@ struct ReviewHandler: RouteHandler {
             all.filter { $0.entry.member != own && $0.entry.event.custodian == own })
         return await page(title: "Break-glass accesses") { html in
             awaited(&html)
-            html.section("Reviewed", id: "reviewed") {
-                $0.worklist(reviewed, empty: "No access has been reviewed yet.")
-            }
-            html.section("By other members", id: "by-others") {
-                $0.worklist(others, empty: "No other member has opened your records this way.")
-            }
+            html.section(
+                "Reviewed", id: "reviewed", listing: reviewed,
+                empty: "No access has been reviewed yet.")
+            html.section(
+                "By other members", id: "by-others", listing: others,
+                empty: "No other member has opened your records this way.")
         }
     }
 
@@ -43,9 +43,9 @@ struct ReviewHandler: RouteHandler {
             node.engine.state.emergencies()
                 .filter { $0.entry.member == own && $0.entry.reviewer.isEmpty }.reversed())
         return { html in
-            html.section("Break-glass accesses to review", id: "reviews") {
-                $0.worklist(awaited, empty: "No break-glass access awaits review.")
-            }
+            html.section(
+                "Break-glass accesses to review", id: "reviews", listing: awaited,
+                empty: "No break-glass access awaits review.")
         }
     }
 

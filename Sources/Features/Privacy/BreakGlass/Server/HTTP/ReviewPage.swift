@@ -165,7 +165,7 @@ extension ReviewHandler {
             html.element("dl", [("class", "facts"), ("id", "emergency")]) { html in
                 for (name, path) in patients {
                     html.element("dt", "Patient")
-                    html.element("dd") { $0.element("a", [("href", path)], name) }
+                    html.element("dd") { $0.link(name, path) }
                 }
                 for (name, text) in facts {
                     html.element("dt", name)

@@ -82,10 +82,8 @@ enum ConsentForm {
                 [("", "everybody")] + roles.map { ($0, $0.replacing("-", with: " ")) }
                     + choices.map { ($0.value, $0.name + ($0.place.map { ", \($0)" } ?? "")) })
             html.select("of", "member", members)
-            html.element("label") { html in
-                html.text("to see my records, until (optional)")
-                html.void("input", [("name", "until"), ("type", "date")])
-            }
+            html.input(
+                "to see my records, until (optional)", [("name", "until"), ("type", "date")])
             html.element("button", [("class", "first")], "Sign and save")
             html.element("p", [("role", "status"), ("id", "state")], "")
         }

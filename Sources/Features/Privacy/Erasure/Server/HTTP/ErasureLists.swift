@@ -31,9 +31,7 @@ extension ErasureFeature: PageContributor {
             else { return nil }
             let id = patient.dropFirst("Patient/".count)
             let path = "/patients/\(id)/erasure?record=\(stored.row.reference)"
-            return {
-                $0.element("p", [("class", "buttons")]) { $0.linkButton("Request erasure", path) }
-            }
+            return { $0.buttonRow("Request erasure", path) }
         case .patient, .patientActions: return nil
         }
     }
@@ -56,13 +54,12 @@ extension ErasureHandler {
         }
         return await page(title: "Erasure requests") { html in
             if caller.reviewsEmergencies {
-                html.section("Waiting for you", id: "waiting") {
-                    $0.worklist(waiting, empty: Self.noneWaiting)
-                }
+                html.section(
+                    "Waiting for you", id: "waiting", listing: waiting, empty: Self.noneWaiting)
             }
             html.section(
-                caller.reviewsEmergencies ? "Other requests" : "Your requests", id: "erasures"
-            ) { $0.worklist(others, empty: "Requests and their outcomes will appear here.") }
+                caller.reviewsEmergencies ? "Other requests" : "Your requests", id: "erasures",
+                listing: others, empty: "Requests and their outcomes will appear here.")
         }
     }
 
@@ -74,9 +71,8 @@ extension ErasureHandler {
         }
         guard !items.isEmpty || caller.holds(.privacyOfficer) else { return nil }
         return { html in
-            html.section("Erasure requests", id: "erasures") {
-                $0.worklist(items, empty: Self.noneWaiting)
-            }
+            html.section(
+                "Erasure requests", id: "erasures", listing: items, empty: Self.noneWaiting)
         }
     }
 

@@ -51,8 +51,7 @@ extension ErasureHandler {
                 "p",
                 "Before a whole record is erased, download it and withdraw your consents. To erase "
                     + "a single record, open it and choose “Request erasure”.")
-            guard !own.isEmpty else { return }
-            html.section("Your requests", id: "erasures") { $0.worklist(own, empty: "") }
+            html.section("Your requests", id: "erasures", listing: own)
         }
         return try await answer(form: form) { _ in
             var rows = try await reader.erasureScope(target)

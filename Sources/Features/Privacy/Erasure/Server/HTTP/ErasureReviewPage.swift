@@ -245,9 +245,7 @@ extension HTML {
                 "\($0.memberName): \($0.what)", path: nil, detail: ConsolePage.sentence($0.reason),
                 badge: $0.pending ? "Being erased" : nil)
         }
-        section("Receipts", id: "receipts") {
-            $0.worklist(receipts, empty: "No member has signed yet.")
-        }
+        section("Receipts", id: "receipts", listing: receipts, empty: "No member has signed yet.")
         section("What remains", id: "remains") { html in
             html.worklist(remains, empty: "No member reports anything.")
             html.paragraph(ErasureOutcome.caveat, style: "quiet")

@@ -73,9 +73,9 @@ extension PortalHandler {
             }
             history.write(&html)
             html.element("p", [("class", "buttons")]) { html in
-                html.element(
-                    "a", [("href", account.path + "/access")],
-                    "Totals and the complete, verifiable log of \(history.members[0])")
+                html.link(
+                    "Totals and the complete, verifiable log of \(history.members[0])",
+                    account.path + "/access")
             }
         }
     }
@@ -102,9 +102,9 @@ extension PortalHandler {
                     html in
                     history.write(&html, atMost: Self.accessesOnHome)
                 }
-                html.section("\(name.map { "\($0)’s" } ?? "Your") record", id: "account\(suffix)") {
-                    $0.worklist(Self.tasks(account, history.members), empty: "")
-                }
+                html.section(
+                    "\(name.map { "\($0)’s" } ?? "Your") record", id: "account\(suffix)",
+                    listing: Self.tasks(account, history.members))
             }
         }
         return sections

@@ -130,13 +130,7 @@ extension PortalHandler {
                     isUrgent: party != .requester))
         }
         guard !items.isEmpty else { return [] }
-        return [
-            { [items] in
-                $0.section("Access requests", id: "access-requests") {
-                    $0.worklist(items, empty: "")
-                }
-            }
-        ]
+        return [{ [items] in $0.section("Access requests", id: "access-requests", listing: items) }]
     }
 
     private func request() async throws -> (RecordsRequest.Kept, RecordsRequest.Party) {
@@ -182,9 +176,7 @@ extension PortalHandler {
                             + "\(RecordsRequests.lifetimeDays) days. You will be notified."
                     )
                 }
-                html.element("p", [("class", "buttons")]) {
-                    $0.linkButton("Open the record", "/patients/\(named.row.fhirID)")
-                }
+                html.buttonRow("Open the record", "/patients/\(named.row.fhirID)")
             }
         }
         let stamping = try Stamping(try handlers.ledgerPerson(call), node)
@@ -230,9 +222,7 @@ extension PortalHandler {
             return { html in
                 html.element(
                     "p", "To allow this, first connect \(named.custodian) to your account.")
-                html.element("p", [("class", "buttons")]) {
-                    $0.linkButton("Connect", account.path + "/sharing#connect", isPrimary: true)
-                }
+                html.buttonRow("Connect", account.path + "/sharing#connect", isPrimary: true)
             }
         }
         let attributes: [HTML.Attribute] =

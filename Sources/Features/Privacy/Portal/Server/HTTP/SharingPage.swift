@@ -132,10 +132,7 @@ extension Holding {
         html.element("form", [("class", "stack"), ("data-rule", "")]) { html in
             html.select("I", "type", [("permit", "allow"), ("deny", "block")])
             html.select("access to these records for", "audience", audiences)
-            html.element("label") { html in
-                html.text("until (optional)")
-                html.void("input", [("name", "until"), ("type", "date")])
-            }
+            html.input("until (optional)", [("name", "until"), ("type", "date")])
             html.sensitiveOption()
             html.element("button", [("class", "first")], "Sign and save")
         }
