@@ -13,12 +13,11 @@ extension PatientIdentityFeature: CommandProvider {
 struct PatientCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "patient", abstract: "Review, link, merge and unlink Patient records.",
-        discussion: "docs/guides/patient-identity.md explains how Patients are matched.\n\n"
-            + CommandStatus.discussion(
-                examples: """
-                      cairn patient queue
-                      cairn patient merge 52 41
-                    """),
+        discussion: "docs/guides/patient-identity.md explains how Patients are matched.\n\n",
+        examples: """
+              cairn patient queue
+              cairn patient merge 52 41
+            """,
         subcommands: [Queue.self, Links.self, Link.self, Merge.self, Unlink.self])
 
     private static func configuration(_ name: String, _ abstract: String, example: String)

@@ -1,9 +1,9 @@
 import Crypto
 import Glibc
-import LedgerCore
+package import LedgerCore
 package import NodeSupport
 import Vault
-import struct LedgerCore.Digest
+package import struct LedgerCore.Digest
 
 /// Where a backup lies: `TARGET/backup`, its list of files, and `TARGET/objects`, their contents by
 /// digest. The list is replaced last, in one step: a backup that was cut off leaves the one before

@@ -15,12 +15,11 @@ extension PrescriptionsFeature: CommandProvider {
 struct PrescriptionCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "prescription", abstract: "Issue, dispense and cancel prescriptions.",
-        discussion: "docs/guides/prescriptions.md explains tokens, repeats and packs.\n\n"
-            + CommandStatus.discussion(
-                examples: """
-                      cairn prescription token MedicationRequest/41
-                      cairn prescription dispense RX19C2E… --quantity 30
-                    """),
+        discussion: "docs/guides/prescriptions.md explains tokens, repeats and packs.\n\n",
+        examples: """
+              cairn prescription token MedicationRequest/41
+              cairn prescription dispense RX19C2E… --quantity 30
+            """,
         subcommands: [Token.self, Status.self, Dispense.self, Cancel.self, Undo.self])
 
     private static func configuration(_ name: String, _ abstract: String, _ examples: String...)
@@ -29,7 +28,7 @@ struct PrescriptionCommand: ParsableCommand {
         let lines = examples.map { "  cairn prescription \(name) \($0)" }
         return CommandConfiguration(
             commandName: name, abstract: abstract,
-            discussion: CommandStatus.discussion(examples: lines.joined(separator: "\n")))
+            examples: lines.joined(separator: "\n"))
     }
 
     /// The options of all subcommands.

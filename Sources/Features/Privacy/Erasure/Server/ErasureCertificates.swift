@@ -116,9 +116,7 @@ package struct ErasureCertificates: Sendable {
 
     private func isDone(_ proof: [UInt8]) -> Bool {
         guard let value = try? ProofFile.read(proof).state.value,
-            let erasure = try? Wire.decode(
-                WireErasureState.self, from: [UInt8](value), what: "erasure",
-                limitBytes: WireLimit.transactionBytes)
+            let erasure = try? Wire.entry(WireErasureState.self, from: [UInt8](value))
         else { return false }
         return erasure.standing == .done
     }

@@ -130,9 +130,7 @@ extension Records {
     /// Refuses a command of the contract erasure that this node's member may not give.
     func requireAllowed(_ intent: Intent, _ reader: RecordReader?) async throws {
         guard intent.contract == Contracts.Name.erasure.rawValue else { return }
-        let command = try Wire.decode(
-            WireErasureCommand.self, from: intent.command, what: "command",
-            limitBytes: WireLimit.intentBytes)
+        let command = try Wire.command(WireErasureCommand.self, from: intent.command)
         switch command.command {
         case .request(let request):
             let rows = try rows(request.records)

@@ -150,9 +150,7 @@ struct PortalConnectCommand: AsyncParsableCommand {
         let task = try await client.answer(to: call)
         let derived = try wallet.derived(for: member, person: task.signer.person)
         for command in task.commands {
-            let basis = try Wire.decode(
-                WireOpenBasis.self, from: Hex.decode(command) ?? [], what: "command",
-                limitBytes: WireLimit.intentBytes)
+            let basis = try Wire.command(WireOpenBasis.self, from: Hex.decode(command) ?? [])
             // The node that relays it must not obtain a consent for its staff in this way.
             guard basis.kind == AccessRule.Kind.consent.rawValue,
                 basis.purposes == [PurposeOfUse.patrqt.rawValue]

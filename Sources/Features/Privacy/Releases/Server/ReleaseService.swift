@@ -187,9 +187,7 @@ package final class ReleaseService: Sendable {
     /// policy names these: it does not know whose record it is.
     func requireAsked(_ intent: Intent) async throws {
         guard intent.contract == Contracts.Name.release.rawValue else { return }
-        let command = try Wire.decode(
-            WireReleaseCommand.self, from: intent.command, what: "command",
-            limitBytes: WireLimit.intentBytes)
+        let command = try Wire.command(WireReleaseCommand.self, from: intent.command)
         // What the ledger does not know, or another member has, is the contract's matter.
         guard case .answer(let answer) = command.command, let id = Digest(answer.release),
             let entry = try state.release(id), Identifier(entry.asked.holder) == member

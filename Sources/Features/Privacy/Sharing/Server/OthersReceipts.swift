@@ -2,7 +2,6 @@ import Contracts
 import LedgerCore
 import LedgerRuntime
 import RecordStore
-import SwiftProtobuf
 import Synchronization
 
 /// Receipts that other members' nodes signed for what they destroyed of this member's records. The
@@ -30,21 +29,16 @@ final class OthersReceipts: Sendable {
             let intent = outcome.transaction.intent
             // Only nodes report.
             guard intent.author == outcome.node else { continue }
-            let id: Digest? =
-                switch Contracts.Name(rawValue: intent.contract) {
-                case .erasure: Digest(try command(WireErasureCommand.self, intent).report.erasure)
-                case .sharing: Digest(try command(WireSharingCommand.self, intent).purge.share)
-                default: nil
-                }
-            if let id { try look(id) }
+            switch Contracts.Name(rawValue: intent.contract) {
+            case .erasure:
+                let command = try Wire.command(WireErasureCommand.self, from: intent.command)
+                try Digest(command.report.erasure).map(look)
+            case .sharing:
+                let command = try Wire.command(WireSharingCommand.self, from: intent.command)
+                try Digest(command.purge.share).map(look)
+            default: break
+            }
         }
-    }
-
-    private func command<Command: SwiftProtobuf.Message>(
-        _ type: Command.Type, _ intent: Intent
-    ) throws -> Command {
-        try Wire.decode(
-            type, from: intent.command, what: "command", limitBytes: WireLimit.intentBytes)
     }
 
     /// Sees which receipts the ledger names that are not here.
