@@ -4,6 +4,7 @@ import FeatureKit
 import Foundation
 import LedgerCore
 @testable import Models
+import NodeSupport
 @testable import NodeTestSupport
 import RecordStore
 import Studies

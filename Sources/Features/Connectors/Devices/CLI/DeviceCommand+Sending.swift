@@ -34,9 +34,10 @@ extension DeviceCommand {
     }
 
     struct Key: AsyncParsableCommand {
-        static let configuration = DeviceCommand.configuration(
-            "key", "Make a device's private key unless the file exists, and print its public key.",
-            example: "watch.pem > watch.pub")
+        static let configuration = CommandConfiguration(
+            "device key",
+            "Make a device's private key unless the file exists, and print its public key.",
+            examples: "watch.pem > watch.pub")
 
         @Argument(help: "The private key's PEM file.") var file: String
 
@@ -47,9 +48,10 @@ extension DeviceCommand {
     }
 
     struct Sign: AsyncParsableCommand {
-        static let configuration = DeviceCommand.configuration(
-            "sign", "Sign a SenML pack as a device, and print the message to publish or post.",
-            example: "pack.json --key watch.pem > pack.jws")
+        static let configuration = CommandConfiguration(
+            "device sign",
+            "Sign a SenML pack as a device, and print the message to publish or post.",
+            examples: "pack.json --key watch.pem > pack.jws")
 
         @OptionGroup var pack: PackOptions
 
@@ -57,9 +59,9 @@ extension DeviceCommand {
     }
 
     struct Send: AsyncParsableCommand {
-        static let configuration = DeviceCommand.configuration(
-            "send", "Sign a SenML pack as a device, and send it over HTTP.",
-            example: "pack.json --key watch.pem --server http://localhost:8080")
+        static let configuration = CommandConfiguration(
+            "device send", "Sign a SenML pack as a device, and send it over HTTP.",
+            examples: "pack.json --key watch.pem --server http://localhost:8080")
 
         @OptionGroup var pack: PackOptions
         @OptionGroup var server: ServerOptions

@@ -13,26 +13,14 @@ extension DevicesFeature: CommandProvider {
 /// `cairn device`
 struct DeviceCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "device", abstract: "Enrol monitoring devices, and answer their alerts.",
-        discussion: "docs/guides/devices.md describes policies, SenML and MQTT.\n\n"
-            + CommandStatus.discussion(
-                examples: """
-                      cairn device key watch.pem > watch.pub
-                      cairn device enrol Watch --patient 41 --public-key watch.pub
-                      cairn device send pack.json --key watch.pem
-                    """),
+        "device", "Enrol monitoring devices, and answer their alerts.",
+        discussion: "docs/guides/devices.md describes policies, SenML and MQTT.",
+        examples: "key watch.pem > watch.pub", "enrol Watch --patient 41 --public-key watch.pub",
+        "send pack.json --key watch.pem",
         subcommands: [
             Key.self, Enrol.self, List.self, Policy.self, Revoke.self, Sign.self, Send.self,
             Alerts.self, Acknowledge.self,
         ])
-
-    static func configuration(_ name: String, _ abstract: String, example: String)
-        -> CommandConfiguration
-    {
-        CommandConfiguration(
-            commandName: name, abstract: abstract,
-            discussion: CommandStatus.discussion(examples: "  cairn device \(name) \(example)"))
-    }
 
     /// A key in PEM has a few hundred bytes.
     static func pem(_ path: String) throws -> String {
@@ -47,9 +35,9 @@ struct DeviceCommand: ParsableCommand {
     }
 
     struct Enrol: AsyncParsableCommand {
-        static let configuration = DeviceCommand.configuration(
-            "enrol", "Enrol a device for a patient; its readings are written in your name.",
-            example: "Watch --patient 41 --public-key watch.pub")
+        static let configuration = CommandConfiguration(
+            "device enrol", "Enrol a device for a patient; its readings are written in your name.",
+            examples: "Watch --patient 41 --public-key watch.pub")
 
         @Argument(help: "What people call the device.") var name: String
         @Option(help: "The id of the Patient.") var patient: String
@@ -77,8 +65,9 @@ struct DeviceCommand: ParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = DeviceCommand.configuration(
-            "list", "List enrolled devices; --json shows their policies.", example: "--patient 41")
+        static let configuration = CommandConfiguration(
+            "device list", "List enrolled devices; --json shows their policies.",
+            examples: "--patient 41")
 
         @Option(help: "The id of a Patient.") var patient: String?
         @OptionGroup var server: ServerOptions
@@ -92,9 +81,10 @@ struct DeviceCommand: ParsableCommand {
     }
 
     struct Policy: AsyncParsableCommand {
-        static let configuration = DeviceCommand.configuration(
-            "policy", "Replace a device's filter policy, and take over responsibility for it.",
-            example: "device-9c2e… policy.json")
+        static let configuration = CommandConfiguration(
+            "device policy",
+            "Replace a device's filter policy, and take over responsibility for it.",
+            examples: "device-9c2e… policy.json")
 
         @Argument(help: "The device's id.") var id: String
         @Argument(help: "A JSON file with the policy.") var file: String
@@ -109,8 +99,8 @@ struct DeviceCommand: ParsableCommand {
     }
 
     struct Revoke: AsyncParsableCommand {
-        static let configuration = DeviceCommand.configuration(
-            "revoke", "Refuse a device's readings from now on.", example: "device-9c2e…")
+        static let configuration = CommandConfiguration(
+            "device revoke", "Refuse a device's readings from now on.", examples: "device-9c2e…")
 
         @Argument(help: "The device's id.") var id: String
         @OptionGroup var server: ServerOptions
@@ -122,8 +112,8 @@ struct DeviceCommand: ParsableCommand {
     }
 
     struct Alerts: AsyncParsableCommand {
-        static let configuration = DeviceCommand.configuration(
-            "alerts", "List the open alerts that concern you.", example: "--json")
+        static let configuration = CommandConfiguration(
+            "device alerts", "List the open alerts that concern you.", examples: "--json")
 
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
@@ -136,8 +126,8 @@ struct DeviceCommand: ParsableCommand {
     }
 
     struct Acknowledge: AsyncParsableCommand {
-        static let configuration = DeviceCommand.configuration(
-            "acknowledge", "Acknowledge an alert.", example: "device-9c2e…-41d0…")
+        static let configuration = CommandConfiguration(
+            "device acknowledge", "Acknowledge an alert.", examples: "device-9c2e…-41d0…")
 
         @Argument(help: "The alert's id.") var id: String
         @OptionGroup var server: ServerOptions

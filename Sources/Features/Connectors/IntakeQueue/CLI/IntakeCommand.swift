@@ -13,22 +13,9 @@ extension IntakeQueueFeature: CommandProvider {
 /// `cairn intake`
 struct IntakeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "intake", abstract: "Review imports that could not be matched or mapped.",
-        discussion: "docs/guides/loading.md explains what waits in the queue.\n\n"
-            + CommandStatus.discussion(
-                examples: """
-                      cairn intake list
-                      cairn intake replay 9c2e… --patient 41
-                    """),
-        subcommands: [List.self, Show.self, Replay.self, Discard.self])
-
-    private static func configuration(_ name: String, _ abstract: String, example: String)
-        -> CommandConfiguration
-    {
-        CommandConfiguration(
-            commandName: name, abstract: abstract,
-            discussion: CommandStatus.discussion(examples: "  cairn intake \(name) \(example)"))
-    }
+        "intake", "Review imports that could not be matched or mapped.",
+        discussion: "docs/guides/loading.md explains what waits in the queue.", examples: "list",
+        "replay 9c2e… --patient 41", subcommands: [List.self, Show.self, Replay.self, Discard.self])
 
     /// The id in a `--patient` option. An empty one names nobody.
     private static func id(of patient: String?) -> String? {
@@ -36,8 +23,8 @@ struct IntakeCommand: ParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = IntakeCommand.configuration(
-            "list", "List the imports that wait, the oldest first.", example: "--count 10")
+        static let configuration = CommandConfiguration(
+            "intake list", "List the imports that wait, the oldest first.", examples: "--count 10")
 
         @Option(help: "The most items to list, up to 1000.") var count = 100
         @OptionGroup var server: ServerOptions
@@ -55,8 +42,9 @@ struct IntakeCommand: ParsableCommand {
     }
 
     struct Show: AsyncParsableCommand {
-        static let configuration = IntakeCommand.configuration(
-            "show", "Show why an import waits, or its content.", example: "9c2e… --content > m.hl7")
+        static let configuration = CommandConfiguration(
+            "intake show", "Show why an import waits, or its content.",
+            examples: "9c2e… --content > m.hl7")
 
         @Argument(help: "The item's id.") var id: String
         @Flag(help: "Write the item's content to standard output.") var content = false
@@ -78,9 +66,9 @@ struct IntakeCommand: ParsableCommand {
     }
 
     struct Replay: AsyncParsableCommand {
-        static let configuration = IntakeCommand.configuration(
-            "replay", "Import waiting items again; exits with 3 if one still waits.",
-            example: "9c2e… --file corrected.hl7")
+        static let configuration = CommandConfiguration(
+            "intake replay", "Import waiting items again; exits with 3 if one still waits.",
+            examples: "9c2e… --file corrected.hl7")
 
         @Argument(help: "The items' ids.") var ids: [String]
         @Option(help: "The id of the Patient whom they are about.") var patient: String?
@@ -127,9 +115,9 @@ struct IntakeCommand: ParsableCommand {
     }
 
     struct Discard: AsyncParsableCommand {
-        static let configuration = IntakeCommand.configuration(
-            "discard", "Take items out of the queue; they stay on record with the reason.",
-            example: "9c2e… --reason 'test message'")
+        static let configuration = CommandConfiguration(
+            "intake discard", "Take items out of the queue; they stay on record with the reason.",
+            examples: "9c2e… --reason 'test message'")
 
         @Argument(help: "The items' ids.") var ids: [String]
         @Option(help: "Why they are not stored.") var reason: String

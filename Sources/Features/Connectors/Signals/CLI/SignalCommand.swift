@@ -11,23 +11,11 @@ extension SignalsFeature: CommandProvider {
 /// `cairn signal`
 struct SignalCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "signal", abstract: "Read EDF and BDF recordings, and derive a heart rate.",
-        discussion: "docs/guides/signals.md explains windows and their limits.\n\n"
-            + CommandStatus.discussion(
-                examples: """
-                      cairn signal show DocumentReference/9c2e…
-                      cairn signal window DocumentReference/9c2e… --start 3600 --duration 30
-                    """),
+        "signal", "Read EDF and BDF recordings, and derive a heart rate.",
+        discussion: "docs/guides/signals.md explains windows and their limits.",
+        examples: "show DocumentReference/9c2e…",
+        "window DocumentReference/9c2e… --start 3600 --duration 30",
         subcommands: [Show.self, Window.self, Annotations.self, Rate.self])
-
-    private static func configuration(_ name: String, _ abstract: String, example: String)
-        -> CommandConfiguration
-    {
-        CommandConfiguration(
-            commandName: name, abstract: abstract,
-            discussion: CommandStatus.discussion(
-                examples: "  cairn signal \(name) DocumentReference/9c2e… \(example)"))
-    }
 
     /// What every subcommand takes.
     struct Source: ParsableArguments {
@@ -63,8 +51,9 @@ struct SignalCommand: ParsableCommand {
     }
 
     struct Show: AsyncParsableCommand {
-        static let configuration = SignalCommand.configuration(
-            "show", "Show a recording's start, length and channels.", example: "--json")
+        static let configuration = CommandConfiguration(
+            "signal show", "Show a recording's start, length and channels.",
+            examples: "DocumentReference/9c2e… --json")
 
         @OptionGroup var source: Source
 
@@ -84,9 +73,9 @@ struct SignalCommand: ParsableCommand {
     }
 
     struct Window: AsyncParsableCommand {
-        static let configuration = SignalCommand.configuration(
-            "window", "Print a time window as CSV or JSON, downsampled by the node.",
-            example: "--channel 'EEG Fpz-Cz'")
+        static let configuration = CommandConfiguration(
+            "signal window", "Print a time window as CSV or JSON, downsampled by the node.",
+            examples: "DocumentReference/9c2e… --channel 'EEG Fpz-Cz'")
 
         @OptionGroup var span: Span
         @Option(help: "A channel's number or label (default: all). May be repeated.")
@@ -115,8 +104,9 @@ struct SignalCommand: ParsableCommand {
     }
 
     struct Annotations: AsyncParsableCommand {
-        static let configuration = SignalCommand.configuration(
-            "annotations", "Print a recording's annotations as CSV or JSON.", example: "--start 600"
+        static let configuration = CommandConfiguration(
+            "signal annotations", "Print a recording's annotations as CSV or JSON.",
+            examples: "DocumentReference/9c2e… --start 600"
         )
 
         @OptionGroup var span: Span
@@ -139,9 +129,9 @@ struct SignalCommand: ParsableCommand {
     }
 
     struct Rate: AsyncParsableCommand {
-        static let configuration = SignalCommand.configuration(
-            "heart-rate", "Derive the mean heart rate from an ECG channel.",
-            example: "--duration 300 --save")
+        static let configuration = CommandConfiguration(
+            "signal heart-rate", "Derive the mean heart rate from an ECG channel.",
+            examples: "DocumentReference/9c2e… --duration 300 --save")
 
         @OptionGroup var span: Span
         @Option(help: "The channel's number or label (default: lead II, or the first ECG).")

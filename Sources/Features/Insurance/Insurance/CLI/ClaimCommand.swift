@@ -8,13 +8,9 @@ import NodeSupport
 /// `cairn claim`
 struct ClaimCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "claim", abstract: "Submit, decide and pay insurance claims.",
-        discussion: "docs/guides/insurance.md describes a claim's way.\n\n"
-            + CommandStatus.discussion(
-                examples: """
-                      cairn claim submit claim.json
-                      cairn claim list --status queue
-                    """),
+        "claim", "Submit, decide and pay insurance claims.",
+        discussion: "docs/guides/insurance.md describes a claim's way.",
+        examples: "submit claim.json", "list --status queue",
         subcommands: [
             Submit.self, List.self, Show.self, Decide.self, Pay.self, Confirm.self, Cancel.self,
             Appeal.self, Dispute.self, Proof.self,
@@ -63,7 +59,7 @@ struct ClaimCommand: ParsableCommand {
     }
 
     struct Submit: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "claim submit", "Submit claims, or requests for prior authorisation, to their insurer.",
             examples: "claim.json", #"synthea-patient.json --insurer "Meridian Health""#)
 
@@ -98,7 +94,7 @@ struct ClaimCommand: ParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "claim list", "List the newest claims that you may see.", examples: "--status queue")
 
         @Option(
@@ -122,7 +118,7 @@ struct ClaimCommand: ParsableCommand {
     }
 
     struct Show: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "claim show", "Show a claim line by line, with its history.", examples: "5be1…")
 
         @Argument(help: "The claim's id.") var id: String
@@ -134,7 +130,7 @@ struct ClaimCommand: ParsableCommand {
     }
 
     struct Decide: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "claim decide", "Decide on a pending, appealed or disputed claim, as an officer.",
             examples: "5be1… --approve", "5be1… --line 1=80.00 --line 2=0",
             #"5be1… --deny --note "No such visit""#)
@@ -172,7 +168,7 @@ struct ClaimCommand: ParsableCommand {
     }
 
     struct Pay: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "claim pay", "Sign, as the insurer, for paying the amount that is due.",
             examples: "5be1… --reference SEPA-20417")
 
@@ -188,7 +184,7 @@ struct ClaimCommand: ParsableCommand {
     }
 
     struct Confirm: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "claim confirm", "Sign, as the provider, that a payment has arrived.", examples: "5be1…"
         )
 
@@ -201,7 +197,7 @@ struct ClaimCommand: ParsableCommand {
     }
 
     struct Cancel: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "claim cancel", "Withdraw a claim that was not paid.", examples: "5be1…")
 
         @Argument(help: "The claim's id.") var id: String
@@ -213,7 +209,7 @@ struct ClaimCommand: ParsableCommand {
     }
 
     struct Appeal: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "claim appeal", "Ask, as the patient, that an officer looks at a decision again.",
             examples: #"5be1… --reason "It was an emergency""#)
 
@@ -228,7 +224,7 @@ struct ClaimCommand: ParsableCommand {
     }
 
     struct Dispute: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "claim dispute", "Tell the insurer that you never received a billed service.",
             examples: #"5be1… --reason "I was abroad that week""#)
 
@@ -243,7 +239,7 @@ struct ClaimCommand: ParsableCommand {
     }
 
     struct Proof: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "claim proof", "Save the proof of a claim or of a record that it cites, as an officer.",
             examples: "5be1… --cited 1 --out visit.proof")
 

@@ -11,17 +11,6 @@ extension InsuranceFeature: CommandProvider {
     ]
 }
 
-extension CommandConfiguration {
-    /// A subcommand whose example is `cairn GROUP NAME ARGUMENTS`.
-    static func insurance(_ words: String, _ abstract: String, examples: String...) -> Self {
-        CommandConfiguration(
-            commandName: words.split(separator: " ").last.map(String.init), abstract: abstract,
-            discussion: CommandStatus.discussion(
-                examples: examples.map { "  cairn \(words)" + ($0.isEmpty ? "" : " \($0)") }
-                    .joined(separator: "\n")))
-    }
-}
-
 /// The options of every insurance command.
 struct InsuranceOptions: ParsableArguments {
     @OptionGroup var server: ServerOptions

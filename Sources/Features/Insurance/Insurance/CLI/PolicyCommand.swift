@@ -10,19 +10,12 @@ import NodeSupport
 /// `cairn policy`
 struct PolicyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "policy", abstract: "Request and sign insurance policies, and manage plans.",
+        "policy", "Request and sign insurance policies, and manage plans.",
         discussion: """
             Staff request a policy for their patient. It is in force once an officer of the \
             insurer has issued it and the patient has signed it. For access policies, see \
             `cairn person policy`.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn policy request Patient/41 --insurer "Meridian Health"
-                          cairn policy sign 9c2e…
-                        """),
+            """, examples: #"request Patient/41 --insurer "Meridian Health""#, "sign 9c2e…",
         subcommands: [
             Request.self, Issue.self, Sign.self, End.self, List.self, Show.self, Check.self,
             Plans.self, AddPlan.self, Insurers.self,
@@ -54,7 +47,7 @@ struct PolicyCommand: ParsableCommand {
     }
 
     struct Request: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "policy request", "Request a policy for a patient of this member.",
             examples: #"Patient/41 --insurer "Meridian Health" --plan silver"#)
 
@@ -74,7 +67,7 @@ struct PolicyCommand: ParsableCommand {
     }
 
     struct Issue: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "policy issue", "Sign a policy for the insurer, as an officer.", examples: "9c2e…")
 
         @Argument(help: "The policy's id.") var id: String
@@ -84,7 +77,7 @@ struct PolicyCommand: ParsableCommand {
     }
 
     struct Sign: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "policy sign", "Sign a policy with your own key, as its patient or their guardian.",
             examples: "9c2e…")
 
@@ -107,7 +100,7 @@ struct PolicyCommand: ParsableCommand {
     }
 
     struct End: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "policy end", "End a policy today, or decline a request.", examples: "9c2e…")
 
         @Argument(help: "The policy's id.") var id: String
@@ -117,7 +110,7 @@ struct PolicyCommand: ParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "policy list", "List the newest policies that you may see.", examples: "--patient 41")
 
         @Option(help: "Only this Patient's.") var patient: String?
@@ -139,7 +132,7 @@ struct PolicyCommand: ParsableCommand {
     }
 
     struct Show: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "policy show", "Show a policy with its terms.", examples: "9c2e…")
 
         @Argument(help: "The policy's id.") var id: String
@@ -152,7 +145,7 @@ struct PolicyCommand: ParsableCommand {
     }
 
     struct Check: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "policy check", "Ask an insurer whether a patient is covered, and for what.",
             examples: #"Patient/41 --insurer "Meridian Health" --code 70551"#, "eligibility.json")
 
@@ -195,7 +188,7 @@ struct PolicyCommand: ParsableCommand {
     }
 
     struct Plans: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "policy plans", "List an insurer's plans.", examples: #"--insurer "Meridian Health""#)
 
         @Option(help: "The insurer's name or id; by default the officer's own.") var insurer:
@@ -215,7 +208,7 @@ struct PolicyCommand: ParsableCommand {
     }
 
     struct AddPlan: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "policy add-plan", "Add or replace a plan, as an officer.", examples: "silver.json")
 
         @Argument(help: "The plan, as in docs/reference/insurance-plans.md.") var file: String
@@ -232,7 +225,7 @@ struct PolicyCommand: ParsableCommand {
     }
 
     struct Insurers: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.insurance(
+        static let configuration = CommandConfiguration(
             "policy insurers", "List the network's insurers.", examples: "--json")
 
         @OptionGroup var options: InsuranceOptions

@@ -116,18 +116,11 @@ extension InsuranceService {
         guard batch.count <= Outbox.claimsMax else {
             throw NodeError(.tooLarge, "a call has more than \(Outbox.claimsMax) claims")
         }
-        return await withTaskGroup(of: (Int, ClaimReport?).self) { group in
-            for (place, submission) in batch.enumerated() {
-                group.addTask {
-                    let report = await logged(
-                        "adjudicating a claim", expecting: .notFound, .badRequest, .unprocessable
-                    ) { try await self.receive(submission, from: provider) }
-                    return (place, report)
-                }
+        return await batch.concurrentMap { submission in
+            await logged("adjudicating a claim", expecting: .notFound, .badRequest, .unprocessable)
+            {
+                try await self.receive(submission, from: provider)
             }
-            var reports = [ClaimReport?](repeating: nil, count: batch.count)
-            for await (place, report) in group { reports[place] = report }
-            return reports
         }
     }
 }

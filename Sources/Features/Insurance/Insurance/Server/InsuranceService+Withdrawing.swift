@@ -23,13 +23,9 @@ extension InsuranceService {
         guard isOfficer(reader) else { return [:] }
         let own = try claims.filter { try isOwn($0.entry.insurer) && !isErased($0.entry) }
         let filed = own.filter { $0.entry.fileVersion > 0 }.prefix(limit)
-        let permitted = await withTaskGroup(of: [String: Bool].self) { group in
-            for (provider, some) in Dictionary(grouping: filed, by: \.entry.member) {
-                let ids = some.map { "\($0.id)" }
-                group.addTask { await self.ask(provider, aboutBills: ids) }
-            }
-            return await group.reduce(into: [String: Bool]()) { $0.merge($1) { $0 && $1 } }
-        }
+        let permitted = await Dictionary(grouping: filed, by: \.entry.member).concurrentMap {
+            await self.ask($0.key, aboutBills: $0.value.map { "\($0.id)" })
+        }.reduce(into: [String: Bool]()) { $0.merge($1) { $0 && $1 } }
         var withheld = [Identifier: WithheldRecord.Reason]()
         for (id, _) in own where permitted["\(id)"] != true {
             withheld[id] = permitted["\(id)"] == nil ? .billUnconfirmed : .billWithdrawn

@@ -118,18 +118,14 @@ package final class SecureSums: Sendable {
     private func each<Answer: Sendable>(
         of members: [Identifier], _ ask: @escaping @Sendable (Identifier) async throws -> Answer
     ) async -> [Identifier: Answer] {
-        await withTaskGroup(of: (Identifier, Answer?).self) { group in
-            for member in members {
-                group.addTask {
-                    do { return (member, try await ask(member)) } catch {
-                        if member == self.own, (error as? NodeError)?.code != .forbidden {
-                            FailureLog.note("computing this member's part of a sum", error)
-                        }
-                        return (member, nil)
-                    }
+        let answers = await members.concurrentMap { member -> Answer? in
+            do { return try await ask(member) } catch {
+                if member == self.own, (error as? NodeError)?.code != .forbidden {
+                    FailureLog.note("computing this member's part of a sum", error)
                 }
+                return nil
             }
-            return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
         }
+        return zip(members, answers).reduce(into: [:]) { $0[$1.0] = $1.1 }
     }
 }

@@ -10,27 +10,19 @@ extension CohortsFeature: CommandProvider {
 /// `cairn cohort`
 struct CohortCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cohort", abstract: "Count patients across the members of a study.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn cohort count 'Condition?code=44054006' --by gender"),
-        subcommands: [Count.self])
+        "cohort", "Count patients across the members of a study.",
+        examples: "count 'Condition?code=44054006' --by gender", subcommands: [Count.self])
 
     struct Count: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Count the consenting patients who meet all criteria.",
+            "cohort count", "Count the consenting patients who meet all criteria.",
             discussion: """
                 Each member counts its own patients and adds noise. A new query spends some of \
                 the study's privacy budget; repeating one on unchanged data is free. See \
                 docs/guides/cohorts.md.
-
-
-                """
-                    + CommandStatus.discussion(
-                        examples: """
-                              cairn cohort count 'Condition?code=44054006' --by gender --json
-                              cairn cohort count Patient --exclude 'Condition?code=59621000'
-                              cairn cohort count 'Condition?code=44054006' --measure 4548-4
-                            """))
+                """, examples: "'Condition?code=44054006' --by gender --json",
+            "Patient --exclude 'Condition?code=59621000'",
+            "'Condition?code=44054006' --measure 4548-4")
 
         @Argument(help: ArgumentHelp("FHIR searches that a patient meets.", valueName: "criterion"))
         var criteria: [String] = []

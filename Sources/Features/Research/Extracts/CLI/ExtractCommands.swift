@@ -16,8 +16,8 @@ extension ExtractsFeature: StudyCommandProvider {
 
 /// `cairn study extract`
 struct ExtractCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration.study(
-        "extract", "Write de-identified tables of a study's patients, as its researcher.",
+    static let configuration = CommandConfiguration(
+        "study extract", "Write de-identified tables of a study's patients, as its researcher.",
         discussion: """
             Each member that allows extracts de-identifies its consenting patients' records. The \
             folder gets a table for each view, and a signed manifest. See docs/guides/extracts.md.
@@ -77,8 +77,8 @@ struct ExtractCommand: AsyncParsableCommand {
 
 /// `cairn study allow-extracts`
 struct AllowExtractsCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration.study(
-        "allow-extracts", "Allow a study extracts, as an administrator or privacy officer.",
+    static let configuration = CommandConfiguration(
+        "study allow-extracts", "Allow a study extracts, as an administrator or privacy officer.",
         discussion: """
             An extract has de-identified rows of this member's consenting patients. Unlike counts, \
             they have no noise, and the privacy budget does not limit them.
@@ -99,8 +99,8 @@ struct AllowExtractsCommand: AsyncParsableCommand {
 
 /// `cairn study verify-extract`
 struct VerifyExtractCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration.study(
-        "verify-extract", "Check an extract's files against its signed manifest.",
+    static let configuration = CommandConfiguration(
+        "study verify-extract", "Check an extract's files against its signed manifest.",
         discussion: "Asks your node whose the signing key is. With --key, it works offline.",
         examples: "diabetes", "diabetes --key KEY_ID")
 

@@ -139,11 +139,8 @@ final class ExtractService: Sendable {
     private func each<Answer: Sendable>(
         of study: Study, _ ask: @escaping @Sendable (Identifier) async throws -> Answer
     ) async throws -> [(name: String, answer: Answer)] {
-        try await withThrowingTaskGroup(of: (name: String, answer: Answer).self) { group in
-            for member in study.approvers {
-                group.addTask { (try self.studies.name(of: member), try await ask(member)) }
-            }
-            return try await group.reduce(into: []) { $0.append($1) }.sorted { $0.name < $1.name }
-        }
+        try await study.approvers.concurrentMap {
+            (name: try self.studies.name(of: $0), answer: try await ask($0))
+        }.sorted { $0.name < $1.name }
     }
 }

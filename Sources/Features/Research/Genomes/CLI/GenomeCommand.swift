@@ -14,19 +14,15 @@ extension GenomesFeature: CommandProvider {
 /// `cairn genome`
 struct GenomeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "genome", abstract: "Store VCF files, list variants and count carriers.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn genome add --patient example exome.vcf.gz"),
+        "genome", "Store VCF files, list variants and count carriers.",
+        examples: "add --patient example exome.vcf.gz",
         subcommands: [Add.self, Variants.self, Count.self])
 
     struct Add: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Store one sample of a VCF file as a patient's genome.",
-            discussion: CommandStatus.discussion(
-                examples: """
-                      cairn genome add --patient example exome.vcf.gz
-                      cairn genome add --patient example --sample NA12878 trio.vcf
-                    """))
+            "genome add", "Store one sample of a VCF file as a patient's genome.",
+            examples: "--patient example exome.vcf.gz",
+            "--patient example --sample NA12878 trio.vcf")
 
         @Argument(help: "A VCF file: plain, gzip or bgzip.")
         var file: String
@@ -76,12 +72,8 @@ struct GenomeCommand: AsyncParsableCommand {
 
     struct Variants: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List a patient's variants, or those of a region.",
-            discussion: CommandStatus.discussion(
-                examples: """
-                      cairn genome variants --patient example
-                      cairn genome variants --patient example chr17:43044295-43125483 --json
-                    """))
+            "genome variants", "List a patient's variants, or those of a region.",
+            examples: "--patient example", "--patient example chr17:43044295-43125483 --json")
 
         @Argument(help: "A chromosome, a position or a range; 1-based, with both ends.")
         var region: String?
@@ -127,19 +119,13 @@ struct GenomeCommand: AsyncParsableCommand {
         private struct Answer: Codable, Sendable { let info: CarrierCount }
 
         static let configuration = CommandConfiguration(
-            abstract: "Count a study's consenting patients who carry a variant.",
+            "genome count", "Count a study's consenting patients who carry a variant.",
             discussion: """
                 Each member counts its own patients and adds noise. A new query spends some of \
                 the study's privacy budget; repeating one on unchanged data is free. Positions \
                 are 1-based, as in a VCF file. See docs/guides/genomes.md.
-
-
-                """
-                    + CommandStatus.discussion(
-                        examples: """
-                              cairn genome count 19:44908684:T:C --assembly GRCh38
-                              cairn genome count 17:43044295-43125483 --assembly GRCh38 --json
-                            """))
+                """, examples: "19:44908684:T:C --assembly GRCh38",
+            "17:43044295-43125483 --assembly GRCh38 --json")
 
         @Argument(help: "CHROM:POS:REF:ALT, or a region in which any variant counts.")
         var variant: String

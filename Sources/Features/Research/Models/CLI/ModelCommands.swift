@@ -10,8 +10,8 @@ extension ModelsFeature: StudyCommandProvider {
 
 /// `cairn study fit`
 struct FitCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration.study(
-        "fit", "Fit a linear or logistic regression across a study's members.",
+    static let configuration = CommandConfiguration(
+        "study fit", "Fit a linear or logistic regression across a study's members.",
         discussion: """
             A variable is a FHIR search (yes or no), age, gender, or an observation's code with \
             its range, as in 2160-0@0..5. NAME= before it gives it a name. Each round spends \
@@ -73,8 +73,8 @@ struct FitCommand: AsyncParsableCommand {
 
 /// `cairn study models`
 struct ModelsCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration.study(
-        "models", "List the fitted models, or show one with its provenance.",
+    static let configuration = CommandConfiguration(
+        "study models", "List the fitted models, or show one with its provenance.",
         examples: "", "3f9d6c1e0b7a4d5c8e2f1a0b9c8d7e6f --json")
 
     @Argument(help: "The id of a model.") var model: String?
@@ -98,8 +98,8 @@ struct ModelsCommand: AsyncParsableCommand {
 /// `cairn study predict`
 struct PredictCommand: AsyncParsableCommand {
 
-    static let configuration = CommandConfiguration.study(
-        "predict", "Record a model's prediction for a patient, as a clinician.",
+    static let configuration = CommandConfiguration(
+        "study predict", "Record a model's prediction for a patient, as a clinician.",
         discussion: "It is stored as a second opinion by software, not as your finding.",
         examples: "3f9d6c1e0b7a4d5c8e2f1a0b9c8d7e6f Patient/maren")
 

@@ -93,15 +93,11 @@ final class ModelStore: MemberCallHandler {
     private func fetch(_ studies: [Study]) async throws -> [Identifier] {
         let bySponsor = Dictionary(grouping: studies.filter { $0.sponsor != own }, by: \.sponsor)
         let calls = services[MemberCalls.self]
-        let answers = try await withThrowingTaskGroup(of: (Identifier, [FittedModel]?).self) {
-            group in
-            for (sponsor, studies) in bySponsor {
-                let question = Fetch(known: try models(of: studies).map(\.id))
-                group.addTask { (sponsor, try? await calls.ask(sponsor, Fetch.call, question)) }
-            }
-            return try await group.reduce(into: [Identifier: [FittedModel]]()) { $0[$1.0] = $1.1 }
+        let questions = try bySponsor.mapValues { Fetch(known: try models(of: $0).map(\.id)) }
+        let answers: [(Identifier, [FittedModel]?)] = await questions.concurrentMap {
+            ($0.key, try? await calls.ask($0.key, Fetch.call, $0.value))
         }
-        for (sponsor, models) in answers {
+        for case (let sponsor, let models?) in answers {
             for model in models where model.isWellFormed {
                 guard let id = Identifier(hex: model.id), try stored(id) == nil,
                     let study = bySponsor[sponsor]?.first(where: { "\($0.id)" == model.study }),
@@ -112,7 +108,7 @@ final class ModelStore: MemberCallHandler {
                 {}
             }
         }
-        return bySponsor.keys.filter { answers[$0] == nil }
+        return answers.filter { $0.1 == nil }.map { $0.0 }
     }
 
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {

@@ -11,28 +11,15 @@ extension PeerSupportFeature: CommandProvider {
 /// `cairn peer-support`
 struct PeerSupportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "peer-support", abstract: "Write to patients who have the same condition.",
+        "peer-support", "Write to patients who have the same condition.",
         discussion: """
             Others see a pseudonym, never your name or your provider. See docs/guides/trials.md.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: "  cairn peer-support join 44054006\n  cairn peer-support find"),
+            """, examples: "join 44054006", "find",
         subcommands: [
             List.self, Join.self, Find.self, Send.self, Read.self, Block.self, Leave.self,
         ])
 
     private static let someone = "amber-heron-40381275"
-
-    private static func about(_ name: String, _ abstract: String, _ example: String)
-        -> CommandConfiguration
-    {
-        CommandConfiguration(
-            commandName: name, abstract: abstract,
-            discussion: CommandStatus.discussion(
-                examples: "  cairn peer-support \(name) \(example)"))
-    }
 
     private static func lines(_ own: PeerOverview.Own) -> [String] {
         ["you are \(own.pseudonym) for \(own.condition)"]
@@ -42,8 +29,9 @@ struct PeerSupportCommand: ParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = about(
-            "list", "List your pseudonyms, conversations and conditions.", "--json")
+        static let configuration = CommandConfiguration(
+            "peer-support list", "List your pseudonyms, conversations and conditions.",
+            examples: "--json")
 
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
@@ -59,8 +47,9 @@ struct PeerSupportCommand: ParsableCommand {
     }
 
     struct Join: AsyncParsableCommand {
-        static let configuration = about(
-            "join", "Join for one of your conditions.", #"44054006 --about "New to insulin""#)
+        static let configuration = CommandConfiguration(
+            "peer-support join", "Join for one of your conditions.",
+            examples: #"44054006 --about "New to insulin""#)
 
         @Argument(help: "The Condition's id, code or name.") var condition: String
         @Option(name: .customLong("about"), help: "A line that the others see.")
@@ -75,7 +64,8 @@ struct PeerSupportCommand: ParsableCommand {
     }
 
     struct Find: AsyncParsableCommand {
-        static let configuration = about("find", "List others with your condition.", "--json")
+        static let configuration = CommandConfiguration(
+            "peer-support find", "List others with your condition.", examples: "--json")
 
         @OptionGroup var own: OwnPseudonym
 
@@ -88,7 +78,8 @@ struct PeerSupportCommand: ParsableCommand {
     }
 
     struct Send: AsyncParsableCommand {
-        static let configuration = about("send", "Send a message.", someone + #" "Hello""#)
+        static let configuration = CommandConfiguration(
+            "peer-support send", "Send a message.", examples: someone + #" "Hello""#)
 
         @Argument(help: "The other patient's pseudonym.") var peer: String
         @Argument(help: "Up to 2,000 characters.") var text: String
@@ -101,7 +92,8 @@ struct PeerSupportCommand: ParsableCommand {
     }
 
     struct Read: AsyncParsableCommand {
-        static let configuration = about("read", "Read a conversation.", someone)
+        static let configuration = CommandConfiguration(
+            "peer-support read", "Read a conversation.", examples: someone)
 
         @Argument(help: "The other patient's pseudonym.") var peer: String
         @OptionGroup var own: OwnPseudonym
@@ -118,7 +110,8 @@ struct PeerSupportCommand: ParsableCommand {
     }
 
     struct Block: AsyncParsableCommand {
-        static let configuration = about("block", "Block somebody, or end a block.", someone)
+        static let configuration = CommandConfiguration(
+            "peer-support block", "Block somebody, or end a block.", examples: someone)
 
         @Argument(help: "The other patient's pseudonym.") var peer: String
         @Flag(help: "End the block.") var undo = false
@@ -131,8 +124,9 @@ struct PeerSupportCommand: ParsableCommand {
     }
 
     struct Leave: AsyncParsableCommand {
-        static let configuration = about(
-            "leave", "Delete your pseudonym and the messages that you sent.", "--as " + someone)
+        static let configuration = CommandConfiguration(
+            "peer-support leave", "Delete your pseudonym and the messages that you sent.",
+            examples: "--as " + someone)
 
         @OptionGroup var own: OwnPseudonym
 

@@ -166,23 +166,14 @@ final class PeerExchange: Sendable {
         _ codes: [String], except skipped: String? = nil, within limit: Duration = searchTime
     ) async throws -> (all: [Listing], missing: Int) {
         let members = try access.state.members().filter(access.state.overlay.takesPart)
-        return await withTaskGroup(of: (String, Answer?).self) { group in
-            for member in members.map({ "\($0)" }) where member != skipped {
-                group.addTask {
-                    let answer = try? await withTimeout(limit) {
-                        await self.ask(member, .peers(codes: codes))
-                    }
-                    return (member, answer)
-                }
-            }
-            var (all, missing) = ([Listing](), 0)
-            for await (member, answer) in group {
-                if answer == nil { missing += 1 }
-                all += (answer?.peers ?? []).filter { Pseudonym.isValid($0.pseudonym) }
-                    .map { ($0, member) }
-            }
-            return (all, missing)
+        let asked: [String] = members.map { "\($0)" }.filter { $0 != skipped }
+        let answers: [Answer?] = await asked.concurrentMap { member in
+            try? await withTimeout(limit) { await self.ask(member, .peers(codes: codes)) }
         }
+        let all = zip(asked, answers).flatMap { member, answer -> [Listing] in
+            (answer?.peers ?? []).filter { Pseudonym.isValid($0.pseudonym) }.map { ($0, member) }
+        }
+        return (all, answers.count { $0 == nil })
     }
 
     /// `nil` for any failure, whose words would name the member.

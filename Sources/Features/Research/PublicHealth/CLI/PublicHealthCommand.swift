@@ -13,29 +13,18 @@ extension PublicHealthFeature: CommandProvider {
 /// `cairn public-health`
 struct PublicHealthCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "public-health",
-        abstract: "Report notifiable conditions, and watch for outbreaks.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn public-health enable --authority 'Health Office' --statute ifsg-6
-                  cairn public-health cases
-                  cairn public-health counts
-                """),
+        "public-health", "Report notifiable conditions, and watch for outbreaks.",
+        examples: "enable --authority 'Health Office' --statute ifsg-6", "cases", "counts",
         subcommands: [
             Enable.self, Disable.self, Status.self, Conditions.self, Cases.self, Case.self,
             Counts.self,
         ])
 
-    private static func about(_ abstract: String, _ example: String) -> CommandConfiguration {
-        CommandConfiguration(
-            abstract: abstract,
-            discussion: CommandStatus.discussion(examples: "  cairn public-health " + example))
-    }
-
     struct Enable: AsyncParsableCommand {
-        static let configuration = about(
+        static let configuration = CommandConfiguration(
+            "public-health enable",
             "Start or change reporting to an authority, as a privacy officer.",
-            "enable --authority Office --statute ifsg-6")
+            examples: "--authority Office --statute ifsg-6")
 
         @Option(help: "The member that receives the reports, by name or id.")
         var authority: String
@@ -89,8 +78,9 @@ struct PublicHealthCommand: ParsableCommand {
     }
 
     struct Disable: AsyncParsableCommand {
-        static let configuration = about(
-            "Stop reporting to an authority.", "disable --authority Office")
+        static let configuration = CommandConfiguration(
+            "public-health disable", "Stop reporting to an authority.",
+            examples: "--authority Office")
 
         @Option(help: "The member that receives the reports, by name or id.")
         var authority: String
@@ -118,7 +108,8 @@ struct PublicHealthCommand: ParsableCommand {
     }
 
     struct Status: AsyncParsableCommand {
-        static let configuration = about("Show the authorities that get reports.", "status")
+        static let configuration = CommandConfiguration(
+            "public-health status", "Show the authorities that get reports.", examples: "")
 
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
@@ -134,8 +125,9 @@ struct PublicHealthCommand: ParsableCommand {
     }
 
     struct Conditions: AsyncParsableCommand {
-        static let configuration = about(
-            "Print the notifiable conditions as a FHIR ValueSet.", "conditions > list.json")
+        static let configuration = CommandConfiguration(
+            "public-health conditions", "Print the notifiable conditions as a FHIR ValueSet.",
+            examples: "> list.json")
 
         @Option(help: "The authority, if there are several.")
         var authority: String?
@@ -157,8 +149,9 @@ struct PublicHealthCommand: ParsableCommand {
     }
 
     struct Cases: AsyncParsableCommand {
-        static let configuration = about(
-            "List the case reports that an authority has received.", "cases --offset 100")
+        static let configuration = CommandConfiguration(
+            "public-health cases", "List the case reports that an authority has received.",
+            examples: "--offset 100")
 
         @Option(help: "Skip this many of the newest; 100 are listed at a time.")
         var offset: UInt32 = 0
@@ -176,7 +169,8 @@ struct PublicHealthCommand: ParsableCommand {
     }
 
     struct Case: AsyncParsableCommand {
-        static let configuration = about("Show one case report.", "case 07be…")
+        static let configuration = CommandConfiguration(
+            "public-health case", "Show one case report.", examples: "07be…")
 
         @Argument(help: "The report's id, from `cairn public-health cases`.")
         var id: String
@@ -198,8 +192,9 @@ struct PublicHealthCommand: ParsableCommand {
     }
 
     struct Counts: AsyncParsableCommand {
-        static let configuration = about(
-            "Show outbreak alerts, and daily counts by syndrome and region.", "counts --json")
+        static let configuration = CommandConfiguration(
+            "public-health counts",
+            "Show outbreak alerts, and daily counts by syndrome and region.", examples: "--json")
 
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions

@@ -67,7 +67,7 @@ extension CodeList {
             throw NodeError(.unprocessable, "the value set has no codes")
         }
         guard included.count + excluded.count <= Self.codesMax,
-            try encoded(self).count <= Self.storedBytesMax
+            try canonicalJSON(self).count <= Self.storedBytesMax
         else {
             throw NodeError(
                 .tooLarge, "the value set exceeds \(Self.codesMax) codes, or 250 KiB of them",

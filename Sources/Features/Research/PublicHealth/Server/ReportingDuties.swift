@@ -56,7 +56,7 @@ struct ReportingDuty: Sendable {
         open.operations = [AccessOperation.read.rawValue]
         open.purposes = [PurposeOfUse.pubhlth.rawValue]
         open.handles = [handle]
-        open.terms = Digest.sha256(try encoded(conditions)).bytes.field
+        open.terms = Digest.sha256(try canonicalJSON(conditions)).bytes.field
         return .open(open)
     }
 }
@@ -139,7 +139,7 @@ final class ReportingDuties: Sendable {
     /// `nil` at a node that has not got the list, such as one restored from an older backup.
     func conditions(of duty: ReportingDuty) throws -> CodeList? {
         guard let terms = Digest(duty.basis.opened.terms) else { return nil }
-        if terms == Digest.sha256(try encoded(CodeList.standard)) { return .standard }
+        if terms == Digest.sha256(try canonicalJSON(CodeList.standard)) { return .standard }
         return try lists.read(Identifier(truncating: terms))
     }
 
@@ -160,7 +160,7 @@ final class ReportingDuties: Sendable {
         let unsigned = Set(try lists.names()).subtracting(signed)
         if unsigned.count > Self.unsignedMax { try unsigned.forEach(lists.remove) }
         try lists.write(
-            conditions, as: Identifier(truncating: Digest.sha256(try encoded(conditions))))
+            conditions, as: Identifier(truncating: Digest.sha256(try canonicalJSON(conditions))))
         return [try ReportingDuty.opening(to: authority, statute: statute, conditions)]
             + (try outgoing()).filter { $0.authority == authority }.map {
                 .end($0.id, reason: "replaced")
@@ -192,13 +192,6 @@ extension ReportingDuties: HealthSource {
             return ["the list of notifiable conditions cannot be read; run cairn verify"]
         }
     }
-}
-
-/// JSON that is equal for equal values.
-func encoded(_ value: some Encodable) throws -> [UInt8] {
-    let encoder = JSONEncoder()
-    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-    return [UInt8](try encoder.encode(value))
 }
 
 extension Identifier {

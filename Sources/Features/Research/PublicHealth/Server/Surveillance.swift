@@ -55,15 +55,9 @@ final class Surveillance: Sendable {
     private func gather() async throws -> Dashboard {
         let today = Int64(CivilDate.dayNumber(ms: access.clock()))
         let firstDay = today + 1 - Int64(Dashboard.countedDays)
-        let members = try duties.reporters()
-        typealias Answer = (name: String, parts: [DailyCounts]?)
-        let answers = try await withThrowingTaskGroup(of: Answer.self) { group in
-            for member in members {
-                let name = try duties.name(of: member)
-                group.addTask { (name, await self.counts(of: member, from: firstDay)) }
-            }
-            return try await group.reduce(into: []) { $0.append($1) }.sorted { $0.name < $1.name }
-        }
+        let answers = try await duties.reporters().concurrentMap {
+            (name: try self.duties.name(of: $0), parts: await self.counts(of: $0, from: firstDay))
+        }.sorted { $0.name < $1.name }
         return Dashboard(
             answers.flatMap { $0.parts ?? [] }, firstDay: firstDay,
             members: answers.filter { $0.parts != nil }.map(\.name),

@@ -15,19 +15,11 @@ struct StudyCommand: ParsableCommand {
     }
 
     private static let own = CommandConfiguration(
-        commandName: "study", abstract: "Propose and approve studies, and choose to take part.",
+        "study", "Propose and approve studies, and choose to take part.",
         discussion: """
             A researcher proposes a study, and each member decides for its own patients. A study \
             is named by its id, the start of its id, or its title.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn study list
-                          cairn study approve 9c2e
-                          cairn study consent in
-                        """),
+            """, examples: "list", "approve 9c2e", "consent in",
         subcommands: [
             Propose.self, Approve.self, Decline.self, List.self, Show.self, Close.self,
             StudyConsentCommand.self, Policy.self,
@@ -65,8 +57,8 @@ struct StudyCommand: ParsableCommand {
     }
 
     struct Propose: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.study(
-            "propose", "Propose a study, as a researcher.",
+        static let configuration = CommandConfiguration(
+            "study propose", "Propose a study, as a researcher.",
             discussion: "Its terms are public to all members, and cannot be changed later.",
             examples: #"Diabetes --purpose "Prevalence by age""#)
 
@@ -125,8 +117,9 @@ struct StudyCommand: ParsableCommand {
     }
 
     struct Approve: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.study(
-            "approve", "Approve a study for this member, as an administrator or privacy officer.",
+        static let configuration = CommandConfiguration(
+            "study approve",
+            "Approve a study for this member, as an administrator or privacy officer.",
             discussion: "First read what its budget permits, with `cairn study show`.",
             examples: "9c2e")
 
@@ -137,9 +130,9 @@ struct StudyCommand: ParsableCommand {
     }
 
     struct Decline: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.study(
-            "decline", "Decline a study for this member, or withdraw its approval.",
-            aliases: ["withdraw"], examples: "9c2e")
+        static let configuration = CommandConfiguration(
+            "study decline", "Decline a study for this member, or withdraw its approval.",
+            examples: "9c2e", aliases: ["withdraw"])
 
         @Argument(help: "The study.") var study: String
         @OptionGroup var options: StudyOptions
@@ -148,8 +141,9 @@ struct StudyCommand: ParsableCommand {
     }
 
     struct Close: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.study(
-            "close", "Close a study for good, as its researcher or an officer of their member.",
+        static let configuration = CommandConfiguration(
+            "study close",
+            "Close a study for good, as its researcher or an officer of their member.",
             examples: "9c2e")
 
         @Argument(help: "The study.") var study: String
@@ -159,8 +153,8 @@ struct StudyCommand: ParsableCommand {
     }
 
     struct Show: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.study(
-            "show", "Show a study with its approvals and budget.", examples: "9c2e --json")
+        static let configuration = CommandConfiguration(
+            "study show", "Show a study with its approvals and budget.", examples: "9c2e --json")
 
         @Argument(help: "The study.") var study: String
         @OptionGroup var options: StudyOptions
@@ -171,8 +165,8 @@ struct StudyCommand: ParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.study(
-            "list", "List the network's studies, the newest first.", examples: "--mine")
+        static let configuration = CommandConfiguration(
+            "study list", "List the network's studies, the newest first.", examples: "--mine")
 
         @Flag(help: "Only those that you proposed.") var mine = false
         @OptionGroup var options: StudyOptions
@@ -197,8 +191,8 @@ struct StudyCommand: ParsableCommand {
     }
 
     struct Policy: AsyncParsableCommand {
-        static let configuration = CommandConfiguration.study(
-            "policy", "Show the network's research policy, or vote on it.",
+        static let configuration = CommandConfiguration(
+            "study policy", "Show the network's research policy, or vote on it.",
             discussion: """
                 Under opt-in, patients take part only if they agree; under opt-out, unless they \
                 refuse. It changes once administrators of more than half of the members have voted \

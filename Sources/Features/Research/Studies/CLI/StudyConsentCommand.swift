@@ -3,14 +3,15 @@ import CLIKit
 import CairnClient
 import FHIR
 import Identity
+import NodeSupport
 import RecordStore
 
 extension ResearchAnswer: ExpressibleByArgument {}
 
 /// `cairn study consent`
 struct StudyConsentCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration.study(
-        "consent", "Show or change a patient's choices about research.",
+    static let configuration = CommandConfiguration(
+        "study consent", "Show or change a patient's choices about research.",
         discussion: """
             A patient or guardian signs with their own key. With --paper, staff record forms that \
             patients signed; these never replace a choice that a patient signed online. \

@@ -16,23 +16,6 @@ package protocol StudyCommandProvider: Feature {
     static var studyCommands: [any ParsableCommand.Type] { get }
 }
 
-extension CommandConfiguration {
-    /// A subcommand whose examples are `cairn study NAME ARGUMENTS`.
-    package static func study(
-        _ name: String, _ abstract: String, discussion: String = "", aliases: [String] = [],
-        examples: String...
-    ) -> Self {
-        CommandConfiguration(
-            commandName: name, abstract: abstract,
-            discussion: (discussion.isEmpty ? "" : discussion + "\n\n")
-                + CommandStatus.discussion(
-                    examples: examples.map {
-                        "  cairn study \(name)" + ($0.isEmpty ? "" : " \($0)")
-                    }
-                    .joined(separator: "\n")), aliases: aliases)
-    }
-}
-
 /// The options of every study and trial command.
 package struct StudyOptions: ParsableArguments {
     @OptionGroup package var channel: ChannelOptions

@@ -13,27 +13,15 @@ extension TrialsFeature: CommandProvider {
 /// `cairn trial`
 struct TrialCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "trial", abstract: "Publish a trial, invite patients, and enrol.",
+        "trial", "Publish a trial, invite patients, and enrol.",
         discussion: """
             A trial is a study that was proposed with --protocol. It is named by its id, the \
             start of its id, or its title. See docs/guides/trials.md.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: "  cairn trial list\n  cairn trial candidates 9c2e"),
+            """, examples: "list", "candidates 9c2e",
         subcommands: [
             Publish.self, List.self, Show.self, Download.self, Candidates.self, Invite.self,
             Enrol.self, Decline.self, Withdraw.self,
         ])
-
-    private static func about(_ name: String, _ abstract: String, _ example: String)
-        -> CommandConfiguration
-    {
-        CommandConfiguration(
-            commandName: name, abstract: abstract,
-            discussion: CommandStatus.discussion(examples: "  cairn trial \(name) \(example)"))
-    }
 
     private static func line(_ patient: PatientReport) -> String {
         [
@@ -76,9 +64,9 @@ struct TrialCommand: ParsableCommand {
     }
 
     struct Publish: AsyncParsableCommand {
-        static let configuration = about(
-            "publish", "Publish your trial's criteria and protocol, for good.",
-            "9c2e 'Condition?code=44054006' --protocol protocol.txt")
+        static let configuration = CommandConfiguration(
+            "trial publish", "Publish your trial's criteria and protocol, for good.",
+            examples: "9c2e 'Condition?code=44054006' --protocol protocol.txt")
 
         @Argument(help: "The study.") var trial: String
         @Argument(help: ArgumentHelp("FHIR searches that a patient meets.", valueName: "criterion"))
@@ -101,7 +89,8 @@ struct TrialCommand: ParsableCommand {
     }
 
     struct List: AsyncParsableCommand {
-        static let configuration = about("list", "List trials, and your invitations.", "--json")
+        static let configuration = CommandConfiguration(
+            "trial list", "List trials, and your invitations.", examples: "--json")
 
         @OptionGroup var options: StudyOptions
 
@@ -118,7 +107,8 @@ struct TrialCommand: ParsableCommand {
     }
 
     struct Show: AsyncParsableCommand {
-        static let configuration = about("show", "Show a trial, and your invitation.", "9c2e")
+        static let configuration = CommandConfiguration(
+            "trial show", "Show a trial, and your invitation.", examples: "9c2e")
 
         @Argument(help: "The trial.") var trial: String
         @OptionGroup var options: StudyOptions
@@ -129,8 +119,9 @@ struct TrialCommand: ParsableCommand {
     }
 
     struct Download: AsyncParsableCommand {
-        static let configuration = about(
-            "protocol", "Save a trial's protocol, checked against its digest.", "9c2e protocol.txt")
+        static let configuration = CommandConfiguration(
+            "trial protocol", "Save a trial's protocol, checked against its digest.",
+            examples: "9c2e protocol.txt")
 
         @Argument(help: "The trial.") var trial: String
         @Argument(help: "The file to write.") var file: String
@@ -157,8 +148,9 @@ struct TrialCommand: ParsableCommand {
     }
 
     struct Candidates: AsyncParsableCommand {
-        static let configuration = about(
-            "candidates", "List your member's candidates, as a doctor or nurse.", "9c2e")
+        static let configuration = CommandConfiguration(
+            "trial candidates", "List your member's candidates, as a doctor or nurse.",
+            examples: "9c2e")
 
         @Argument(help: "The trial.") var trial: String
         @Option(help: "The page, of 100 patients.") var page = 1
@@ -175,8 +167,8 @@ struct TrialCommand: ParsableCommand {
     }
 
     struct Invite: AsyncParsableCommand {
-        static let configuration = about(
-            "invite", "Invite candidates, as a doctor or nurse.", "9c2e 41 57")
+        static let configuration = CommandConfiguration(
+            "trial invite", "Invite candidates, as a doctor or nurse.", examples: "9c2e 41 57")
 
         @Argument(help: "The trial.") var trial: String
         @Argument(help: ArgumentHelp("Ids of Patients.", valueName: "patient"))
@@ -192,7 +184,8 @@ struct TrialCommand: ParsableCommand {
     }
 
     struct Enrol: AsyncParsableCommand {
-        static let configuration = about("enrol", "Accept an invitation by signing.", "9c2e")
+        static let configuration = CommandConfiguration(
+            "trial enrol", "Accept an invitation by signing.", examples: "9c2e")
 
         @OptionGroup var answering: Answering
 
@@ -200,7 +193,8 @@ struct TrialCommand: ParsableCommand {
     }
 
     struct Withdraw: AsyncParsableCommand {
-        static let configuration = about("withdraw", "End your enrolment by signing.", "9c2e")
+        static let configuration = CommandConfiguration(
+            "trial withdraw", "End your enrolment by signing.", examples: "9c2e")
 
         @OptionGroup var answering: Answering
 
@@ -208,7 +202,8 @@ struct TrialCommand: ParsableCommand {
     }
 
     struct Decline: AsyncParsableCommand {
-        static let configuration = about("decline", "Decline an invitation.", "9c2e")
+        static let configuration = CommandConfiguration(
+            "trial decline", "Decline an invitation.", examples: "9c2e")
 
         @OptionGroup var answering: Answering
 

@@ -142,17 +142,12 @@ final class TrialRegistry: Sendable {
         let lacking = try studies.all().filter {
             try $0.isEnrolling(at: access.member) && $0.sponsor != access.member && kept($0) == nil
         }
-        return await withTaskGroup(of: Failure?.self) { group in
-            for study in lacking {
-                group.addTask {
-                    do { try await self.fetch(study) } catch {
-                        if (error as? NodeError)?.code != .notFound { return (study, error) }
-                    }
-                    return nil
-                }
+        return await lacking.concurrentMap { study -> Failure? in
+            do { try await self.fetch(study) } catch {
+                if (error as? NodeError)?.code != .notFound { return (study, error) }
             }
-            return await group.compactMap { $0 }.reduce(into: []) { $0.append($1) }
-        }
+            return nil
+        }.compactMap { $0 }
     }
 }
 

@@ -114,14 +114,7 @@ final class MQTTSubscriber: PrimaryWorker, HealthSource {
     /// In the order of the packets, as MQTT requires.
     private func answers(_ packets: [MQTTPacket], _ settings: MQTTSettings) async throws -> [UInt8]
     {
-        try await withThrowingTaskGroup(of: (Int, [UInt8]).self) { group in
-            for (index, packet) in packets.enumerated() {
-                group.addTask { (index, try await self.answer(packet, settings)) }
-            }
-            var answers = [[UInt8]](repeating: [], count: packets.count)
-            for try await (index, answer) in group { answers[index] = answer }
-            return Array(answers.joined())
-        }
+        Array(try await packets.concurrentMap { try await self.answer($0, settings) }.joined())
     }
 
     private func answer(_ packet: MQTTPacket, _ settings: MQTTSettings) async throws -> [UInt8] {

@@ -1,0 +1,21 @@
+package import ArgumentParser
+
+extension CommandConfiguration {
+    /// A command whose help ends with its examples and the exit codes.
+    ///
+    /// - Parameters:
+    ///   - words: what follows `cairn`, such as `claim list`. The last is the command's name.
+    ///   - examples: what follows these words in each example.
+    package init(
+        _ words: String, _ abstract: String, discussion: String = "", examples: String...,
+        subcommands: [any ParsableCommand.Type] = [],
+        defaultSubcommand: (any ParsableCommand.Type)? = nil, aliases: [String] = []
+    ) {
+        let lines = examples.map { "  cairn \(words)" + ($0.isEmpty ? "" : " \($0)") }
+        self.init(
+            commandName: words.split(separator: " ").last.map(String.init), abstract: abstract,
+            discussion: (discussion.isEmpty ? "" : discussion + "\n\n")
+                + CommandStatus.discussion(examples: lines.joined(separator: "\n")),
+            subcommands: subcommands, defaultSubcommand: defaultSubcommand, aliases: aliases)
+    }
+}
