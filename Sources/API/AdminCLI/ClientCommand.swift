@@ -8,22 +8,13 @@ import RecordsCLI
 /// `cairn client`
 struct ClientCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "client",
-        abstract: "Manage the applications that may request tokens from a node.",
+        "client", "Manage the applications that may request tokens from a node.",
         discussion: """
             Run this on the node's machine, as the node's user. It edits DIR/clients.json; a \
             running node picks up changes immediately. See docs/guides/applications.md for how \
             applications sign in.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn client add charts --redirect https://charts.example/back
-                          cairn client add export --person 5d0c… --keys-url https://e.example/jwks
-                          cairn client list
-                          cairn client remove charts
-                        """),
+            """, examples: "add charts --redirect https://charts.example/back",
+        "add export --person 5d0c… --keys-url https://e.example/jwks", "list", "remove charts",
         subcommands: [
             ClientAddCommand.self, ClientListCommand.self, ClientRemoveCommand.self,
         ])
@@ -32,10 +23,8 @@ struct ClientCommand: ParsableCommand {
 /// `cairn client add`
 struct ClientAddCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add",
-        abstract: "Register an application, or replace its registration.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn client add charts --redirect https://charts.example/back"))
+        "client add", "Register an application, or replace its registration.",
+        examples: "charts --redirect https://charts.example/back")
 
     @Argument(help: "The client_id: letters, digits, '-', '.' and '_'.")
     var id: String
@@ -135,8 +124,7 @@ struct ClientAddCommand: AsyncParsableCommand {
 /// `cairn client list`
 struct ClientListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List the applications registered with a node.",
-        discussion: CommandStatus.discussion(examples: "  cairn client list --json"))
+        "client list", "List the applications registered with a node.", examples: "--json")
 
     @OptionGroup package var file: ClientFileOptions
 
@@ -153,14 +141,11 @@ struct ClientListCommand: AsyncParsableCommand {
 /// `cairn client remove`
 struct ClientRemoveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove",
-        abstract: "Remove an application.",
+        "client remove", "Remove an application.",
         discussion: """
             The application gets no new tokens. Existing tokens expire within 15 minutes, or when \
             the node restarts. Its grants are revoked, even if it is added again.
-
-
-            """ + CommandStatus.discussion(examples: "  cairn client remove charts"))
+            """, examples: "charts")
 
     @Argument(help: "The application's client_id.")
     var id: String

@@ -4,13 +4,8 @@ import CLIKit
 /// `cairn head`
 struct HeadCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "head",
-        abstract: "Show a ledger's height, log and latest checkpoint.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn head
-                  cairn head --channel main --json
-                """))
+        "head", "Show a ledger's height, log and latest checkpoint.", examples: "",
+        "--channel main --json")
 
     @OptionGroup package var channel: ChannelOptions
     @OptionGroup package var server: ServerOptions

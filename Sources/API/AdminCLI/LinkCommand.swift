@@ -6,14 +6,8 @@ import FHIR
 /// `cairn link`
 struct LinkCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "link",
-        abstract: "Print a single-use browser login link, valid for ten minutes.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn link
-                  cairn link --wallet ada.wallet
-                  cairn link --person 5d0c…
-                """))
+        "link", "Print a single-use browser login link, valid for ten minutes.", examples: "",
+        "--wallet ada.wallet", "--person 5d0c…")
 
     @Option(help: "Another person's id; only for administrators of sample networks.")
     var person: String?

@@ -14,12 +14,11 @@ struct SnapshotCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "snapshot",
         abstract: "Export and verify snapshots of a ledger's state.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn snapshot export --out main.snapshot
-                  cairn snapshot verify main.snapshot --trust genesis.cairn
-                  cairn serve --member Clinic --join URL#INVITATION --snapshot main.snapshot
-                """),
+        examples: """
+              cairn snapshot export --out main.snapshot
+              cairn snapshot verify main.snapshot --trust genesis.cairn
+              cairn serve --member Clinic --join URL#INVITATION --snapshot main.snapshot
+            """,
         subcommands: [SnapshotExportCommand.self, SnapshotVerifyCommand.self])
 }
 
@@ -34,12 +33,11 @@ struct SnapshotExportCommand: AsyncParsableCommand {
             reservations, but no record content or secret keys. --data exports from a stopped \
             node's data directory, provided that its member's signature alone is a quorum.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn snapshot export --out main.snapshot
-                          cairn snapshot export --data ./data --out main.snapshot
-                        """))
+            """,
+        examples: """
+              cairn snapshot export --out main.snapshot
+              cairn snapshot export --data ./data --out main.snapshot
+            """)
 
     @Option(help: "The file to write; it must not exist.")
     var out: String
@@ -112,12 +110,11 @@ struct SnapshotVerifyCommand: AsyncParsableCommand {
             snapshot's log must extend a known checkpoint, such as a signed note saved earlier \
             from `cairn head --json`.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn snapshot verify main.snapshot --trust genesis.cairn
-                          cairn snapshot verify a.snapshot --trust keys.txt --checkpoint last.note
-                        """))
+            """,
+        examples: """
+              cairn snapshot verify main.snapshot --trust genesis.cairn
+              cairn snapshot verify a.snapshot --trust keys.txt --checkpoint last.note
+            """)
 
     @Argument(help: "The snapshot file.")
     var file: String

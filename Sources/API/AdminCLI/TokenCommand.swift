@@ -13,11 +13,10 @@ struct TokenCommand: AsyncParsableCommand {
             the machine.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          echo "Authorization: Bearer $(cairn token)" | curl -H @- URL/fhir/Patient
-                        """))
+            """,
+        examples: """
+              echo "Authorization: Bearer $(cairn token)" | curl -H @- URL/fhir/Patient
+            """)
 
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions

@@ -6,13 +6,8 @@ import LedgerCore
 /// `cairn transaction ID`
 struct TransactionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "transaction",
-        abstract: "Show a ledger transaction, or save its exact bytes.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn transaction 4be1…
-                  cairn transaction 4be1… --out transaction.bin
-                """))
+        "transaction", "Show a ledger transaction, or save its exact bytes.", examples: "4be1…",
+        "4be1… --out transaction.bin")
 
     @Argument(help: "The transaction's id, 64 hexadecimal digits.")
     var id: String

@@ -18,13 +18,12 @@ struct DiscloseCommand: AsyncParsableCommand {
             `status` and modifier elements where the reader needs them.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn disclose Observation/7f3a --only code valueQuantity --out bp.part
-                          cairn disclose Patient/7f3a --only name[0].family --out name.part
-                          cairn verify --disclosure bp.part --trust members.keys
-                        """))
+            """,
+        examples: """
+              cairn disclose Observation/7f3a --only code valueQuantity --out bp.part
+              cairn disclose Patient/7f3a --only name[0].family --out name.part
+              cairn verify --disclosure bp.part --trust members.keys
+            """)
 
     @Argument(help: "Type/ID, or a record id of 32 hexadecimal digits.")
     var record: String

@@ -17,12 +17,11 @@ struct FindCommand: AsyncParsableCommand {
             written to stdout after an audit event is saved in DIR. The node later imports that \
             event, so the patient sees the read.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn find 4711 --data /var/lib/cairn
-                          cairn find 4711 --data /var/lib/cairn > patient.json
-                        """))
+            """,
+        examples: """
+              cairn find 4711 --data /var/lib/cairn
+              cairn find 4711 --data /var/lib/cairn > patient.json
+            """)
 
     @Argument(help: "The value of one of the patient's identifiers.")
     var identifier: String

@@ -6,14 +6,8 @@ import FHIR
 /// `cairn get Type/ID`
 struct GetCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "get",
-        abstract: "Read a resource, one of its versions, or the content of a Binary.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn get Patient/7f3a
-                  cairn get Patient/7f3a/_history/2
-                  cairn get Binary/91c0 > scan.dcm
-                """))
+        "get", "Read a resource, one of its versions, or the content of a Binary.",
+        examples: "Patient/7f3a", "Patient/7f3a/_history/2", "Binary/91c0 > scan.dcm")
 
     @Argument(help: "Type/ID, with /_history/VERSION for an earlier version.")
     var resource: String

@@ -17,13 +17,12 @@ struct HandOverCommand: ParsableCommand {
             waiting command within nine minutes. A receiver can hand the record on when accepting \
             it. A hand-over grants no read access.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn hand-over MedicationDispense/7f3a --to 90d1… --out batch.hand-over
-                          cairn hand-over accept batch.hand-over
-                          cairn hand-over accept batch.hand-over --to 5b7c…
-                        """),
+            """,
+        examples: """
+              cairn hand-over MedicationDispense/7f3a --to 90d1… --out batch.hand-over
+              cairn hand-over accept batch.hand-over
+              cairn hand-over accept batch.hand-over --to 5b7c…
+            """,
         subcommands: [HandOverGiveCommand.self, HandOverAcceptCommand.self],
         defaultSubcommand: HandOverGiveCommand.self)
 }
@@ -31,10 +30,8 @@ struct HandOverCommand: ParsableCommand {
 /// `cairn hand-over TYPE/ID --to KEY --out FILE`
 struct HandOverGiveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "give",
-        abstract: "Hand a resource over and wait for acceptance.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn hand-over give MedicationDispense/7f3a --to 90d1… --out batch.file"))
+        "hand-over give", "Hand a resource over and wait for acceptance.",
+        examples: "MedicationDispense/7f3a --to 90d1… --out batch.file")
 
     @Argument(help: "Type/ID of a resource of this member.")
     var resource: String
@@ -120,13 +117,8 @@ struct HandOverGiveCommand: AsyncParsableCommand {
 /// `cairn hand-over accept FILE`
 struct HandOverAcceptCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "accept",
-        abstract: "Accept a hand-over to this wallet's key, and optionally hand it on.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn hand-over accept batch.file
-                  cairn hand-over accept batch.file --to 5b7c…
-                """))
+        "hand-over accept", "Accept a hand-over to this wallet's key, and optionally hand it on.",
+        examples: "batch.file", "batch.file --to 5b7c…")
 
     @Argument(help: "The hand-over file from the sender.")
     var file: String

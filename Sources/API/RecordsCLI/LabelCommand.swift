@@ -7,34 +7,20 @@ import FHIR
 /// `cairn label`
 struct LabelCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "label",
-        abstract: "Set sensitivity labels on existing records.",
+        "label", "Set sensitivity labels on existing records.",
         discussion: """
             Every record is labelled when it is written. Changing a label requires a privacy \
             officer who may also write records. See docs/guides/sensitivity.md for the effect of \
             labels.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn label set Observation/7f3a hiv
-                          cairn label show Observation/7f3a
-                          cairn label renew
-                        """),
+            """, examples: "set Observation/7f3a hiv", "show Observation/7f3a", "renew",
         subcommands: [LabelSetCommand.self, LabelShowCommand.self, LabelRenewCommand.self])
 }
 
 /// `cairn label set`
 struct LabelSetCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set",
-        abstract: "Set the sensitivity label of a record and of records derived from it.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn label set Observation/7f3a hiv,psy
-                  cairn label set Observation/7f3a none
-                """))
+        "label set", "Set the sensitivity label of a record and of records derived from it.",
+        examples: "Observation/7f3a hiv,psy", "Observation/7f3a none")
 
     @Argument(help: "Type/ID.")
     var record: String
@@ -65,9 +51,8 @@ struct LabelSetCommand: AsyncParsableCommand {
 /// `cairn label show`
 struct LabelShowCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "show",
-        abstract: "Show a record's sensitivity labels, who set them and when.",
-        discussion: CommandStatus.discussion(examples: "  cairn label show Observation/7f3a"))
+        "label show", "Show a record's sensitivity labels, who set them and when.",
+        examples: "Observation/7f3a")
 
     @Argument(help: "Type/ID.")
     var record: String
@@ -89,14 +74,11 @@ struct LabelShowCommand: AsyncParsableCommand {
 /// `cairn label renew`
 struct LabelRenewCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "renew",
-        abstract: "Recompute the labels of all records, for example after a rule change.",
+        "label renew", "Recompute the labels of all records, for example after a rule change.",
         discussion: """
             The rules change with `cairn person policy --unknown` and with new versions of Cairn. \
             Manually set labels are kept. The command can be interrupted and rerun at any time.
-
-
-            """ + CommandStatus.discussion(examples: "  cairn label renew"))
+            """, examples: "")
 
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions

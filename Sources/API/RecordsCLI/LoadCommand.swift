@@ -22,15 +22,14 @@ struct LoadCommand: AsyncParsableCommand {
             a Binary with a DocumentReference, unless it contains secret keys. Running a load \
             again stores nothing twice.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn load patients/
-                          cairn load --patient 7f3a scan.dcm report.pdf
-                          cairn load --dry-run --date-format dmy register.csv
-                          cairn load --json export.ndjson
-                          cairn load --as-document --patient 7f3a readings.json
-                        """))
+            """,
+        examples: """
+              cairn load patients/
+              cairn load --patient 7f3a scan.dcm report.pdf
+              cairn load --dry-run --date-format dmy register.csv
+              cairn load --json export.ndjson
+              cairn load --as-document --patient 7f3a readings.json
+            """)
 
     @Argument(help: "Files and folders.")
     var paths: [String]

@@ -14,13 +14,12 @@ struct OpenCommand: ParsableCommand {
             (`cairn proof Binary/ID --with-content`) and the command shows who signed it.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn get Binary/91c0 > report.sealed
-                          cairn open report.sealed --out report.pdf
-                          cairn open --proof report.proof --trust genesis.cairn --out report.pdf
-                        """))
+            """,
+        examples: """
+              cairn get Binary/91c0 > report.sealed
+              cairn open report.sealed --out report.pdf
+              cairn open --proof report.proof --trust genesis.cairn --out report.pdf
+            """)
 
     @Argument(help: "The encrypted file.")
     var file: String?

@@ -21,17 +21,16 @@ struct ProofCommand: AsyncParsableCommand {
             With --since, the proof shows that the log extends a saved checkpoint, given as a file \
             or a number of leaves. `cairn verify --checkpoint` requires such a proof.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn proof Patient/7f3a --out patient.proof
-                          cairn proof Patient/7f3a --version 1 --with-content --out patient.proof
-                          cairn proof Patient/7f3a --with-state --out newest.proof
-                          cairn proof --state key 9c1e… --out key.proof
-                          cairn proof --state key 9c1e… --height 1200 --out then.proof
-                          cairn proof Patient/7f3a --since last.note --out patient.proof
-                          cairn verify --proof patient.proof --trust members.keys
-                        """))
+            """,
+        examples: """
+              cairn proof Patient/7f3a --out patient.proof
+              cairn proof Patient/7f3a --version 1 --with-content --out patient.proof
+              cairn proof Patient/7f3a --with-state --out newest.proof
+              cairn proof --state key 9c1e… --out key.proof
+              cairn proof --state key 9c1e… --height 1200 --out then.proof
+              cairn proof Patient/7f3a --since last.note --out patient.proof
+              cairn verify --proof patient.proof --trust members.keys
+            """)
 
     @Argument(help: "Type/ID, or a record id of 32 hexadecimal digits.")
     var record: String?

@@ -9,21 +9,13 @@ import Synchronization
 /// `cairn put FILE`
 struct PutCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "put",
-        abstract: "Store one file of any size as a Binary.",
+        "put", "Store one file of any size as a Binary.",
         discussion: """
             The file is uploaded in parts and resumes automatically after a connection or server \
             failure. If this command is interrupted, rerun it on the same file with --resume and \
             the upload id printed at the start.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn put study.dcm
-                          cairn put study.dcm --resume 4f0c66a1d2f84b7fb1c1c3a3a0f3a5d2
-                          cairn put --id scan-1 --type image/tiff scan.tif
-                        """))
+            """, examples: "study.dcm", "study.dcm --resume 4f0c66a1d2f84b7fb1c1c3a3a0f3a5d2",
+        "--id scan-1 --type image/tiff scan.tif")
 
     @Argument(help: "The file.")
     var file: String

@@ -19,12 +19,11 @@ struct SealCommand: AsyncParsableCommand {
             register an additional key for a person.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn seal report.pdf --to ada.card --to me.card --out report.sealed
-                          cairn put report.sealed
-                        """))
+            """,
+        examples: """
+              cairn seal report.pdf --to ada.card --to me.card --out report.sealed
+              cairn put report.sealed
+            """)
 
     @Argument(help: "The file.")
     var file: String

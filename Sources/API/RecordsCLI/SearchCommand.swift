@@ -13,17 +13,16 @@ struct SearchCommand: AsyncParsableCommand {
             A date without a time is the day as the resource wrote it; a time without a zone is \
             UTC. Write a plus sign as %2B. docs/guides/search.md has the syntax.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn search 'Patient?name=Fisher'
-                          cairn search --all 'Observation?patient=7f3a&code=http://loinc.org|8480-6'
-                          cairn search 'Encounter?date=ge2024-03-03T00:00%2B01:00'
-                          cairn search 'Encounter?patient.name=Fisher&_include=Encounter:patient'
-                          cairn search 'Patient/7f3a/*?_sort=-_lastUpdated'
-                          cairn search '?_type=Condition,Procedure&_content=knee'
-                          cairn search --json 'Patient?_summary=count'
-                        """))
+            """,
+        examples: """
+              cairn search 'Patient?name=Fisher'
+              cairn search --all 'Observation?patient=7f3a&code=http://loinc.org|8480-6'
+              cairn search 'Encounter?date=ge2024-03-03T00:00%2B01:00'
+              cairn search 'Encounter?patient.name=Fisher&_include=Encounter:patient'
+              cairn search 'Patient/7f3a/*?_sort=-_lastUpdated'
+              cairn search '?_type=Condition,Procedure&_content=knee'
+              cairn search --json 'Patient?_summary=count'
+            """)
 
     @Argument(help: "The FHIR query: Type?parameters, Patient/ID/Type?parameters or ?parameters.")
     var query: String

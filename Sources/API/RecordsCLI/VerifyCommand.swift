@@ -7,8 +7,7 @@ import LedgerCore
 /// `cairn verify`
 struct VerifyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "verify",
-        abstract: "Verify a proof, or a node's whole data directory, offline.",
+        "verify", "Verify a proof, or a node's whole data directory, offline.",
         discussion: """
             With --data, all data of a stopped node is verified without changing any file: the \
             chain with its signatures and roots, the state, the catalogue, every fragment and the \
@@ -28,19 +27,12 @@ struct VerifyCommand: AsyncParsableCommand {
             With --evidence, the command verifies that one node signed both statements in an \
             evidence file and that they contradict each other. If that node's keys were replaced \
             since the genesis, pass any newer proof from the ledger with --proof to supply them.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn verify --data ./data
-                          cairn verify --proof patient.proof --trust members.keys
-                          cairn verify --proof patient.proof --trust members.keys --record 0f3c…
-                          cairn verify --proof p.proof --trust genesis.cairn --witness w.example+1…
-                          cairn verify --proof p.proof --trust members.keys --checkpoint last.note
-                          cairn verify --disclosure prescription.disclosure --trust members.keys
-                          cairn verify --evidence height-9.evidence --trust genesis.cairn
-                        """))
+            """, examples: "--data ./data", "--proof patient.proof --trust members.keys",
+        "--proof patient.proof --trust members.keys --record 0f3c…",
+        "--proof p.proof --trust genesis.cairn --witness w.example+1…",
+        "--proof p.proof --trust members.keys --checkpoint last.note",
+        "--disclosure prescription.disclosure --trust members.keys",
+        "--evidence height-9.evidence --trust genesis.cairn")
 
     @Option(help: "The data directory of a stopped node.")
     var data: String?

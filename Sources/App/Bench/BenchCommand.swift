@@ -5,8 +5,7 @@ import FHIR
 /// `cairn bench`
 package struct BenchCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "bench",
-        abstract: "Run performance benchmarks on this machine.",
+        "bench", "Run performance benchmarks on this machine.",
         discussion: """
             NAME is one of:
               ledger  in-process transactions per second, each P-256 signed, verified, ordered, \
@@ -86,16 +85,8 @@ package struct BenchCommand: AsyncParsableCommand {
             Benchmarks run in a temporary folder, which is removed afterwards. Each result comes \
             with a bound measured in the same run: on a busy machine, the ratio is more \
             meaningful than the absolute figure.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn bench ledger
-                          cairn bench load --seconds 20 --json
-                          cairn bench submit --single
-                          cairn bench consortium --seconds 3
-                        """))
+            """, examples: "ledger", "load --seconds 20 --json", "submit --single",
+        "consortium --seconds 3")
 
     /// What can be measured.
     enum Name: String, ExpressibleByArgument, CaseIterable {

@@ -35,13 +35,12 @@ package struct ServeCommand: AsyncParsableCommand {
             and then follows the ledger. With --etcd, an etcd cluster orders the new network \
             instead of this node.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn serve --data ./data --listen localhost:8080
-                          cairn serve --data /var/lib/cairn --config /etc/cairn.json
-                          cairn serve --data ./clinic --member Clinic --join URL#INVITATION
-                        """))
+            """,
+        examples: """
+              cairn serve --data ./data --listen localhost:8080
+              cairn serve --data /var/lib/cairn --config /etc/cairn.json
+              cairn serve --data ./clinic --member Clinic --join URL#INVITATION
+            """)
 
     @Option(help: "The data directory.")
     var data = "./data"

@@ -28,13 +28,12 @@ package struct DemoCommand: AsyncParsableCommand {
             patient their FHIR id as patient). With --etcd it also lists the etcd processes \
             (url, pid).
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn demo
-                          cairn demo --etcd --basic
-                          cairn demo --data demo --port 9000 --json
-                        """))
+            """,
+        examples: """
+              cairn demo
+              cairn demo --etcd --basic
+              cairn demo --data demo --port 9000 --json
+            """)
 
     @Flag(help: "Order transactions on three etcd processes.")
     var etcd = false

@@ -16,13 +16,12 @@ package struct SampleCommand: AsyncParsableCommand {
             fictional.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn sample --out sample
-                          cairn sample --patients 500 --seed 7 --until 2026-03-31 --out sample
-                          cairn load sample/hospital
-                        """))
+            """,
+        examples: """
+              cairn sample --out sample
+              cairn sample --patients 500 --seed 7 --until 2026-03-31 --out sample
+              cairn load sample/hospital
+            """)
 
     @Option(help: "The output folder; it must be new or empty.")
     var out: String

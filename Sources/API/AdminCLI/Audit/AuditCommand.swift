@@ -12,14 +12,9 @@ import Synchronization
 /// `cairn audit`
 struct AuditCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "audit",
-        abstract: "Audit a ledger: compare two states, or verify an erasure certificate.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn audit diff last-year.note head --trust genesis.cairn
-                  cairn audit diff 0 120 --data ./data
-                  cairn audit erasure 41.cert --trust genesis.cairn
-                """),
+        "audit", "Audit a ledger: compare two states, or verify an erasure certificate.",
+        examples: "diff last-year.note head --trust genesis.cairn", "diff 0 120 --data ./data",
+        "erasure 41.cert --trust genesis.cairn",
         subcommands: [AuditDiffCommand.self, AuditErasureCommand.self])
 }
 
@@ -37,13 +32,12 @@ struct AuditDiffCommand: AsyncParsableCommand {
             must have signed the newer checkpoint, and also the older one if it is given as a \
             file.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn audit diff last-year.note head --trust genesis.cairn
-                          cairn audit diff 0 head --json
-                          cairn audit diff last-year.note head --data ./data
-                        """))
+            """,
+        examples: """
+              cairn audit diff last-year.note head --trust genesis.cairn
+              cairn audit diff 0 head --json
+              cairn audit diff last-year.note head --data ./data
+            """)
 
     @Argument(help: "The older state: a checkpoint file or a height.")
     var from: String

@@ -7,8 +7,7 @@ import LedgerCore
 /// `cairn audit erasure CERTIFICATE`
 struct AuditErasureCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "erasure",
-        abstract: "Verify an erasure certificate, and check whether any data remains.",
+        "audit erasure", "Verify an erasure certificate, and check whether any data remains.",
         discussion: """
             The offline check verifies that the erasure decision is on the ledger, and that the \
             node of every member that stored the records signed a statement that it destroyed \
@@ -16,14 +15,8 @@ struct AuditErasureCommand: AsyncParsableCommand {
             does not respond, or could not query all its storage backends, is reported as \
             undetermined, and the command exits with 1. Nothing can prove that no copy was ever \
             made; see docs/guides/erasure.md for what remains.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn audit erasure 41.cert --trust genesis.cairn
-                          cairn audit erasure 41.cert --trust genesis.cairn --server https://clinic
-                        """))
+            """, examples: "41.cert --trust genesis.cairn",
+        "41.cert --trust genesis.cairn --server https://clinic")
 
     @Argument(help: "The certificate file.")
     var certificate: String

@@ -7,9 +7,8 @@ import LedgerCore
 /// `cairn network contracts`
 struct NetworkContractsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "contracts",
-        abstract: "List the ledger's active contract versions and paused contracts.",
-        discussion: CommandStatus.discussion(examples: "  cairn network contracts"))
+        "network contracts", "List the ledger's active contract versions and paused contracts.",
+        examples: "")
 
     @OptionGroup package var channel: ChannelOptions
     @OptionGroup package var server: ServerOptions
@@ -68,14 +67,9 @@ struct NetworkContractsCommand: AsyncParsableCommand {
 /// `cairn network activate`
 struct NetworkActivateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "activate",
-        abstract: "Activate contract versions: those specified, or all that the node supports.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn network activate
-                  cairn network activate people=2 --after 100
-                  cairn network activate --out act.file
-                """))
+        "network activate",
+        "Activate contract versions: those specified, or all that the node supports.", examples: "",
+        "people=2 --after 100", "--out act.file")
 
     @Argument(
         help: "CONTRACT=VERSION. (default: all versions the node supports that are not yet active)")
@@ -145,8 +139,7 @@ struct NetworkActivateCommand: AsyncParsableCommand {
 /// `cairn network cancel`
 struct NetworkCancelCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cancel", abstract: "Cancel the pending contract activation.",
-        discussion: CommandStatus.discussion(examples: "  cairn network cancel"))
+        "network cancel", "Cancel the pending contract activation.", examples: "")
 
     @OptionGroup package var acting: Acting
 
@@ -165,9 +158,8 @@ struct NetworkCancelCommand: AsyncParsableCommand {
 /// `cairn network pause`
 struct NetworkPauseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "pause",
-        abstract: "Pause one contract; reads and other contracts are unaffected.",
-        discussion: CommandStatus.discussion(examples: "  cairn network pause records"))
+        "network pause", "Pause one contract; reads and other contracts are unaffected.",
+        examples: "records")
 
     @Argument(help: "The contract.")
     var contract: String
@@ -182,8 +174,7 @@ struct NetworkPauseCommand: AsyncParsableCommand {
 /// `cairn network resume`
 struct NetworkResumeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "resume", abstract: "Resume a paused contract.",
-        discussion: CommandStatus.discussion(examples: "  cairn network resume records"))
+        "network resume", "Resume a paused contract.", examples: "records")
 
     @Argument(help: "The contract.")
     var contract: String

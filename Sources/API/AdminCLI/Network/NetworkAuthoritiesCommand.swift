@@ -7,21 +7,12 @@ import LedgerCore
 /// `cairn network authorities`
 struct NetworkAuthoritiesCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "authorities",
-        abstract: "List or set the members that can attest an attribute of people.",
+        "network authorities", "List or set the members that can attest an attribute of people.",
         discussion: """
             An administrator of any of these members can then grant the attribute to people of any \
             member with `cairn person grant`. Grants by other members no longer count. Attributes \
             without authorities are attested by a person's own member.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn network authorities
-                          cairn network authorities specialty 'Medical Board' Hospital
-                          cairn network authorities specialty --none
-                        """))
+            """, examples: "", "specialty 'Medical Board' Hospital", "specialty --none")
 
     @Argument(help: "The attribute's name, for example specialty. (default: list all)")
     var attribute: String?

@@ -10,21 +10,20 @@ struct NetworkCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "network",
         abstract: "Manage the network's members and their joint decisions.",
-        discussion: PolicyOption.words + "\n\n"
-            + CommandStatus.discussion(
-                examples: """
-                      cairn network invite --wait
-                      cairn network requests
-                      cairn network admit 5d0c…
-                      cairn network strike Clinic
-                      cairn network keys > members.keys
-                      cairn network contracts
-                      cairn network activate
-                      cairn network ordering etcd --endpoints https://etcd.example.org:2379
-                      cairn network quorum two-thirds
-                      cairn network pause records --policy "role:privacy-officer within 2 days"
-                      cairn network approve 9ac1…
-                    """),
+        discussion: PolicyOption.words + "\n\n",
+        examples: """
+              cairn network invite --wait
+              cairn network requests
+              cairn network admit 5d0c…
+              cairn network strike Clinic
+              cairn network keys > members.keys
+              cairn network contracts
+              cairn network activate
+              cairn network ordering etcd --endpoints https://etcd.example.org:2379
+              cairn network quorum two-thirds
+              cairn network pause records --policy "role:privacy-officer within 2 days"
+              cairn network approve 9ac1…
+            """,
         subcommands: [
             NetworkStatusCommand.self, NetworkUsageCommand.self,
             NetworkInviteCommand.self, NetworkRequestsCommand.self, NetworkAdmitCommand.self,
@@ -42,13 +41,8 @@ struct NetworkCommand: ParsableCommand {
 /// `cairn network invite`
 struct NetworkInviteCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "invite",
-        abstract: "Print a URL#INVITATION link that lets one member join within a day.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn network invite
-                  cairn network invite --wait
-                """))
+        "network invite", "Print a URL#INVITATION link that lets one member join within a day.",
+        examples: "", "--wait")
 
     @Flag(help: "Wait for a join request with this invitation, then ask whether to admit it.")
     var wait = false
@@ -89,8 +83,7 @@ struct NetworkInviteCommand: AsyncParsableCommand {
 /// `cairn network requests`
 struct NetworkRequestsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "requests", abstract: "List pending join requests.",
-        discussion: CommandStatus.discussion(examples: "  cairn network requests"))
+        "network requests", "List pending join requests.", examples: "")
 
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
@@ -116,9 +109,9 @@ struct NetworkRequestsCommand: AsyncParsableCommand {
 /// `cairn network admit`
 struct NetworkAdmitCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "admit",
-        abstract: "Admit a new member, or propose its admission if there are several members.",
-        discussion: CommandStatus.discussion(examples: "  cairn network admit 5d0c…"))
+        "network admit",
+        "Admit a new member, or propose its admission if there are several members.",
+        examples: "5d0c…")
 
     @Argument(help: "The member's id, as `cairn network requests` shows it.")
     var member: String

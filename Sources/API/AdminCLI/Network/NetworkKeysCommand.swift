@@ -18,12 +18,11 @@ struct NetworkKeysCommand: AsyncParsableCommand {
             which requires more than two thirds of the keys.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn network keys > members.keys
-                          cairn verify --proof patient.proof --trust members.keys
-                        """))
+            """,
+        examples: """
+              cairn network keys > members.keys
+              cairn verify --proof patient.proof --trust members.keys
+            """)
 
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions

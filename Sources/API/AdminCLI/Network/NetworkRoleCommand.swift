@@ -6,20 +6,12 @@ import LedgerCore
 /// `cairn network role`
 struct NetworkRoleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "role",
-        abstract: "Add or retire a custom role, by majority decision.",
+        "network role", "Add or retire a custom role, by majority decision.",
         discussion: """
             Grant the role with `cairn person grant`. It has the permissions of the built-in role \
             given with --like. A retired role can no longer be granted; people who have it keep it \
             until `cairn person revoke`.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn network role midwife --like nurse
-                          cairn network role midwife --retire
-                        """))
+            """, examples: "midwife --like nurse", "midwife --retire")
 
     @Argument(help: "The role's name: lower-case letters, digits and hyphens.")
     var name: String

@@ -6,19 +6,11 @@ import FHIR
 /// `cairn network status`
 struct NetworkStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status",
-        abstract: "Show ordering health, and each node's lag, CPU, memory and storage.",
+        "network status", "Show ordering health, and each node's lag, CPU, memory and storage.",
         discussion: """
             Nodes report their own figures every few seconds. A node is silent if the one you ask \
             has had no report from it for ten seconds. CPU is in percent of one core.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn network status
-                          cairn network status --json
-                        """))
+            """, examples: "", "--json")
 
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions

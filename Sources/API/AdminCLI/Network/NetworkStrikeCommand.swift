@@ -7,21 +7,14 @@ import LedgerCore
 /// `cairn network strike`
 struct NetworkStrikeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "strike",
-        abstract: "Remove a member from the network, by majority decision or at its own request.",
+        "network strike",
+        "Remove a member from the network, by majority decision or at its own request.",
         discussion: """
             Transactions from the member's people and nodes are no longer accepted, it loses its \
             vote, and sharing with it ends. It keeps its records, and its history stays on the \
             ledger. It can rejoin as a new member. The founding member can be removed only after \
             `cairn network ordering etcd`, because until then its node orders all transactions.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn network strike Clinic
-                          cairn network strike 5d0c… --yes
-                        """))
+            """, examples: "Clinic", "5d0c… --yes")
 
     @Argument(help: "The member, by name or id; removing your own member needs no other approval.")
     var member: String

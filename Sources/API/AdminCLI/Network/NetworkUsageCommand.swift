@@ -7,21 +7,13 @@ import NodeSupport
 /// `cairn network usage`
 struct NetworkUsageCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "usage",
-        abstract: "Report transactions and bytes per member and month, for sharing costs.",
+        "network usage", "Report transactions and bytes per member and month, for sharing costs.",
         discussion: """
             Counts the accepted transactions that each member's nodes submitted, by the month of \
             their block in UTC. Ledger bytes are stored by every node; record bytes are the padded \
             sizes of the versions written, which their custodian stores. The figures come from \
             the chain, so all members get the same.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn network usage
-                          cairn network usage --from 2026-01 --to 2026-03 --csv > usage.csv
-                        """))
+            """, examples: "", "--from 2026-01 --to 2026-03 --csv > usage.csv")
 
     @Option(help: ArgumentHelp("The first month to report.", valueName: "yyyy-mm"))
     var from: String?

@@ -16,11 +16,10 @@ struct NetworkAddNodeCommand: AsyncParsableCommand {
             Move that to the replica's machine and start it with `cairn serve`. The network must \
             be ordered by etcd, and all storage backends must be reachable from both machines.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn network add-node --data ./data --to ./replica
-                        """))
+            """,
+        examples: """
+              cairn network add-node --data ./data --to ./replica
+            """)
 
     @Option(help: "The data directory of a running node of your member.")
     var data = "./data"
@@ -81,11 +80,10 @@ struct NetworkRetireNodeCommand: AsyncParsableCommand {
             log first: no other node has the reads that it served. Then destroy its keys, which \
             later erasures do not reach. To retire the primary, stop it and let a replica take over.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn network retire-node 5d0c…
-                        """))
+            """,
+        examples: """
+              cairn network retire-node 5d0c…
+            """)
 
     @Argument(help: "The node's id, as add-node printed it.")
     var node: String

@@ -8,13 +8,8 @@ import LedgerCore
 /// `cairn network ordering`
 struct NetworkOrderingCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "ordering",
-        abstract: "Show what orders transactions, or move ordering to etcd.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn network ordering
-                  cairn network ordering etcd --endpoints https://etcd.example.org:2379
-                """),
+        "network ordering", "Show what orders transactions, or move ordering to etcd.",
+        examples: "", "etcd --endpoints https://etcd.example.org:2379",
         subcommands: [OrderingShowCommand.self, OrderingEtcdCommand.self],
         defaultSubcommand: OrderingShowCommand.self)
 }
@@ -22,9 +17,9 @@ struct NetworkOrderingCommand: ParsableCommand {
 /// `cairn network ordering show`
 struct OrderingShowCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "show",
-        abstract: "Show what orders transactions, since which block, and the finality quorum.",
-        discussion: CommandStatus.discussion(examples: "  cairn network ordering show --json"))
+        "network ordering show",
+        "Show what orders transactions, since which block, and the finality quorum.",
+        examples: "--json")
 
     @OptionGroup package var channel: ChannelOptions
     @OptionGroup package var server: ServerOptions
@@ -57,20 +52,14 @@ struct OrderingShowCommand: AsyncParsableCommand {
 /// `cairn network ordering etcd`
 struct OrderingEtcdCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "etcd",
-        abstract: "Move ordering to etcd, or change its endpoints, by majority decision.",
+        "network ordering etcd",
+        "Move ordering to etcd, or change its endpoints, by majority decision.",
         discussion: """
             etcd orders from the block after the last approval, and there is no way back to local \
             ordering. First start every member's node with --peer-listen and, if etcd uses TLS, \
             with --etcd-ca, --etcd-cert and --etcd-key. This command and `cairn network approve` \
             have your node check the endpoints before you vote.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn network ordering etcd --endpoints https://a:2379,https://b:2379
-                        """))
+            """, examples: "--endpoints https://a:2379,https://b:2379")
 
     @Option(help: ArgumentHelp("The client URLs of one etcd cluster.", valueName: "url[,url…]"))
     var endpoints: String
@@ -95,16 +84,13 @@ struct OrderingEtcdCommand: AsyncParsableCommand {
 /// `cairn network quorum`
 struct NetworkQuorumCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "quorum",
-        abstract: "Set how many members must cosign to make a block final, by majority decision.",
+        "network quorum",
+        "Set how many members must cosign to make a block final, by majority decision.",
         discussion: """
             With two-thirds, more than two thirds of the members must cosign. A lying ordering \
             service and fewer than a third of the members then cannot make two histories final. \
             With three members or fewer, finality then needs all of them.
-
-
-            """
-                + CommandStatus.discussion(examples: "  cairn network quorum two-thirds"))
+            """, examples: "two-thirds")
 
     @Argument(
         help: "majority or two-thirds.", completion: .list(["majority", "two-thirds"]),

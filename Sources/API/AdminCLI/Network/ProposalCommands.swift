@@ -8,9 +8,8 @@ import LedgerCore
 /// `cairn network proposals`
 struct NetworkProposalsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "proposals",
-        abstract: "List the proposals on the ledger that await signatures.",
-        discussion: CommandStatus.discussion(examples: "  cairn network proposals"))
+        "network proposals", "List the proposals on the ledger that await signatures.", examples: ""
+    )
 
     @OptionGroup package var channel: ChannelOptions
     @OptionGroup package var server: ServerOptions
@@ -48,9 +47,8 @@ struct NetworkProposalsCommand: AsyncParsableCommand {
 /// `cairn network approve`
 struct NetworkApproveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "approve",
-        abstract: "Approve a proposal; the last required approval executes it.",
-        discussion: CommandStatus.discussion(examples: "  cairn network approve 9ac1…"))
+        "network approve", "Approve a proposal; the last required approval executes it.",
+        examples: "9ac1…")
 
     @OptionGroup package var answer: ProposalAnswer
     @OptionGroup var check: EtcdCheck
@@ -74,9 +72,8 @@ struct NetworkApproveCommand: AsyncParsableCommand {
 /// `cairn network refuse`
 struct NetworkRefuseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "refuse", abstract: "Refuse a proposal, or withdraw your own.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn network refuse 9ac1… --reason not-tested"))
+        "network refuse", "Refuse a proposal, or withdraw your own.",
+        examples: "9ac1… --reason not-tested")
 
     @Option(help: "A reason code, stored on the ledger: lower-case letters, digits, hyphens.")
     var reason: String
@@ -100,8 +97,7 @@ struct NetworkRefuseCommand: AsyncParsableCommand {
 /// `cairn network stamp`
 struct NetworkStampCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "stamp", abstract: "Add the wallet's signature to a transaction file.",
-        discussion: CommandStatus.discussion(examples: "  cairn network stamp act.file"))
+        "network stamp", "Add the wallet's signature to a transaction file.", examples: "act.file")
 
     @Argument(help: "The transaction file written by --out.")
     var file: String
@@ -131,9 +127,8 @@ struct NetworkStampCommand: AsyncParsableCommand {
 /// `cairn network submit`
 struct NetworkSubmitCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "submit",
-        abstract: "Submit a signed transaction file to the node of its author's member.",
-        discussion: CommandStatus.discussion(examples: "  cairn network submit act.file"))
+        "network submit", "Submit a signed transaction file to the node of its author's member.",
+        examples: "act.file")
 
     @Argument(help: "The transaction file written by --out and signed by the others.")
     var file: String

@@ -15,12 +15,11 @@ struct PersonApplicationsCommand: AsyncParsableCommand {
             (docs/guides/applications.md). The person or an administrator can revoke it, with \
             immediate effect.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn person applications
-                          cairn person applications 5d0c… --end 07be…
-                        """))
+            """,
+        examples: """
+              cairn person applications
+              cairn person applications 5d0c… --end 07be…
+            """)
 
     @Argument(help: "The person's id, or `me`.")
     var person = "me"

@@ -7,14 +7,9 @@ import LedgerCore
 /// `cairn person enrol`
 struct PersonEnrolCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "enrol",
-        abstract: "Enrol a person at a member, with keys and roles.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn person enrol --wallet-public ada.wallet --role practitioner
-                  cairn person enrol --person 5d0c… --key ed25519:Xq2… --role nurse
-                  cairn person enrol --role nurse
-                """))
+        "person enrol", "Enrol a person at a member, with keys and roles.",
+        examples: "--wallet-public ada.wallet --role practitioner",
+        "--person 5d0c… --key ed25519:Xq2… --role nurse", "--role nurse")
 
     @Option(help: "The person's wallet file, or the output of `cairn wallet show` for it.")
     var walletPublic: String?

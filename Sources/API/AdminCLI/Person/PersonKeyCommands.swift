@@ -7,7 +7,7 @@ import LedgerCore
 /// `cairn person add-key PERSON KEY`
 struct PersonAddKeyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add-key", abstract: "Register an additional key for a person.",
+        "person add-key", "Register an additional key for a person.",
         discussion: """
             Requires an administrator. A key added for someone else becomes valid after the delay \
             in that person's recovery plan (three days by default), unless it is their first key; \
@@ -16,10 +16,7 @@ struct PersonAddKeyCommand: AsyncParsableCommand {
 
             A passkey is given as its 33-byte compressed point. It signs only for the domain it \
             was created for (--relying-party ID), on the listed origins (--origin URL).
-
-
-            """
-                + CommandStatus.discussion(examples: "  cairn person add-key 5d0c… ed25519:Xq2…"))
+            """, examples: "5d0c… ed25519:Xq2…")
 
     @Argument(help: "The person's id.")
     var person: String
@@ -80,16 +77,13 @@ struct PersonAddKeyCommand: AsyncParsableCommand {
 /// `cairn person revoke-key PERSON KEY`
 struct PersonRevokeKeyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "revoke-key", abstract: "Permanently revoke a person's key.",
+        "person revoke-key", "Permanently revoke a person's key.",
         discussion: """
             An administrator can revoke a key, and so can its owner: with another key if a device \
             is lost, or with any of their keys if someone requested a new key in their name. \
             Revoking a key also cancels any recovery plan (`cairn person plan-recovery`) that it \
             signed and that is not yet active.
-
-
-            """
-                + CommandStatus.discussion(examples: "  cairn person revoke-key 5d0c… 91ab…"))
+            """, examples: "5d0c… 91ab…")
 
     @Argument(help: "The person's id.")
     var person: String

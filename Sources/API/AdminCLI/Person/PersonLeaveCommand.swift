@@ -6,15 +6,12 @@ import LedgerCore
 /// `cairn person leave PERSON`
 struct PersonLeaveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "leave",
-        abstract: "Revoke all of a person's keys, roles and attributes.",
+        "person leave", "Revoke all of a person's keys, roles and attributes.",
         discussion: """
             Takes effect from the next block, including for existing tokens and sessions. Records \
             the person wrote remain attributed to them. A person who returns must be enrolled \
             again.
-
-
-            """ + CommandStatus.discussion(examples: "  cairn person leave 5d0c…"))
+            """, examples: "5d0c…")
 
     @Argument(help: "The person's id.")
     var person: String

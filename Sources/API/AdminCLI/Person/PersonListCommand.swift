@@ -5,8 +5,7 @@ import FHIR
 /// `cairn person list`
 struct PersonListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List people with their roles and attributes.",
-        discussion: CommandStatus.discussion(examples: "  cairn person list --json"))
+        "person list", "List people with their roles and attributes.", examples: "--json")
 
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
@@ -28,12 +27,8 @@ struct PersonListCommand: AsyncParsableCommand {
 /// `cairn person show PERSON`
 struct PersonShowCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "show", abstract: "Show a person's member, roles, attributes and keys.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn person show me
-                  cairn person show 5d0c…
-                """))
+        "person show", "Show a person's member, roles, attributes and keys.", examples: "me",
+        "5d0c…")
 
     @Argument(help: "The person's id, or `me`.")
     var person = "me"

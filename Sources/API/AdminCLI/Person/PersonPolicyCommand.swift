@@ -16,9 +16,8 @@ struct PersonPolicyCommand: AsyncParsableCommand {
             Requires a privacy officer. Settings that you do not specify are unchanged. See \
             docs/guides/sensitivity.md for the sensitivity classes.
 
-            """
-                + CommandStatus.discussion(
-                    examples: "  cairn person policy --treating-only --restrict hiv,psy"))
+            """,
+        examples: "  cairn person policy --treating-only --restrict hiv,psy")
 
     @Flag(
         inversion: .prefixedNo,

@@ -7,18 +7,11 @@ import LedgerCore
 /// `cairn person grant ROLE PERSON`
 struct PersonGrantCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "grant", abstract: "Grant a person a role or an attribute.",
+        "person grant", "Grant a person a role or an attribute.",
         discussion: """
             Roles are granted by the person's own member. So are attributes, unless the network \
             has designated authorities for them; see `cairn network authorities`.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn person grant nurse 5d0c…
-                          cairn person grant specialty=cardiology 5d0c…
-                        """))
+            """, examples: "nurse 5d0c…", "specialty=cardiology 5d0c…")
 
     @OptionGroup package var target: PersonRole
     @OptionGroup package var change: PeopleChange
@@ -37,12 +30,8 @@ struct PersonGrantCommand: AsyncParsableCommand {
 /// `cairn person revoke ROLE PERSON`
 struct PersonRevokeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "revoke", abstract: "Revoke a person's role or attribute.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn person revoke nurse 5d0c…
-                  cairn person revoke specialty=cardiology 5d0c…
-                """))
+        "person revoke", "Revoke a person's role or attribute.", examples: "nurse 5d0c…",
+        "specialty=cardiology 5d0c…")
 
     @OptionGroup package var target: PersonRole
     @OptionGroup package var change: PeopleChange

@@ -8,8 +8,8 @@ import LedgerCore
 /// `cairn person plan-recovery`
 struct PersonPlanRecoveryCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "plan-recovery",
-        abstract: "Choose the people or members who can give you a new key if you lose yours.",
+        "person plan-recovery",
+        "Choose the people or members who can give you a new key if you lose yours.",
         discussion: """
             Trustees may belong to any member. Together they could act as you once the delay has \
             passed, unless you revoke the new key first, so choose people who do not know each \
@@ -19,14 +19,7 @@ struct PersonPlanRecoveryCommand: AsyncParsableCommand {
 
             If someone sets a plan in your name, revoke the key that signed it. That cancels the \
             plan if it is not yet active.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn person plan-recovery --trustee 5d0c… --member 17aa… --needed 2
-                          cairn person plan-recovery
-                        """))
+            """, examples: "--trustee 5d0c… --member 17aa… --needed 2", "")
 
     /// Longest delay that the ledger takes.
     private static let daysMax: UInt64 = 365
@@ -88,17 +81,13 @@ struct PersonPlanRecoveryCommand: AsyncParsableCommand {
 /// `cairn person recover PERSON KEY`
 struct PersonRecoverCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "recover",
-        abstract: "Propose a new key for a person, for their recovery trustees to approve.",
+        "person recover", "Propose a new key for a person, for their recovery trustees to approve.",
         discussion: """
             The person creates a wallet with `cairn wallet new --person ID` and gives you its \
             public key. Verify their identity first. The other trustees then run `cairn network \
             approve`, which shows the key's id; they should also have that id from the person \
             directly.
-
-
-            """
-                + CommandStatus.discussion(examples: "  cairn person recover 5d0c… ed25519:Xq2…"))
+            """, examples: "5d0c… ed25519:Xq2…")
 
     @Argument(help: "The person's id.")
     var person: String

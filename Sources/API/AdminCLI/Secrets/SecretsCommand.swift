@@ -9,15 +9,9 @@ import NodeSupport
 /// `cairn secrets`
 struct SecretsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "secrets",
-        abstract: "Protect a node's keys with a passphrase or PKCS #11 token, and rotate them.",
-        discussion: "Run this on the node's machine, as the node's user.\n\n"
-            + CommandStatus.discussion(
-                examples: """
-                      cairn secrets status
-                      cairn secrets protect --passphrase
-                      cairn secrets rotate storage
-                    """),
+        "secrets", "Protect a node's keys with a passphrase or PKCS #11 token, and rotate them.",
+        discussion: "Run this on the node's machine, as the node's user.", examples: "status",
+        "protect --passphrase", "rotate storage",
         subcommands: [
             SecretsStatusCommand.self, SecretsProtectCommand.self, SecretsRotateCommand.self,
         ])
@@ -35,12 +29,8 @@ struct SecretsCommand: ParsableCommand {
 /// `cairn secrets status`
 struct SecretsStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status",
-        abstract: "Show how the node's keys are protected and when each was last rotated.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn secrets status --data /var/lib/cairn
-                """))
+        "secrets status", "Show how the node's keys are protected and when each was last rotated.",
+        examples: "--data /var/lib/cairn")
 
     @Option(help: "The node's data directory.")
     var data = "./data"

@@ -17,15 +17,14 @@ struct SecretsProtectCommand: AsyncParsableCommand {
             its own passphrase, so make one first. See docs/operations/node-keys.md.
 
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn secrets protect --data ./data --passphrase
-                          cairn secrets protect --passphrase --new-from /run/secrets/cairn
-                          cairn secrets protect --pkcs11 /usr/lib/softhsm/libsofthsm2.so \\
-                              --label cairn --new-from /etc/cairn/pin
-                          cairn secrets protect --plain
-                        """))
+            """,
+        examples: """
+              cairn secrets protect --data ./data --passphrase
+              cairn secrets protect --passphrase --new-from /run/secrets/cairn
+              cairn secrets protect --pkcs11 /usr/lib/softhsm/libsofthsm2.so \\
+                  --label cairn --new-from /etc/cairn/pin
+              cairn secrets protect --plain
+            """)
 
     @Option(help: "The node's data directory.")
     var data = "./data"

@@ -8,8 +8,7 @@ import NodeSupport
 /// `cairn secrets rotate`
 struct SecretsRotateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rotate",
-        abstract: "Rotate one of the node's keys without stopping it.",
+        "secrets rotate", "Rotate one of the node's keys without stopping it.",
         discussion: """
             Five kinds of key identify the node to others: stamp (signs its submissions, blocks \
             and writes on people's behalf), transport (its TLS certificates), sealing (decrypts \
@@ -23,14 +22,7 @@ struct SecretsRotateCommand: AsyncParsableCommand {
             new key and retires the old one about ten seconds later. Back up the keys afterwards, \
             because a node restored with older keys cannot communicate with its peers. The local \
             kinds need no wallet, and a stopped node rotates them at its next start.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn secrets rotate storage --data ./data
-                          cairn secrets rotate stamp --wallet administrator.wallet
-                        """))
+            """, examples: "storage --data ./data", "stamp --wallet administrator.wallet")
 
     @Argument(help: "stamp, transport, sealing, checkpoint, authority, token, claim or storage.")
     var kind: NodeKeys.Kind

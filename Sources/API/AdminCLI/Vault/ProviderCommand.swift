@@ -11,14 +11,13 @@ struct ProviderCommand: ParsableCommand {
             Run this on the node's machine, as the node's user. It edits DIR/providers.json; a \
             running node picks up changes immediately.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn vault provider list
-                          cairn vault provider add 7 --directory /disk7/cairn --jurisdiction DE
-                          cairn vault provider drain 2
-                          cairn vault provider remove 2
-                        """),
+            """,
+        examples: """
+              cairn vault provider list
+              cairn vault provider add 7 --directory /disk7/cairn --jurisdiction DE
+              cairn vault provider drain 2
+              cairn vault provider remove 2
+            """,
         subcommands: [
             ProviderListCommand.self, ProviderAddCommand.self, ProviderDrainCommand.self,
             ProviderRemoveCommand.self,
@@ -28,9 +27,8 @@ struct ProviderCommand: ParsableCommand {
 /// `cairn vault provider list`
 struct ProviderListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list",
-        abstract: "List a node's storage backends, their health and the last scrub.",
-        discussion: CommandStatus.discussion(examples: "  cairn vault provider list"))
+        "vault provider list", "List a node's storage backends, their health and the last scrub.",
+        examples: "")
 
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
@@ -72,12 +70,11 @@ struct ProviderAddCommand: AsyncParsableCommand {
             A directory or bucket is tested before it is added. See docs/operations/storage.md for \
             the options.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn vault provider add 7 --directory /disk7/cairn --jurisdiction DE
-                          cairn vault provider add b --bucket c --endpoint URL --region fr-par
-                        """))
+            """,
+        examples: """
+              cairn vault provider add 7 --directory /disk7/cairn --jurisdiction DE
+              cairn vault provider add b --bucket c --endpoint URL --region fr-par
+            """)
 
     @OptionGroup package var editing: ProviderEditing
 
@@ -138,8 +135,8 @@ struct ProviderDrainCommand: AsyncParsableCommand {
             read is rebuilt from the others. Enough backends must remain, so add a replacement \
             first. The node keeps draining if this command is interrupted.
 
-            """
-                + CommandStatus.discussion(examples: "  cairn vault provider drain 2"))
+            """,
+        examples: "  cairn vault provider drain 2")
 
     @OptionGroup package var editing: ProviderEditing
 
@@ -180,9 +177,7 @@ struct ProviderDrainCommand: AsyncParsableCommand {
 /// `cairn vault provider remove`
 struct ProviderRemoveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove",
-        abstract: "Remove a drained storage backend.",
-        discussion: CommandStatus.discussion(examples: "  cairn vault provider remove 2"))
+        "vault provider remove", "Remove a drained storage backend.", examples: "2")
 
     @OptionGroup package var editing: ProviderEditing
 

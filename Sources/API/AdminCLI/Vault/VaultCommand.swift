@@ -6,15 +6,9 @@ import FHIR
 /// `cairn vault`
 struct VaultCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "vault",
-        abstract: "Locate and check a node's encrypted records, and manage its storage backends.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn vault scrub
-                  cairn vault where 41
-                  cairn vault provider add 7 --directory /disk7/cairn --jurisdiction DE
-                  cairn vault provider drain 2
-                """),
+        "vault", "Locate and check a node's encrypted records, and manage its storage backends.",
+        examples: "scrub", "where 41", "provider add 7 --directory /disk7/cairn --jurisdiction DE",
+        "provider drain 2",
         subcommands: [
             VaultScrubCommand.self, VaultWhereCommand.self, ProviderCommand.self,
             VaultRebuildCommand.self,
@@ -24,19 +18,11 @@ struct VaultCommand: ParsableCommand {
 /// `cairn vault where SUBJECT`
 struct VaultWhereCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "where",
-        abstract: "Show where a patient's records are stored, and in which jurisdictions.",
+        "vault where", "Show where a patient's records are stored, and in which jurisdictions.",
         discussion: """
             With --record, shows one record and the files it references. Sizes are those of whole \
             fragments, and encrypted packs also contain other patients' records.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn vault where 41
-                          cairn vault where --record DocumentReference/7f3a
-                        """))
+            """, examples: "41", "--record DocumentReference/7f3a")
 
     @Argument(help: "A patient's id, to cover all of their records.")
     var subject: String?

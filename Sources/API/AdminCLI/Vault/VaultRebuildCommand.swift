@@ -7,18 +7,13 @@ import RecordStore
 /// `cairn vault rebuild`
 struct VaultRebuildCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rebuild",
-        abstract: "Rebuild a stopped node's catalogue from the stored fragments.",
+        "vault rebuild", "Rebuild a stopped node's catalogue from the stored fragments.",
         discussion: """
             The catalogue maps records to packs and fragments. A node cannot start without \
             DIR/catalogue, but its keys and enough fragments restore it. This command reads every \
             pack. It exits with 1 if a pack cannot be recovered. It also exits with 1, and writes \
             no catalogue, if unavailable storage backends may hold missing packs.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: "  cairn vault rebuild --data /var/lib/cairn"))
+            """, examples: "--data /var/lib/cairn")
 
     @Option(help: "The node's data directory.")
     var data = "./data"

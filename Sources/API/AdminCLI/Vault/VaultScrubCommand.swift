@@ -14,8 +14,8 @@ struct VaultScrubCommand: AsyncParsableCommand {
             continues if this command is interrupted, and resumes after a node restart. The exit \
             code is 1 if damage remains or some fragments could not be checked.
 
-            """
-                + CommandStatus.discussion(examples: "  cairn vault scrub"))
+            """,
+        examples: "  cairn vault scrub")
 
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions

@@ -11,12 +11,11 @@ struct WalletCardCommand: ParsableCommand {
             A card contains no secrets. Deliver it in person, or confirm the key id by telephone: \
             the sender reads it out to you.
 
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn wallet card --out ada.card
-                          cairn wallet card --wallet ada.wallet --out ada.card
-                        """))
+            """,
+        examples: """
+              cairn wallet card --out ada.card
+              cairn wallet card --wallet ada.wallet --out ada.card
+            """)
 
     @Option(help: "The wallet (CAIRN_WALLET).")
     var wallet: String?

@@ -7,13 +7,7 @@ import Identity
 /// `cairn wallet list [DIR]`
 struct WalletListCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list",
-        abstract: "List the wallets in a folder.",
-        discussion: CommandStatus.discussion(
-            examples: """
-                  cairn wallet list
-                  cairn wallet list ~/wallets --json
-                """))
+        "wallet list", "List the wallets in a folder.", examples: "", "~/wallets --json")
 
     @Argument(help: "The folder.")
     var folder = "./data/wallets"

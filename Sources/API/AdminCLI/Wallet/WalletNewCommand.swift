@@ -7,18 +7,11 @@ import LedgerCore
 /// `cairn wallet new`
 struct WalletNewCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "new",
-        abstract: "Generate keys for a new person.",
+        "wallet new", "Generate keys for a new person.",
         discussion: """
             An administrator then enrols the person with `cairn person enrol`.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn wallet new --out ada.wallet --label 'Ada Byron'
-                          cairn wallet new --out ada.wallet --genesis genesis.cairn --passphrase
-                        """))
+            """, examples: "--out ada.wallet --label 'Ada Byron'",
+        "--out ada.wallet --genesis genesis.cairn --passphrase")
 
     @Option(help: "The file to write.")
     var out = "./cairn.wallet"

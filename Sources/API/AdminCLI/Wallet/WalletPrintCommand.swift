@@ -5,19 +5,14 @@ import Identity
 /// `cairn wallet print`
 struct WalletPrintCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "print",
-        abstract: "Write a printable backup of a wallet's keys, encrypted with a PIN.",
+        "wallet print", "Write a printable backup of a wallet's keys, encrypted with a PIN.",
         discussion: """
             The page shows a QR code and the same data as digits, and does not identify its owner. \
             The PIN is shown only once: write it down and store it separately. `cairn wallet \
             restore` rebuilds the wallet from both. Use a dedicated key for the paper backup and \
             revoke it if the page is lost, because anyone who has the page can guess PINs without \
             limit.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: "  cairn wallet print --wallet paper.wallet --out paper.html"))
+            """, examples: "--wallet paper.wallet --out paper.html")
 
     @Option(help: "The wallet (CAIRN_WALLET).")
     var wallet: String?

@@ -5,16 +5,11 @@ import Identity
 /// `cairn wallet restore FILE`
 struct WalletRestoreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "restore",
-        abstract: "Restore a wallet from a printed backup and its PIN.",
+        "wallet restore", "Restore a wallet from a printed backup and its PIN.",
         discussion: """
             FILE contains the scanned QR code's text, or the digits printed below it. The PIN is \
             read from CAIRN_PIN, or prompted for.
-
-
-            """
-                + CommandStatus.discussion(
-                    examples: "  cairn wallet restore scanned.txt --out ada.wallet --passphrase"))
+            """, examples: "scanned.txt --out ada.wallet --passphrase")
 
     /// Ten times the size of a wallet with the most keys.
     private static let fileBytesMax = 16 * 1024

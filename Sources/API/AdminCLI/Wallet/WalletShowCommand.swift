@@ -7,10 +7,8 @@ import LedgerCore
 /// `cairn wallet show FILE`
 struct WalletShowCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "show",
-        abstract: "Show a wallet's public part, which an administrator needs for enrolment.",
-        discussion: CommandStatus.discussion(
-            examples: "  cairn wallet show ada.wallet > ada.public"))
+        "wallet show", "Show a wallet's public part, which an administrator needs for enrolment.",
+        examples: "ada.wallet > ada.public")
 
     @Argument(help: "The wallet file.")
     var file: String
