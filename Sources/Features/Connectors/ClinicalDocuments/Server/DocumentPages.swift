@@ -39,21 +39,13 @@ extension ClinicalDocumentsFeature: PageContributor {
         case .patient(let patient):
             let items = try await documents(of: patient.row, handlers.reader(call))
             guard !items.isEmpty else { return nil }
-            return { html in
-                html.section("Clinical documents", id: "clinical-documents") {
-                    $0.worklist(items, empty: "")
-                }
-            }
+            return { $0.section("Clinical documents", id: "clinical-documents", listing: items) }
         case .record(let stored, let patient) where stored.row.type == "DocumentReference":
             let type = try stored.parsed().attachment?["contentType"]
             let bare = String(type?.string?.prefix { $0 != ";" } ?? "")
             guard (mediaTypes + ["text/xml", "application/xml"]).contains(bare) else { return nil }
             let path = "/patients/\(patient)/documents/\(stored.row.fhirID)"
-            return { html in
-                html.element("p", [("class", "buttons")]) {
-                    $0.linkButton("Read document", path, isPrimary: true)
-                }
-            }
+            return { $0.buttonRow("Read document", path, isPrimary: true) }
         default: return nil
         }
     }
@@ -132,9 +124,7 @@ private struct DocumentPage: RouteHandler {
                 let words = status == "superseded" ? "has been replaced" : "was entered in error"
                 html.paragraph("This document \(words).", style: "alert")
             }
-            html.element("p", [("class", "buttons")]) {
-                $0.linkButton("Download original", "\(path)/records/\(row.reference)/files/0")
-            }
+            html.buttonRow("Download original", "\(path)/records/\(row.reference)/files/0")
             if missingCount > 0 {
                 html.paragraph(
                     "The record lacks \(missingCount) of this document's entries. It was stored "

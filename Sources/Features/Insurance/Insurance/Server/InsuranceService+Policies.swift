@@ -60,8 +60,13 @@ extension InsuranceService {
     // MARK: At the patient's member
 
     /// Writes a draft Coverage and sends it to the insurer. A repeated request returns the first.
-    func requestPolicy(_ reader: RecordReader, _ request: PolicyRequest) async throws -> PolicyView
+    func requestPolicy(_ reader: RecordReader, _ request: NewPolicyRequest) async throws
+        -> PolicyView
     {
+        guard let patientID = request.patient, let insurerName = request.insurer else {
+            throw NodeError(
+                .badRequest, "\(request.patient == nil ? "patient" : "insurer") is required")
+        }
         try requireStaff(reader)
         try requireActive()
         let start = request.start ?? Self.day(clock())
@@ -72,16 +77,17 @@ extension InsuranceService {
                 "a policy's start and end must be dates such as 2027-01-31, in order"
             )
         }
-        let text = "Patient/" + request.patient.trimmingPrefix("Patient/")
+        let text = "Patient/" + patientID.trimmingPrefix("Patient/")
         guard let patient = try reader.cited(text), patient.data.share == nil,
             let subject = patient.data.subject
         else { throw NodeError(.notFound, "this member has no Patient with this id") }
-        let insurer = try insurer(named: [request.insurer])
+        let insurer = try insurer(named: [insurerName])
         guard try permits(patient, to: insurer.id.bytes.field) else {
             throw Self.notPermitted(insurer)
         }
         let offered = try await plans(reader, insurer: "\(insurer.id)")
-        guard let plan = offered.first(where: { $0.id == request.plan }) else {
+        let planID = request.plan ?? InsurancePlan.standard.id
+        guard let plan = offered.first(where: { $0.id == planID }) else {
             throw NodeError(
                 .unprocessable, "\(insurer.name) has no such plan",
                 hint: "its plans are " + offered.map(\.id).joined(separator: ", "))

@@ -160,20 +160,6 @@ struct InsurerView: Sendable {
     let name: String
 }
 
-/// What staff at the patient's member ask an insurer for.
-struct PolicyRequest: Sendable {
-    /// `Patient/41` or `41`.
-    var patient: String
-    /// A member's name or id.
-    var insurer: String
-    /// A plan's id.
-    var plan: String
-    /// `YYYY-MM-DD`; today where it is `nil`.
-    var start: String?
-    /// The last day; `nil` for none.
-    var end: String?
-}
-
 /// A policy as one caller sees it.
 struct PolicyView: Sendable {
     /// Of the identifier that is a policy's number.

@@ -36,9 +36,7 @@ struct PublicHealthCommand: ParsableCommand {
             help: ArgumentHelp("A FHIR ValueSet in JSON. Default: 16 diseases.", valueName: "file"))
         var conditions: String?
 
-        @OptionGroup var channel: ChannelOptions
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
+        @OptionGroup var options: SigningOptions
 
         func validate() throws {
             guard Name.isValid(statute) else {
@@ -57,20 +55,20 @@ struct PublicHealthCommand: ParsableCommand {
                 throw CommandFailure.usage(
                     error.message, hint: error.hint ?? "cairn public-health conditions prints one")
             }
-            try await server.withClient { client, wallet in
-                let member = try await MemberLookup.find(authority, client, channel.channel)
+            try await options.server.withClient { client, wallet in
+                let member = try await MemberLookup.find(authority, client, options.channel)
                 let earlier = try await client.reportingDuties(to: member.id)
                 let target =
                     PublicHealthFeature.api + "/reporting?authority=\(member.id)&statute=\(statute)"
                 _ = try await client.send(.json(.post, target, file ?? []))
                 // The command is built here, so that the node cannot have anything else signed.
                 let id = try await ReportingDuty.opening(to: member.id, statute: statute, list)
-                    .submit(client, wallet, witness: nil, channel.channel)
+                    .submit(client, wallet, witness: nil, options.channel)
                 for duty in earlier {
                     _ = try await ConsentContractCommand.end(duty, reason: "replaced")
-                        .submit(client, wallet, witness: nil, channel.channel)
+                        .submit(client, wallet, witness: nil, options.channel)
                 }
-                output.tell(
+                options.output.tell(
                     "reporting \(list.included.count) codes to \(member.name) under duty \(id)",
                     [("duty", "\(id)")])
             }
@@ -85,13 +83,11 @@ struct PublicHealthCommand: ParsableCommand {
         @Option(help: "The member that receives the reports, by name or id.")
         var authority: String
 
-        @OptionGroup var channel: ChannelOptions
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
+        @OptionGroup var options: SigningOptions
 
         func run() async throws {
-            try await server.withClient { client, wallet in
-                let member = try await MemberLookup.find(authority, client, channel.channel)
+            try await options.server.withClient { client, wallet in
+                let member = try await MemberLookup.find(authority, client, options.channel)
                 let duties = try await client.reportingDuties(to: member.id)
                 guard !duties.isEmpty else {
                     throw CommandFailure.usage(
@@ -100,9 +96,10 @@ struct PublicHealthCommand: ParsableCommand {
                 }
                 for duty in duties {
                     _ = try await ConsentContractCommand.end(duty, reason: "stopped")
-                        .submit(client, wallet, witness: nil, channel.channel)
+                        .submit(client, wallet, witness: nil, options.channel)
                 }
-                output.tell("stopped reporting to \(member.name)", [("authority", "\(member.id)")])
+                options.output.tell(
+                    "stopped reporting to \(member.name)", [("authority", "\(member.id)")])
             }
         }
     }
@@ -132,15 +129,13 @@ struct PublicHealthCommand: ParsableCommand {
         @Option(help: "The authority, if there are several.")
         var authority: String?
 
-        @OptionGroup var channel: ChannelOptions
-        @OptionGroup var server: ServerOptions
-        @OptionGroup var output: OutputOptions
+        @OptionGroup var options: SigningOptions
 
         func run() async throws {
-            try await server.withClient { client, _ in
+            try await options.server.withClient { client, _ in
                 var target = PublicHealthFeature.api + "/conditions"
                 if let authority {
-                    let member = try await MemberLookup.find(authority, client, channel.channel)
+                    let member = try await MemberLookup.find(authority, client, options.channel)
                     target += "?authority=\(member.id)"
                 }
                 Output.json(try await client.send(ClientRequest(.get, target)).body)

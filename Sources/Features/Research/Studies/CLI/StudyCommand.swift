@@ -45,7 +45,7 @@ struct StudyCommand: ParsableCommand {
     }
 
     /// Approves, declines or closes a study, and prints it.
-    private static func act(_ action: StudyAction, on name: String, _ options: StudyOptions)
+    private static func act(_ action: StudyAction, on name: String, _ options: SigningOptions)
         async throws
     {
         try await options.server.withClient { client, wallet in
@@ -90,7 +90,7 @@ struct StudyCommand: ParsableCommand {
             name: .customLong("protocol"),
             help: ArgumentHelp("A trial's protocol, whose digest is recorded.", valueName: "file"))
         var protocolFile: String?
-        @OptionGroup var options: StudyOptions
+        @OptionGroup var options: SigningOptions
 
         func validate() throws {
             guard (name == nil) != (title == nil) else { throw ValidationError("give one title") }
@@ -124,7 +124,7 @@ struct StudyCommand: ParsableCommand {
             examples: "9c2e")
 
         @Argument(help: "The study.") var study: String
-        @OptionGroup var options: StudyOptions
+        @OptionGroup var options: SigningOptions
 
         func run() async throws { try await act(.approve, on: study, options) }
     }
@@ -135,7 +135,7 @@ struct StudyCommand: ParsableCommand {
             examples: "9c2e", aliases: ["withdraw"])
 
         @Argument(help: "The study.") var study: String
-        @OptionGroup var options: StudyOptions
+        @OptionGroup var options: SigningOptions
 
         func run() async throws { try await act(.decline, on: study, options) }
     }
@@ -147,7 +147,7 @@ struct StudyCommand: ParsableCommand {
             examples: "9c2e")
 
         @Argument(help: "The study.") var study: String
-        @OptionGroup var options: StudyOptions
+        @OptionGroup var options: SigningOptions
 
         func run() async throws { try await act(.close, on: study, options) }
     }
@@ -157,7 +157,7 @@ struct StudyCommand: ParsableCommand {
             "study show", "Show a study with its approvals and budget.", examples: "9c2e --json")
 
         @Argument(help: "The study.") var study: String
-        @OptionGroup var options: StudyOptions
+        @OptionGroup var options: SigningOptions
 
         func run() async throws {
             try await options.server.show(StudyRoutes.read.call(study), options.output, lines)
@@ -169,7 +169,7 @@ struct StudyCommand: ParsableCommand {
             "study list", "List the network's studies, the newest first.", examples: "--mine")
 
         @Flag(help: "Only those that you proposed.") var mine = false
-        @OptionGroup var options: StudyOptions
+        @OptionGroup var options: SigningOptions
 
         func run() async throws {
             let studies = try await options.server.withClient { client, wallet in
@@ -203,7 +203,7 @@ struct StudyCommand: ParsableCommand {
         @Argument(help: "opt-in or opt-out, to vote as an administrator.") var vote: String?
         @Option(help: "Vote for this cap on one member's study budgets in 365 days, as epsilon.")
         var yearlyBudget: String?
-        @OptionGroup var options: StudyOptions
+        @OptionGroup var options: SigningOptions
 
         func run() async throws {
             let votes = [

@@ -29,7 +29,7 @@ struct StudyConsentCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("With --paper: a file with one id a line.", valueName: "file"))
     var patientsFrom: String?
     @Flag(help: "Record signed paper forms, as staff.") var paper = false
-    @OptionGroup var options: StudyOptions
+    @OptionGroup var options: SigningOptions
 
     func validate() throws {
         guard study?.isEmpty != true, !patient.contains("") else {

@@ -45,7 +45,7 @@ struct TrialCommand: ParsableCommand {
     struct Answering: ParsableArguments {
         @Argument(help: "The trial.") var trial: String
         @Option(help: "The Patient's id, if you have invitations for several.") var patient: String?
-        @OptionGroup var options: StudyOptions
+        @OptionGroup var options: SigningOptions
 
         func sign(_ answer: ResearchAnswer) async throws {
             try await options.server.withClient { client, wallet in
@@ -77,7 +77,7 @@ struct TrialCommand: ParsableCommand {
             name: .customLong("protocol"),
             help: ArgumentHelp("The file of the proposal, up to 2 MiB.", valueName: "file"))
         var file: String
-        @OptionGroup var options: StudyOptions
+        @OptionGroup var options: SigningOptions
 
         func run() async throws {
             let bytes = try FileWriting.read(file, bytesMax: TrialProtocol.bytesMax)
@@ -92,7 +92,7 @@ struct TrialCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             "trial list", "List trials, and your invitations.", examples: "--json")
 
-        @OptionGroup var options: StudyOptions
+        @OptionGroup var options: SigningOptions
 
         func run() async throws {
             try await options.server.show(TrialRoutes.list.call(), options.output) { list in
@@ -111,7 +111,7 @@ struct TrialCommand: ParsableCommand {
             "trial show", "Show a trial, and your invitation.", examples: "9c2e")
 
         @Argument(help: "The trial.") var trial: String
-        @OptionGroup var options: StudyOptions
+        @OptionGroup var options: SigningOptions
 
         func run() async throws {
             try await options.server.show(TrialRoutes.read.call(trial), options.output, lines)
@@ -125,7 +125,7 @@ struct TrialCommand: ParsableCommand {
 
         @Argument(help: "The trial.") var trial: String
         @Argument(help: "The file to write.") var file: String
-        @OptionGroup var options: StudyOptions
+        @OptionGroup var options: SigningOptions
 
         func run() async throws {
             try await options.server.withClient { client, _ in
@@ -154,7 +154,7 @@ struct TrialCommand: ParsableCommand {
 
         @Argument(help: "The trial.") var trial: String
         @Option(help: "The page, of 100 patients.") var page = 1
-        @OptionGroup var options: StudyOptions
+        @OptionGroup var options: SigningOptions
 
         func run() async throws {
             let call = try TrialRoutes.candidates.call(trial, query: ["page": "\(page)"])
@@ -173,7 +173,7 @@ struct TrialCommand: ParsableCommand {
         @Argument(help: "The trial.") var trial: String
         @Argument(help: ArgumentHelp("Ids of Patients.", valueName: "patient"))
         var patients: [String]
-        @OptionGroup var options: StudyOptions
+        @OptionGroup var options: SigningOptions
 
         func run() async throws {
             let call = try TrialRoutes.invite.call(trial, body: InviteRequest(patients: patients))

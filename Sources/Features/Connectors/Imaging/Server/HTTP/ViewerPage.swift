@@ -36,17 +36,12 @@ extension ImagingFeature: PageContributor {
                 items.append(WorkItem(study.title, path: path, detail: study.summary))
             }
             guard !items.isEmpty else { return nil }
-            return { [items] in $0.section("Images", id: "images") { $0.worklist(items, empty: "") }
-            }
+            return { [items] in $0.section("Images", id: "images", listing: items) }
         case .record(let stored, let patient) where stored.row.type == Study.type:
             let study = try Study(stored)
             guard study.isServed else { return nil }
-            return { html in
-                html.element("p", [("class", "buttons")]) {
-                    $0.linkButton(
-                        "View images", study.viewerPath(patient: patient), isPrimary: true)
-                }
-            }
+            let path = study.viewerPath(patient: patient)
+            return { $0.buttonRow("View images", path, isPrimary: true) }
         default: return nil
         }
     }

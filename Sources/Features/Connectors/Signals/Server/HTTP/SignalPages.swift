@@ -37,13 +37,8 @@ extension SignalsFeature: PageContributor {
             guard let document = try RecordingDocument(stored), document.isOffered else {
                 return nil
             }
-            return { html in
-                html.element("p", [("class", "buttons")]) {
-                    $0.linkButton(
-                        "Browse the recording", document.viewerPath(patient: patient),
-                        isPrimary: true)
-                }
-            }
+            let path = document.viewerPath(patient: patient)
+            return { $0.buttonRow("Browse the recording", path, isPrimary: true) }
         default: return nil
         }
     }

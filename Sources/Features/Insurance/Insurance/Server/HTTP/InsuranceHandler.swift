@@ -167,14 +167,7 @@ struct InsuranceHandler: RouteHandler {
     }
 
     func request(_ body: NewPolicyRequest) async throws -> PolicyDocument {
-        guard let patient = body.patient, let insurer = body.insurer else {
-            throw NodeError(
-                .badRequest, "\(body.patient == nil ? "patient" : "insurer") is required")
-        }
-        let request = PolicyRequest(
-            patient: patient, insurer: insurer, plan: body.plan ?? InsurancePlan.standard.id,
-            start: body.start, end: body.end)
-        return PolicyDocument(try await service.requestPolicy(reader, request))
+        PolicyDocument(try await service.requestPolicy(reader, body))
     }
 
     func policy() async throws -> PolicyDocument { .init(try await service.policy(reader, id)) }

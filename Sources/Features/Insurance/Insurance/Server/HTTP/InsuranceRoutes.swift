@@ -63,10 +63,14 @@ struct PaymentRequest: Codable, Sendable {
 
 struct StatementRequest: Codable, Sendable { @Lenient var text: String? }
 
+/// What staff at the patient's member ask an insurer for.
 struct NewPolicyRequest: Codable, Sendable {
+    /// `Patient/41` or `41`.
     @Lenient var patient: String?
+    /// A member's name or id.
     @Lenient var insurer: String?
     @Lenient var plan: String?
+    /// The first and the last day, as `YYYY-MM-DD`; by default from today, with no end.
     @Lenient var start: String?
     @Lenient var end: String?
 }

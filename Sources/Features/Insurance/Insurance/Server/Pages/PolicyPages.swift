@@ -25,9 +25,7 @@ extension InsuranceHandler {
     func plansPage() async throws -> Response {
         let plans = try await service.plans(reader, insurer: nil)
         let section: PageSection = { html in
-            html.element("p", [("class", "buttons")]) {
-                $0.linkButton("Add a plan", "/new-plan", isPrimary: true)
-            }
+            html.buttonRow("Add a plan", "/new-plan", isPrimary: true)
             for plan in plans {
                 html.section(plan.name, id: "plan-\(plan.id)") { $0.terms(of: plan) }
             }
@@ -166,7 +164,7 @@ extension InsuranceHandler {
                 throw FormError("end", "This must not be before the first day.")
             }
             let offer = (values["plan"] ?? "").split(separator: " ").map(String.init)
-            let request = PolicyRequest(
+            let request = NewPolicyRequest(
                 patient: id, insurer: offer.first ?? "", plan: offer.last ?? "",
                 start: values["start"], end: values["end"])
             return try await service.requestPolicy(reader, request).path

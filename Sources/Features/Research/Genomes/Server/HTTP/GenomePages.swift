@@ -149,17 +149,10 @@ extension HTML {
                 style: "quiet")
         }
         element("div", [("class", "variants"), ("tabindex", "0")]) { html in
-            html.element("table") { html in
-                html.element("thead") { html in
+            html.table([], columns: VariantPage.Row.headings) { html in
+                for row in page.variants {
                     html.element("tr") { html in
-                        for heading in VariantPage.Row.headings { html.element("th", heading) }
-                    }
-                }
-                html.element("tbody") { html in
-                    for row in page.variants {
-                        html.element("tr") { html in
-                            for cell in row.cells { html.element("td", cell == "." ? "" : cell) }
-                        }
+                        for cell in row.cells { html.element("td", cell == "." ? "" : cell) }
                     }
                 }
             }

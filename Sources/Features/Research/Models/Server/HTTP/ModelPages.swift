@@ -57,9 +57,7 @@ extension ModelHandler {
         return await page(title: "Models") { html in
             html.missing(listing)
             if caller.holds(.researcher) {
-                html.element("p", [("class", "buttons")]) {
-                    $0.linkButton("Fit a model", "/new-model", isPrimary: true)
-                }
+                html.buttonRow("Fit a model", "/new-model", isPrimary: true)
             }
             html.worklist(items, empty: "Models that researchers fit in a study appear here.")
         }
@@ -148,17 +146,12 @@ extension HTML {
 
     /// On a phone, each row becomes a list whose labels are the head's.
     fileprivate mutating func table(_ head: [String], _ rows: ArraySlice<[String]>) {
-        element("table") { html in
-            html.element("thead") { html in
-                html.element("tr") { for name in head { $0.element("th", name) } }
-            }
-            html.element("tbody") { html in
-                for row in rows {
-                    html.element("tr") { html in
-                        html.element("th", [("scope", "row")], row[0])
-                        for (name, cell) in zip(head, row).dropFirst() {
-                            html.element("td", [("data-label", name)], cell)
-                        }
+        table([], columns: head) { html in
+            for row in rows {
+                html.element("tr") { html in
+                    html.element("th", [("scope", "row")], row[0])
+                    for (name, cell) in zip(head, row).dropFirst() {
+                        html.element("td", [("data-label", name)], cell)
                     }
                 }
             }

@@ -86,11 +86,7 @@ extension PeerHandler {
             try leavingWarning() ?? "This deletes your pseudonym and your messages, for good."
         return await page(profile.conditionName) { html in
             html.paragraph("Others know you as \(profile.pseudonym).", style: "lead")
-            if !conversations.isEmpty {
-                html.section("Your conversations", id: "conversations") {
-                    $0.worklist(conversations, empty: "")
-                }
-            }
+            html.section("Your conversations", id: "conversations", listing: conversations)
             html.section("People you can write to", id: "peers") { html in
                 if let warning = list.warning { html.paragraph(warning, style: "alert") }
                 html.worklist(others, empty: "Others with this condition appear here as they join.")

@@ -41,10 +41,8 @@ extension PublicHealthHandler {
         return await page(title: "Case reports") { html in
             html.worklist(items, empty: "Cases appear here when a member reports them.")
             guard cases.total - offset > items.count else { return }
-            html.element("p", [("class", "buttons")]) {
-                $0.linkButton(
-                    "Older reports", "\(PublicHealthPages.cases)?offset=\(offset + items.count)")
-            }
+            html.buttonRow(
+                "Older reports", "\(PublicHealthPages.cases)?offset=\(offset + items.count)")
         }
     }
 
@@ -203,9 +201,9 @@ extension PublicHealthFeature: PageContributor {
             $0.item(on: PublicHealthPages.dashboard)
         }
         return { html in
-            html.section("Outbreak alerts", id: "outbreak-alerts") {
-                $0.worklist(items, empty: "No alert was raised in the last seven days.")
-            }
+            html.section(
+                "Outbreak alerts", id: "outbreak-alerts", listing: items,
+                empty: "No alert was raised in the last seven days.")
         }
     }
 }

@@ -34,17 +34,11 @@ extension StudyHandler {
         let isResearcher = caller.holds(.researcher)
         guard isResearcher || !waiting.isEmpty else { return nil }
         return { html in
-            if !waiting.isEmpty {
-                html.section("Studies to decide on", id: "studies-to-decide") {
-                    $0.worklist(waiting, empty: "")
-                }
-            }
+            html.section("Studies to decide on", id: "studies-to-decide", listing: waiting)
             guard isResearcher else { return }
             html.section("Your studies", id: "own-studies") { html in
                 html.worklist(own, empty: "You can query once a member has approved your study.")
-                html.element("p", [("class", "buttons")]) {
-                    $0.linkButton("Propose a study", "/new-study", isPrimary: own.isEmpty)
-                }
+                html.buttonRow("Propose a study", "/new-study", isPrimary: own.isEmpty)
             }
         }
     }
@@ -58,9 +52,9 @@ extension StudyHandler {
         let work = try work(all)
         return await page("Studies") { html in
             work?(&html)
-            html.section(work == nil ? "All studies" : "Other studies", id: "studies") {
-                $0.worklist(others, empty: "Studies that researchers propose appear here.")
-            }
+            html.section(
+                work == nil ? "All studies" : "Other studies", id: "studies", listing: others,
+                empty: "Studies that researchers propose appear here.")
             html.section("Research policy", id: "policy") { policy(standing, &$0) }
         }
     }

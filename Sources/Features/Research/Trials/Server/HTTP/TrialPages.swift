@@ -58,9 +58,7 @@ extension TrialHandler {
                     "“\(title)” is missing: it could not be fetched from the researcher's member.")
             }
             guard caller.holds(.researcher) else { return }
-            html.element("p", [("class", "buttons")]) {
-                $0.linkButton("Publish a trial", "/publish-trial", isPrimary: true)
-            }
+            html.buttonRow("Publish a trial", "/publish-trial", isPrimary: true)
         }
     }
 

@@ -16,31 +16,21 @@ package protocol StudyCommandProvider: Feature {
     static var studyCommands: [any ParsableCommand.Type] { get }
 }
 
-/// The options of every study and trial command.
-package struct StudyOptions: ParsableArguments {
-    @OptionGroup package var channel: ChannelOptions
-    @OptionGroup package var server: ServerOptions
-    @OptionGroup package var output: OutputOptions
-
-    package init() {}
-}
-
 extension CairnHTTPClient {
     /// Has the node prepare a command, then signs and submits it.
     @discardableResult
-    func sign(_ call: APICall<PreparedCommand>, _ wallet: Wallet, _ channel: ChannelOptions)
+    func sign(_ call: APICall<PreparedCommand>, _ wallet: Wallet, _ channel: String)
         async throws -> Digest
     {
         let prepared = try await answer(to: call)
         return try await submit(
-            Hex.decode(prepared.command) ?? [], to: prepared.contract, wallet,
-            channel: channel.channel)
+            Hex.decode(prepared.command) ?? [], to: prepared.contract, wallet, channel: channel)
     }
 
     /// Signs a patient's choice about a study, or with `nil` about all research.
     package func sign(
         _ answer: ResearchAnswer, about study: String?, for patient: String, _ wallet: Wallet,
-        _ channel: ChannelOptions
+        _ channel: String
     ) async throws {
         let body = ChoiceRequest(answer: answer.rawValue, study: study)
         let id = String(patient.trimmingPrefix("Patient/"))
