@@ -110,20 +110,24 @@ package final class AccessJournal: Sendable {
 
     /// Reads a record back.
     package static func batch(_ record: ChainRecord, _ seal: AccessSeal) throws -> Batch {
+        let receipts = try receipts(in: seal.open(record.payload, number: record.height))
+        return Batch(number: record.height, position: record.position, receipts: receipts)
+    }
+
+    /// The events of a decrypted batch, each with its exact bytes.
+    static func receipts(in bytes: [UInt8]) throws -> [(bytes: [UInt8], receipt: WireAccessReceipt)]
+    {
         let what = "audit events"
         let batch = try Wire.decode(
-            WireAccessBatch.self, from: seal.open(record.payload, number: record.height),
-            what: what, limitBytes: ChainLimits.payloadBytesMax)
-        return Batch(
-            number: record.height, position: record.position,
-            receipts: try batch.receipts.map { field in
-                let bytes = [UInt8](field)
-                return (
-                    bytes,
-                    try Wire.decode(
-                        WireAccessReceipt.self, from: bytes, what: what,
-                        limitBytes: AccessListFile.receiptBytesMax)
-                )
-            })
+            WireAccessBatch.self, from: bytes, what: what, limitBytes: ChainLimits.payloadBytesMax)
+        return try batch.receipts.map { field in
+            let bytes = [UInt8](field)
+            return (
+                bytes,
+                try Wire.decode(
+                    WireAccessReceipt.self, from: bytes, what: what,
+                    limitBytes: AccessListFile.receiptBytesMax)
+            )
+        }
     }
 }

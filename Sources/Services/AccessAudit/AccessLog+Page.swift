@@ -29,8 +29,7 @@ extension AccessLog {
 
     /// Marks a restored directory, whose journal may be older than its root on the ledger.
     package static func noteRestore(_ directory: DataDirectory) throws {
-        try FileSystem.makeDirectory(directory.access, mode: 0o700)
-        try FileSystem.write([], to: directory.accessRestored, mode: 0o600)
+        try FileSystem.writePrivate([], to: directory.accessRestored)
     }
 }
 

@@ -219,8 +219,7 @@ package final class AccessLog: Sendable {
                 _ = try await commit()
                 trouble.withLock { $0 = nil }
             } catch {
-                let words = (error as? NodeError)?.message ?? "\(error)"
-                trouble.withLock { $0 = words }
+                trouble.withLock { $0 = error.nodeMessage }
                 nextMs = max(nextMs, AccessLog.retryMs)
             }
             due = ContinuousClock.now + .milliseconds(nextMs)
@@ -327,13 +326,9 @@ package final class AccessLog: Sendable {
     /// The number of events before a time. Blocking.
     package func count(beforeMs ms: UInt64) throws -> UInt64 {
         // Times increase with the numbers, unless a clock was set back.
-        var (low, high) = (UInt64(0), try journal.count)
-        while low < high {
-            let middle = (low + high) / 2
-            let found = try receipts(after: middle, limit: 1).first
-            if let found, found.atMs < ms { low = middle + 1 } else { high = middle }
+        try bisect(from: 0, below: try journal.count) {
+            try receipts(after: $0, limit: 1).first?.atMs ?? ms >= ms
         }
-        return low
     }
 
     /// A patient's audit events, newest first. Blocking.

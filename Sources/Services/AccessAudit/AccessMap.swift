@@ -141,13 +141,11 @@ package struct AccessMap: Sendable {
     package func batch(holding number: UInt64) throws -> ChainPosition? {
         let head = try head
         guard number <= head.receipts else { return nil }
-        var (low, high) = (UInt64(1), head.batch)
-        while low < high {
-            let middle = high - (high - low) / 2
-            guard let batch = try batch(middle) else { throw AccessMap.damaged }
-            if batch.first <= number { low = middle } else { high = middle - 1 }
+        let found = try bisect(from: 1, below: head.batch) {
+            guard let next = try batch($0 + 1) else { throw AccessMap.damaged }
+            return next.first > number
         }
-        return try batch(low)?.position
+        return try batch(found)?.position
     }
 
     private func batch(_ number: UInt64) throws -> (position: ChainPosition, first: UInt64)? {

@@ -107,18 +107,9 @@ final class OfflineAuditSpool: Sendable {
     private func move(
         _ path: String, to take: ([WireAccessReceipt]) throws -> Void
     ) throws {
-        let (what, limit) = ("audit events", ChainLimits.payloadBytesMax)
-        let sealed = try FileSystem.read(path, limitBytes: limit)
-        let batch = try Wire.decode(
-            WireAccessBatch.self, from: seal.open(sealed, number: OfflineAuditSpool.number),
-            what: what,
-            limitBytes: limit)
-        let receipts = try batch.receipts.map {
-            try Wire.decode(
-                WireAccessReceipt.self, from: [UInt8]($0), what: what,
-                limitBytes: AccessListFile.receiptBytesMax)
-        }
-        try take(receipts)
+        let sealed = try FileSystem.read(path, limitBytes: ChainLimits.payloadBytesMax)
+        let batch = try seal.open(sealed, number: OfflineAuditSpool.number)
+        try take(AccessJournal.receipts(in: batch).map(\.receipt))
         try FileSystem.remove(path)
     }
 }

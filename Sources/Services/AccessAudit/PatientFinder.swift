@@ -73,7 +73,7 @@ package struct PatientFinder: Sendable {
         let hearing = try QuorumLease(directory, ledger) { nowMs }
         let staleMs = try ledger.accessPolicy(of: identity.member).staleMs
         let reads = OfflineAuditSpool(directory, AccessSeal(identity))
-        let posted = try await look(for: identifier, TokenReader(holder, root))
+        let posted = try await look(for: identifier, TokenReader(holder: holder, root: root))
         guard !posted.locators.isEmpty else {
             try reads.keep([AccessNote(.listing, of: nil, nil)], at: identity.member, atMs: nowMs)
             throw NodeError(.notFound, "no patient has an identifier with this value")
@@ -135,8 +135,7 @@ package struct PatientFinder: Sendable {
                 }
                 found.resources.append((reference, try sidecar.served(content)))
             } catch {
-                found.unopened.append(
-                    "\(locator): \((error as? NodeError)?.message ?? "\(error)")")
+                found.unopened.append("\(locator): \(error.nodeMessage)")
             }
         }
         found.resources.sort {
@@ -170,11 +169,6 @@ private struct Posted {
 private struct TokenReader {
     let holder: PeerProvider
     let root: SymmetricKey
-
-    init(_ holder: PeerProvider, _ root: SymmetricKey) {
-        self.holder = holder
-        self.root = root
-    }
 
     /// The head; `nil` if no index was uploaded under these keys.
     func head() async throws -> TokenHead? {

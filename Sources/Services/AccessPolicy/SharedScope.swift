@@ -22,9 +22,8 @@ package struct SharedScope {
 
     /// New terms for this scope, with a random secret so that their digest cannot be guessed.
     package var terms: WireShareTerms {
-        var random = SystemRandomNumberGenerator()
         var terms = WireShareTerms()
-        terms.secret = (0..<2).flatMap { _ in Identifier(using: &random).bytes }.field
+        terms.secret = (0..<2).flatMap { _ in Identifier.random().bytes }.field
         terms.patient = patient.record.bytes.field
         terms.records = Set(rows.map(\.record)).sorted().map { $0.bytes.field }
         return terms

@@ -28,9 +28,7 @@ extension CairnNode {
     /// Following the ordering node and cosigning its checkpoints, where there is one to follow.
     func following(_ transport: PeerTransport?) -> (@Sendable () async -> Void)? {
         guard let follower, let transport else { return nil }
-        let cosigner = CheckpointCosigner(
-            follower: follower, engine: engine, reader: reader, finality: finality,
-            signer: checkpoints)
+        let cosigner = CheckpointCosigner(follower: follower, finality: finality)
         return {
             try? await race({ await follower.run(transport) }, { await cosigner.run(transport) })
         }
@@ -96,7 +94,7 @@ extension CairnNode {
         return Follower(
             engine: engine, reader: reader, ordering: ordering,
             signatures: try SignatureLog(path: directory.peer + "/signatures"),
-            evidence: EvidenceFolder(path: directory.evidence), clock: clock)
+            evidenceFolder: directory.evidence, clock: clock)
     }
 
     /// Accepts a submission from another member's node for ordering.

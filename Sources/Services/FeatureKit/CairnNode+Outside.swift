@@ -6,12 +6,6 @@ import Synchronization
 
 /// The parts of a node for external witnesses and timestamp authorities.
 extension CairnNode {
-    /// What signs checkpoints of the node's channel.
-    static func signer(
-        _ keys: OwnKeys, _ clock: @escaping @Sendable () -> UInt64
-    ) -> CheckpointSigner {
-        CheckpointSigner(channel: channel, keys: keys, clock: clock)
-    }
 
     static func outside(
         _ configuration: NodeConfiguration, _ finality: Finality, _ reader: LedgerReader,

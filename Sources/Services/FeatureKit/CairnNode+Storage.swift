@@ -86,7 +86,6 @@ extension CairnNode {
         let placed = try await vault.places(of: locators)
         let standings = Dictionary(
             vault.providers.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
-        let member = try reader.directory.members().first { $0.id == identity.member }
         return RecordPlaces(
             records: rows.count, versions: locators.count, packs: placed.packs,
             providers: placed.providers.map { place in
@@ -97,7 +96,7 @@ extension CairnNode {
                         isPeer: standings[place.name]?.isPeer ?? false),
                     fragments: place.fragments, bytes: place.bytes)
             }, member: identity.member,
-            jurisdiction: member.flatMap { $0.jurisdiction.isEmpty ? nil : $0.jurisdiction },
+            jurisdiction: try engine.state.jurisdiction(of: identity.member),
             holders: try holders(of: rows))
     }
 }

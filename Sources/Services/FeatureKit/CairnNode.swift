@@ -155,7 +155,7 @@ package final class CairnNode: Sendable {
             headerBytes: headerBytes, stateHistoryBlocks: configuration.stateHistoryBlocks,
             passkeys: PasskeyTable(directory.passkeys),
             hasSpace: CairnNode.hasSpaceForBlocks(configuration, clock))
-        checkpoints = CairnNode.signer(engine.keys, clock)
+        checkpoints = CheckpointSigner(channel: channel, keys: engine.keys, clock: clock)
         finality = Finality(
             signer: checkpoints, reader: reader, engine: engine,
             hearing: try QuorumLease(directory, state, clock))
@@ -181,7 +181,7 @@ package final class CairnNode: Sendable {
         observers = try await context.open(features, orphans: orphans, role: role)
         (access, self.features) = (context.access, features)
         proofs = ProofMaker(
-            identity: identity, channel: channel, reader: reader, publication: publication,
+            identity: identity, reader: reader, publication: publication,
             records: records, nodeCertificates: try .forProofs(identity, clock: clock))
         people = PeopleDirectory(state: state, clock: clock)
         (self.configuration, self.identity, self.lock) = (configuration, identity, lock)
@@ -280,17 +280,12 @@ package final class CairnNode: Sendable {
 
     /// Snapshots of the ledger, for nodes that begin with one.
     package var snapshots: SnapshotExport {
-        SnapshotExport(
-            genesis: identity.genesis, channel: CairnNode.channel,
-            directory: configuration.directory, engine: engine, reader: reader,
-            finality: finality)
+        SnapshotExport(directory: configuration.directory, finality: finality)
     }
 
     /// Provides auditors with the log between two checkpoints.
     package var audit: AuditSource {
-        AuditSource(
-            genesis: identity.genesis, channel: CairnNode.channel, engine: engine, reader: reader,
-            finality: finality, following: followStatus)
+        AuditSource(finality: finality, following: followStatus)
     }
 
     /// The channel's head with its newest checkpoint.

@@ -96,15 +96,6 @@ package struct StorageReport: Sendable {
 
     /// Names in a folder, without those that begin with a dot; `nil` where it cannot be read.
     private static func names(_ path: String) -> [String]? {
-        guard let folder = opendir(path) else { return nil }
-        defer { closedir(folder) }
-        var names = [String]()
-        while let entry = readdir(folder) {
-            let name = withUnsafeBytes(of: entry.pointee.d_name) { bytes in
-                String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
-            }
-            if !name.hasPrefix(".") { names.append(name) }
-        }
-        return names
+        (try? FileSystem.names(in: path))?.filter { !$0.hasPrefix(".") }
     }
 }

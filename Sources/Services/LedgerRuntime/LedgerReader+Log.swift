@@ -16,7 +16,7 @@ extension LedgerReader {
         while leaves.count < count, height <= newest {
             let block = try whole(height)
             let header = try Header(bytes: block.headerBytes)
-            let all = try acceptedDigests(block) + [block.hash]
+            let all = try acceptedTransactions(of: block).map(\.digest) + [block.hash]
             guard UInt64(all.count) <= header.logSize + 1 else {
                 throw NodeError(
                     .damaged, "block \(height) has more transactions than its header allows")
@@ -29,12 +29,11 @@ extension LedgerReader {
         return Array(leaves.prefix(count))
     }
 
-    /// The digests of a block's accepted transactions, in order.
-    private func acceptedDigests(_ block: Block) throws -> [Digest] {
+    /// A block's accepted transactions, in order.
+    package func acceptedTransactions(of block: Block) throws -> [UnverifiedTransaction] {
         let refused = Set(block.refusals.map(\.index))
-        return try transactions(of: block).enumerated().compactMap { index, transaction in
-            refused.contains(index) ? nil : transaction.digest
-        }
+        return try transactions(of: block).enumerated().filter { !refused.contains($0.offset) }
+            .map(\.element)
     }
 
     /// A block's transactions in order, refused ones included.
@@ -44,17 +43,11 @@ extension LedgerReader {
 
     /// The height of the block that a leaf is in; `nil` where the log is not that long.
     package func height(containing leaf: UInt64) throws -> UInt64? {
-        guard let newest = try state.store.head()?.height else { return nil }
         // The last block that begins at the leaf or before.
-        var low: UInt64 = 0
-        var high = newest
-        while low < high {
-            let middle = (low + high + 1) / 2
-            guard let place = try state.store.block(middle) else { return nil }
-            if place.firstLeaf <= leaf { low = middle } else { high = middle - 1 }
-        }
-        guard let header = try header(low), header.logSize >= leaf else { return nil }
-        return low
+        guard leaf < .max, let height = try height(sealedBySize: leaf + 1),
+            let header = try header(height), header.logSize >= leaf
+        else { return nil }
+        return height
     }
 
     /// The hashes of a tile as far as a tree of `size` leaves fills it; `nil` where it does not

@@ -37,12 +37,8 @@ extension LedgerState {
     /// All members' break-glass events, newest first by block time. An event's own time is chosen
     /// by its member, and could keep it at the top forever.
     package func emergencies() throws -> [(id: Digest, entry: WireEmergencyState)] {
-        var found = [(id: Digest, entry: WireEmergencyState)]()
-        try entries(prefix: StateKey.emergencyPrefix) { key, _ in
-            guard let id = Digest(key.dropFirst()), let entry = try emergency(id) else { return }
-            found.append((id, entry))
-        }
-        return found.sorted { ($0.entry.sinceMs, $0.id) > ($1.entry.sinceMs, $1.id) }
+        try all(StateKey.emergencyPrefix, emergency)
+            .sorted { ($0.1.sinceMs, $0.0) > ($1.1.sinceMs, $1.0) }
     }
 
     /// A node's audit log root on the ledger.

@@ -45,7 +45,7 @@ package struct PeerDirectory: Sendable {
 
     /// All members, including removed ones, oldest first.
     package func members() throws -> [Member] {
-        try ids("m").compactMap { id in
+        try state.ids(prefix: "m").compactMap { id in
             guard let found = try state.member(id) else { return nil }
             let description = found.description_p
             return Member(
@@ -62,7 +62,7 @@ package struct PeerDirectory: Sendable {
 
     /// All nodes, retired ones too, the oldest first.
     package func nodes() throws -> [Node] {
-        try ids("n").compactMap { try node($0) }
+        try state.ids(prefix: "n").compactMap { try node($0) }
             .sorted { ($0.since, $0.id.description) < ($1.since, $1.id.description) }
     }
 
@@ -75,14 +75,6 @@ package struct PeerDirectory: Sendable {
             id: id, member: member, stampKeys: try found.stampKeys.map { try PublicKey($0) },
             transportKeys: try found.transportKeys.map { try PublicKey($0) },
             isRetired: found.retired, since: found.since)
-    }
-
-    private func ids(_ kind: String) throws -> [Identifier] {
-        var ids = [Identifier]()
-        try state.entries(prefix: Array(kind.utf8)) { key, _ in
-            if let id = Identifier(key.dropFirst()) { ids.append(id) }
-        }
-        return ids
     }
 
     /// The node whose certificate this is: it names a node in service and holds its key, was issued

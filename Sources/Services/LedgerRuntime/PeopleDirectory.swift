@@ -94,11 +94,7 @@ package struct PeopleDirectory: Sendable {
 
     /// Everyone, by id.
     package func all() throws -> [Person] {
-        var ids = [Identifier]()
-        try state.entries(prefix: Array("p".utf8)) { key, _ in
-            if let id = Identifier(key.dropFirst()) { ids.append(id) }
-        }
-        return try ids.compactMap(person)
+        try state.ids(prefix: "p").compactMap(person)
     }
 
     /// All members' staff plus `others`, by id, without scanning the millions of patients.

@@ -4,20 +4,14 @@ extension Notice.Kind {
     /// Somebody read one's records, was refused them, or had some erased for good: a receipt's
     /// number.
     package static let read = Notice.Kind(
-        "read", headline: "Somebody read your records"
-    ) { about in
-        "somebody read your records: audit event \(about)"
-    }
+        "read", "Somebody read your records"
+    ) { "audit event \($0)" }
     package static let refused = Notice.Kind(
-        "refused", headline: "Somebody was denied access to your records"
-    ) { about in
-        "somebody was denied access to your records: audit event \(about)"
-    }
+        "refused", "Somebody was denied access to your records"
+    ) { "audit event \($0)" }
     package static let erased = Notice.Kind(
-        "erased", headline: "Somebody permanently erased some of your records"
-    ) { about in
-        "somebody permanently erased some of your records: audit event \(about)"
-    }
+        "erased", "Somebody permanently erased some of your records"
+    ) { "audit event \($0)" }
     /// One's record was written or deleted: the record's id.
     package static let written = Notice.Kind(
         "written", headline: "A record of yours was written"
@@ -26,25 +20,16 @@ extension Notice.Kind {
     }
     /// One's records are shared with another member: the share's id.
     package static let shared = Notice.Kind(
-        "shared", headline: "Your records are shared with another member"
-    ) { about in
-        "your records are shared with another member: \(about)"
-    }
+        "shared", "Your records are shared with another member")
     /// Another member lets one read something by name, such as the result of an order: its
     /// `Type/id`, or the share's id while it is not here.
     package static let arrived = Notice.Kind(
-        "arrived", headline: "Another member has shared records with you"
-    ) { about in
-        "another member has shared records with you: "
-            + (about.contains("/") ? "cairn get \(about)" : "cairn share list, \(about)")
-    }
+        "arrived", "Another member has shared records with you"
+    ) { $0.contains("/") ? "cairn get \($0)" : "cairn share list, \($0)" }
     /// Others said in one's name who may see one's records, or ended what one had said: the id
     /// of the consent or objection.
     package static let consent = Notice.Kind(
-        "consent", headline: "Somebody changed your consent rules on your behalf"
-    ) { about in
-        "somebody changed your consent rules on your behalf: \(about)"
-    }
+        "consent", "Somebody changed your consent rules on your behalf")
     /// One's stamp is awaited: a proposal's id.
     package static let proposalAwaits = Notice.Kind(
         "proposal-awaits", isAwaited: true, headline: "A proposal needs your signature",
@@ -62,15 +47,18 @@ extension Notice.Kind {
     }
     /// One's keys, roles, attributes or trustees changed: one's own id.
     package static let person = Notice.Kind(
-        "person", headline: "Your keys, roles or trustees changed or are about to change"
-    ) { _ in
-        "your keys, roles or trustees changed or are about to change: cairn person show me"
-    }
+        "person", "Your keys, roles or trustees changed or are about to change"
+    ) { _ in "cairn person show me" }
     /// The network's members, nodes or rules changed, or shall, or a proposal was carried out,
     /// which administrators are told: the intent's id.
     package static let network = Notice.Kind(
-        "network", headline: "Members, nodes, rules or proposals of the network changed"
-    ) { about in
-        "members, nodes, rules or proposals of the network changed: \(about)"
+        "network", "Members, nodes, rules or proposals of the network changed")
+
+    /// A kind whose line in `cairn inbox` is its headline, followed by a detail made from `about`.
+    private init(
+        _ name: String, _ headline: String, detail: @escaping @Sendable (String) -> String = { $0 }
+    ) {
+        let start = headline.prefix(1).lowercased() + headline.dropFirst()
+        self.init(name, headline: headline) { "\(start): \(detail($0))" }
     }
 }

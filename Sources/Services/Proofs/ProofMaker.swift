@@ -11,7 +11,6 @@ import Vault
 /// Makes self-contained proofs of record versions, and of what the state held.
 package struct ProofMaker: Sendable {
     package let identity: NodeIdentity
-    package let channel: String
     package let reader: LedgerReader
     package let publication: Publication
     package let records: Records
@@ -19,11 +18,10 @@ package struct ProofMaker: Sendable {
     package let nodeCertificates: NodeCertificates
 
     package init(
-        identity: NodeIdentity, channel: String, reader: LedgerReader, publication: Publication,
+        identity: NodeIdentity, reader: LedgerReader, publication: Publication,
         records: Records, nodeCertificates: NodeCertificates
     ) {
         self.identity = identity
-        self.channel = channel
         self.reader = reader
         self.publication = publication
         self.records = records
@@ -60,7 +58,8 @@ package struct ProofMaker: Sendable {
                 .firstIndex(where: { $0.record == record })
         else { throw NodeError(.damaged, "the version's transaction does not refer to its record") }
         let stored = opening ? try await opened(row) : nil
-        let seal = try self.seal(of: found)
+        // A block's header leaf follows its transactions in the log.
+        let seal = Seal(headerBytes: found.headerBytes, leaf: found.header.logSize)
         let made =
             state
             ? try await StateProofMaker(reader: reader).proof(
@@ -125,7 +124,7 @@ package struct ProofMaker: Sendable {
         var proof = WireProof()
         proof.version = ProofFile.version
         proof.genesis = identity.genesis.bytes.field
-        proof.genesisSeal = try proven(try genesisSeal(), tiles)
+        proof.genesisSeal = try proven(try seal(ofBlock: 0), tiles)
         let membership = try reader.membership()
         let covered = membership.filter { $0.place.leaf < checkpoint.size }
         proof.membership = try covered.map { try proven($0, tiles) }
@@ -174,13 +173,6 @@ package struct ProofMaker: Sendable {
         let headerBytes: [UInt8]
         let leaf: UInt64
     }
-
-    /// The header leaf of a transaction's block, which follows the block's transactions in the log.
-    private func seal(of found: LedgerReader.Found) throws -> Seal {
-        Seal(headerBytes: found.headerBytes, leaf: found.header.logSize)
-    }
-
-    private func genesisSeal() throws -> Seal { try seal(ofBlock: 0) }
 
     /// The header leaf of the block before each activation; later leaves use the new versions.
     private func activations() throws -> [Seal] {

@@ -119,8 +119,7 @@ extension Records {
     /// Whether this member is a record's custodian. Its records may refer to copies, or share a
     /// patient with them; only the copies' custodian erases those.
     private func isOwn(_ row: VersionRow) throws -> Bool {
-        let custodian = try state.record(row.record).flatMap { Identifier($0.custodian) }
-        return custodian == nil || custodian == committer.member
+        try state.isOwn(row.record, committer.member)
     }
 
     package func row(named text: String, type: String?) throws -> VersionRow {

@@ -5,9 +5,9 @@ import SearchIndex
 /// Internal index entries that tie a file to a patient: the records that reference it, and its
 /// uploader.
 enum FileMark {
-    private static let naming = "cairn-file"
+    fileprivate static let naming = "cairn-file"
     private static let bringing = "cairn-author"
-    private static let type = "Binary"
+    fileprivate static let type = "Binary"
 
     /// Entries for the local files that a record references. Reading a record grants its files, so
     /// a copy gets entries only for its custodian's files, as `CopySidecar` wrote them.
@@ -31,53 +31,34 @@ enum FileMark {
 
     /// The uploader's entry for a file; none for other resources.
     static func author(of sidecar: Sidecar) -> [SearchEntry] {
-        guard sidecar.type == type else { return [] }
-        return [
-            SearchEntry(
-                bringing, .token(system: nil, code: "\(sidecar.author)"))
-        ]
+        sidecar.type == type ? [author(sidecar.author)] : []
     }
 
-    /// The records that name a file, copies too.
-    fileprivate static func records(naming file: VersionRow, _ index: SearchIndex.Index) throws
-        -> [IndexRow]
-    {
-        try index.resources(naming: file.fhirID, type: type, parameter: naming)
+    fileprivate static func author(_ person: Identifier) -> SearchEntry {
+        SearchEntry(bringing, .token(system: nil, code: "\(person)"))
     }
 
-    fileprivate static func files(namedBy record: Identifier, _ index: SearchIndex.Index) throws
-        -> [String]
-    {
-        try index.entries(record).compactMap { entry in
-            guard entry.parameter == naming, case .reference(_, let id) = entry.value else {
-                return nil
-            }
-            return id
-        }
-    }
-
-    /// Whether a person uploaded the newest version of a file.
-    fileprivate static func isAuthor(
-        _ person: Identifier, of file: VersionRow, _ index: SearchIndex.Index
-    ) throws -> Bool {
-        let mark = SearchEntry(bringing, .token(system: nil, code: "\(person)"))
-        return try index.entries(file.record).contains(mark)
-    }
 }
 
 extension RecordIndex {
     /// The records that name a file, copies too.
     package func found(naming file: VersionRow) throws -> [FoundRecord] {
-        try ask { try FileMark.records(naming: file, $0) }.map(found)
+        try ask {
+            try $0.resources(naming: file.fhirID, type: FileMark.type, parameter: FileMark.naming)
+        }.map(found)
     }
 
     /// The ids of the files that a record's newest version names.
     package func files(namedBy record: Identifier) throws -> [String] {
-        try ask { try FileMark.files(namedBy: record, $0) }
+        try ask { try $0.entries(record) }.compactMap { entry in
+            guard entry.parameter == FileMark.naming, case .reference(_, let id) = entry.value
+            else { return nil }
+            return id
+        }
     }
 
     /// Whether a person uploaded the newest version of a file.
     package func isAuthor(_ person: Identifier, of file: VersionRow) throws -> Bool {
-        try ask { try FileMark.isAuthor(person, of: file, $0) }
+        try ask { try $0.entries(file.record) }.contains(FileMark.author(person))
     }
 }

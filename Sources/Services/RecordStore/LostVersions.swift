@@ -55,8 +55,7 @@ package final class LostVersions: Sendable {
             backupMs = nil
         }
         var known = Known()
-        if !FileSystem.isAbsent(path) {
-            let bytes = try FileSystem.read(path, limitBytes: LostVersions.bytesMax)
+        if let bytes = try FileSystem.readIfPresent(path, limitBytes: LostVersions.bytesMax) {
             // A crash may have torn the last entry; it will be recorded again.
             for start in stride(
                 from: 0, through: bytes.count - LostVersions.entryBytes,

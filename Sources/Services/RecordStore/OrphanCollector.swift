@@ -108,7 +108,7 @@ package final class OrphanCollector: Sendable {
                 }
                 state.withLock { $0.problem = nil }
             } catch {
-                state.withLock { $0.problem = (error as? NodeError)?.message ?? "\(error)" }
+                state.withLock { $0.problem = error.nodeMessage }
             }
             held.release()
             let pauseMs = isMore ? OrphanCollector.shortPauseMs : OrphanCollector.pauseMs

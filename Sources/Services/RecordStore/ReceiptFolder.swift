@@ -13,13 +13,16 @@ package struct ReceiptFolder: Sendable {
     private func receipt(_ id: Digest) -> String { "\(path)/\(id).receipt" }
     private func certificate(_ id: Digest) -> String { "\(path)/\(id).certificate" }
 
+    private func content(of path: String) throws -> [UInt8]? {
+        try FileSystem.readIfPresent(path, limitBytes: CertificateFile.bytesMax)
+    }
+
     /// The receipt that was signed; `nil` where there is none.
     package func read(_ id: Digest) throws -> WireSignedReceipt? { try read(receipt(id)) }
 
     /// A damaged receipt counts as absent: its signer has a copy, and it must not stop a node.
     private func read(_ path: String) throws -> WireSignedReceipt? {
-        if FileSystem.isAbsent(path) { return nil }
-        let bytes = try FileSystem.read(path, limitBytes: CertificateFile.bytesMax)
+        guard let bytes = try content(of: path) else { return nil }
         return try? Wire.decode(
             WireSignedReceipt.self, from: bytes, what: "receipt",
             limitBytes: CertificateFile.bytesMax)
@@ -27,8 +30,7 @@ package struct ReceiptFolder: Sendable {
 
     /// Keeps a receipt. The ledger names it by its digest, so there is never a second one.
     package func keep(_ signed: WireSignedReceipt, _ id: Digest) throws {
-        try FileSystem.makeDirectory(path, mode: 0o700)
-        try FileSystem.write(Wire.encode(signed), to: receipt(id), mode: 0o600)
+        try FileSystem.writePrivate(Wire.encode(signed), to: receipt(id))
     }
 
     private func receipt(_ id: Digest, of member: Identifier) -> String {
@@ -42,8 +44,7 @@ package struct ReceiptFolder: Sendable {
 
     /// Keeps another member's receipt.
     package func keep(_ signed: WireSignedReceipt, _ id: Digest, of member: Identifier) throws {
-        try FileSystem.makeDirectory(path, mode: 0o700)
-        try FileSystem.write(Wire.encode(signed), to: receipt(id, of: member), mode: 0o600)
+        try FileSystem.writePrivate(Wire.encode(signed), to: receipt(id, of: member))
     }
 
     /// The erasures of which there are receipts.
@@ -58,14 +59,12 @@ package struct ReceiptFolder: Sendable {
 
     /// Saves the locators erased after the restored backup, whose ledger lacks those erasures.
     package func keepRestored(_ locators: Set<Identifier>) throws {
-        try FileSystem.makeDirectory(path, mode: 0o700)
-        try FileSystem.write(locators.sorted().flatMap(\.bytes), to: restored, mode: 0o600)
+        try FileSystem.writePrivate(locators.sorted().flatMap(\.bytes), to: restored)
     }
 
     /// What `keepRestored` noted.
     package func readRestored() throws -> Set<Identifier> {
-        if FileSystem.isAbsent(restored) { return [] }
-        let bytes = try FileSystem.read(restored, limitBytes: CertificateFile.bytesMax)
+        let bytes = try content(of: restored) ?? []
         return Set(
             stride(from: 0, to: bytes.count, by: Identifier.size).compactMap {
                 Identifier(bytes[$0..<min($0 + Identifier.size, bytes.count)])
@@ -74,12 +73,10 @@ package struct ReceiptFolder: Sendable {
 
     /// A complete certificate, if one was saved.
     package func readCertificate(_ id: Digest) throws -> [UInt8]? {
-        if FileSystem.isAbsent(certificate(id)) { return nil }
-        return try FileSystem.read(certificate(id), limitBytes: CertificateFile.bytesMax)
+        try content(of: certificate(id))
     }
 
     package func keepCertificate(_ bytes: [UInt8], _ id: Digest) throws {
-        try FileSystem.makeDirectory(path, mode: 0o700)
-        try FileSystem.write(bytes, to: certificate(id), mode: 0o600)
+        try FileSystem.writePrivate(bytes, to: certificate(id))
     }
 }

@@ -137,7 +137,7 @@ package struct Recovery {
                     height, "a block that the state has applied is missing from the chain")
             }
             var versions = [PublishedVersion]()
-            for transaction in try accepted(block) {
+            for transaction in try reader.acceptedTransactions(of: block) {
                 versions += try await indexer.versions(of: transaction)
             }
             waiting.append(PublishedBlock(height: height, versions: versions))
@@ -151,12 +151,6 @@ package struct Recovery {
 
     /// Blocks in one index transaction while catching up.
     private static let indexBatch = 64
-
-    private func accepted(_ block: Block) throws -> [UnverifiedTransaction] {
-        let refused = Set(block.refusals.map(\.index))
-        let all = try Batch(bytes: block.batchBytes).decodedSubmissions.flatMap(\.transactions)
-        return all.indices.filter { !refused.contains($0) }.map { all[$0] }
-    }
 
     private func damaged(_ height: UInt64, _ what: String) -> NodeError {
         NodeError(
@@ -178,8 +172,8 @@ extension Recovery {
         chain = try ChainLog.open(
             directory: directory.chain, network: network, channel: channel,
             knownDurable: try store.head()?.height)
-        try SnapshotBeginning(directory: directory, genesis: identity.genesis, channel: channel)
-            .load(into: store, chain: chain)
+        try directory.loadSnapshot(
+            into: store, chain: chain, genesis: identity.genesis, channel: channel)
         execution = state.execution(network: network, channel: channel)
     }
 }

@@ -73,11 +73,10 @@ package final class TokenIndex: Sendable {
             do {
                 if try isDue() { try await handOver() }
             } catch {
-                let words = (error as? NodeError)?.message ?? "\(error)"
                 state.withLock { state in
                     state.done = nil
                     state.next = .now + TokenIndex.retry(after: error)
-                    if !Task.isCancelled { state.problem = words }
+                    if !Task.isCancelled { state.problem = error.nodeMessage }
                 }
             }
             try? await Task.sleep(for: .milliseconds(TokenIndex.lookMs))
@@ -104,9 +103,8 @@ package final class TokenIndex: Sendable {
     package func handOver() async throws {
         let began = ContinuousClock.now
         let now = try moment()
-        var random = SystemRandomNumberGenerator()
         let head = TokenHead(
-            epoch: Identifier(using: &random), height: now.height, timeMs: clock())
+            epoch: Identifier.random(), height: now.height, timeMs: clock())
         let keys = TokenKeys(root: now.root, epoch: head.epoch)
         let postings = try postings(keys)
         do {

@@ -94,11 +94,9 @@ package struct TokenHead {
     /// Milliseconds since 1970.
     package let timeMs: UInt64
 
-    init(epoch: Identifier, height: UInt64, timeMs: UInt64) {
-        self.epoch = epoch
-        self.height = height
-        self.timeMs = timeMs
-    }
+}
+
+extension TokenHead {
 
     private static func keys(_ root: SymmetricKey) throws -> TokenKeys {
         guard let epoch = Identifier([UInt8](repeating: 0, count: Identifier.size)) else {

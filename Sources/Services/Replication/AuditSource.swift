@@ -1,28 +1,19 @@
 import ChainStore
 import Contracts
-package import LedgerCore
-package import LedgerRuntime
+import LedgerCore
+import LedgerRuntime
 import NodeSupport
 
 /// Serves the blocks between two states of this node's log, for an audit. It proves nothing by
 /// itself: the receiver computes the newer root from the older one and the blocks.
 package struct AuditSource: Sendable {
-    package let genesis: Genesis
-    package let channel: String
-    package let engine: LedgerEngine
-    package let reader: LedgerReader
-    package let finality: Finality
+    private let finality: Finality
+    private var engine: LedgerEngine { finality.engine }
+    private var reader: LedgerReader { finality.reader }
     /// `nil` where this node orders.
     private let following: FollowStatus?
 
-    package init(
-        genesis: Genesis, channel: String, engine: LedgerEngine, reader: LedgerReader,
-        finality: Finality, following: FollowStatus?
-    ) {
-        self.genesis = genesis
-        self.channel = channel
-        self.engine = engine
-        self.reader = reader
+    package init(finality: Finality, following: FollowStatus?) {
         self.finality = finality
         self.following = following
     }
@@ -47,13 +38,8 @@ package struct AuditSource: Sendable {
         /// Passes the head and then each block to `send`, length-prefixed.
         package func run(_ send: ([UInt8]) async throws -> Void) async throws {
             try await send(AuditSource.framed(Wire.encode(head)))
-            var next = from + 1
-            while next <= to {
-                guard let block = try source.reader.block(next) else {
-                    throw NodeError(.damaged, "block \(next) is missing from the chain")
-                }
-                try await send(AuditSource.framed(block.bytes))
-                next += 1
+            for previous in from..<to {
+                try await send(AuditSource.framed(source.reader.whole(previous + 1).bytes))
             }
         }
     }
@@ -82,8 +68,8 @@ package struct AuditSource: Sendable {
             let toHeader = try reader.header(to)
         else { throw NodeError(.damaged, "a block header is missing from the chain") }
         var head = WireAuditHead()
-        head.genesis = genesis.bytes.field
-        head.channel = channel
+        head.genesis = engine.keys.identity.genesis.bytes.field
+        head.channel = engine.channel
         head.fromHeight = from
         head.fromHeader = fromHeader.field
         head.toHeight = to

@@ -32,34 +32,18 @@ package struct Joining: Sendable {
     ) throws -> Joining {
         try directory.requireNothingCommitted()
         try directory.create()
-        let keys = try NodeKeys.generate()
-        var random = SystemRandomNumberGenerator()
-        let member = Identifier(using: &random)
-        let person = Identifier(using: &random)
-        let walletKey = WalletKey.generate()
-        let authority = try CertificateAuthority.create(
-            memberName: name, key: keys.authority,
-            now: Date(timeIntervalSince1970: Double(nowMs) / 1000))
-        var admit = WireAdmitMember()
-        admit.member = try Founding.describe(member, name, keys, authority, jurisdiction)
-        admit.nodes = [try Founding.describe(Identifier(using: &random), of: member, keys)]
-        admit.people = [try Founding.administrator(person, member, walletKey)]
-        let wallet = try Wallet(
-            network: invitation.network, person: person, member: member, label: "administrator",
-            server: nil, keys: [walletKey])
+        let member = try NewMember(name: name, jurisdiction: jurisdiction, nowMs: nowMs)
         let membership = Membership(
             url: url, network: invitation.network, leaderKey: invitation.transportKey,
-            secret: invitation.secret, admitBytes: Wire.encode(admit), admit: admit)
-        try keys.write(to: directory.nodeKeys, overwrite: true)
-        try wallet.write(
-            to: directory.administratorWallet, passphrase: passphrase, overwrite: true)
+            secret: invitation.secret, admitBytes: Wire.encode(member.admit), admit: member.admit)
+        try member.write(to: directory, network: invitation.network, passphrase: passphrase)
         // Sign the join request now: it needs the wallet's key, which may be locked later.
         let knock = try JoinRequest.bytes(
             secret: invitation.secret, network: invitation.network, admit: membership.admitBytes,
-            keys: keys, administrator: walletKey.signingKey)
+            keys: member.keys, administrator: member.walletKey.signingKey)
         try FileSystem.write(knock, to: directory.knock, mode: 0o600)
         try membership.write(directory)
-        return Joining(directory: directory, membership: membership, keys: keys)
+        return Joining(directory: directory, membership: membership, keys: member.keys)
     }
 
     /// The same member with a newer invitation to the same network.

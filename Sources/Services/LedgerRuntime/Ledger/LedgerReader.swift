@@ -66,6 +66,14 @@ package struct LedgerReader: Sendable {
         try headerBytes(height).map { try Header(bytes: $0) }
     }
 
+    /// Like `header`, for a height that the chain is known to have reached.
+    package func requireHeader(_ height: UInt64) throws -> Header {
+        guard let header = try header(height) else {
+            throw NodeError(.damaged, "block \(height) is missing from the chain")
+        }
+        return header
+    }
+
     /// The first block that this node holds whole: 0, unless it began with a snapshot.
     package var firstBody: UInt64? { chain.first }
 

@@ -107,12 +107,7 @@ package struct LedgerState: Sendable {
 
     /// All proposals that the ledger keeps, by id: at most some hundred for each member.
     package func proposals() throws -> [(Digest, WireProposalState)] {
-        var found = [(Digest, WireProposalState)]()
-        try entries(prefix: StateKey.proposalPrefix) { key, _ in
-            guard let id = Digest(key.dropFirst()), let one = try proposal(id) else { return }
-            found.append((id, one))
-        }
-        return found
+        try all(StateKey.proposalPrefix, proposal)
     }
 
     /// An erasure, by the id of the transaction that asked for it.
@@ -122,12 +117,7 @@ package struct LedgerState: Sendable {
 
     /// All erasures, by id.
     func erasures() throws -> [(Digest, WireErasureState)] {
-        var found = [(Digest, WireErasureState)]()
-        try entries(prefix: StateKey.erasurePrefix) { key, _ in
-            guard let id = Digest(key.dropFirst()), let one = try erasure(id) else { return }
-            found.append((id, one))
-        }
-        return found
+        try all(StateKey.erasurePrefix) { try erasure($0) }
     }
 
     /// The erasures that await a decision or are being carried out.
@@ -137,14 +127,7 @@ package struct LedgerState: Sendable {
 
     /// All legal holds, lifted ones too, by id.
     package func holds() throws -> [(Digest, WireHoldState)] {
-        var found = [(Digest, WireHoldState)]()
-        try entries(prefix: StateKey.holdPrefix) { key, _ in
-            guard let id = Digest(key.dropFirst()),
-                let one = try overlay.value(.hold(id), as: WireHoldState.self)
-            else { return }
-            found.append((id, one))
-        }
-        return found
+        try all(StateKey.holdPrefix) { try overlay.value(.hold($0), as: WireHoldState.self) }
     }
 
     /// How long a member keeps its records.
@@ -201,6 +184,26 @@ package struct LedgerState: Sendable {
             try body(key, value)
             return .continue
         }
+    }
+
+    /// The ids in the keys that consist of a prefix of one byte and an id.
+    func ids(prefix: String) throws -> [Identifier] {
+        var ids = [Identifier]()
+        try entries(prefix: Array(prefix.utf8)) { key, _ in
+            if let id = Identifier(key.dropFirst()) { ids.append(id) }
+        }
+        return ids
+    }
+
+    /// The entries whose keys consist of a prefix of one byte and a digest, as `read` gives them.
+    func all<Entry>(_ prefix: [UInt8], _ read: (Digest) throws -> Entry?) throws -> [(
+        Digest, Entry
+    )] {
+        var found = [(Digest, Entry)]()
+        try entries(prefix: prefix) { key, _ in
+            if let id = Digest(key.dropFirst()), let one = try read(id) { found.append((id, one)) }
+        }
+        return found
     }
 
     /// Runs batches of this channel.

@@ -12,20 +12,16 @@ package struct PasskeyHistory: Sendable {
     private static let window: UInt32 = 64
 
     /// Whether an assertion has contradicted the history.
-    package private(set) var isDoubted: Bool
+    package private(set) var isDoubted = false
     /// The backup eligibility flag as first seen; it must never change.
     private var isMovable: Bool?
-    private var newest: UInt32
+    private var newest: UInt32 = 0
     /// A digest prefix of what was signed under each recent count, indexed by count modulo
     /// `window`; 0 if unused.
-    private var signed: [UInt32]
+    private var signed = [UInt32](repeating: 0, count: Int(PasskeyHistory.window))
 
     /// The history of an unused passkey.
-    package init() {
-        isDoubted = false
-        newest = 0
-        signed = [UInt32](repeating: 0, count: Int(PasskeyHistory.window))
-    }
+    package init() {}
 
     /// Decodes `numbers`; all zeros is an unused passkey.
     fileprivate init(_ numbers: [UInt32]) {

@@ -90,8 +90,9 @@ package final class NodeSecrets: Sendable {
                 try tend(storage)
                 state.withLock { $0.problem = nil }
             } catch {
-                let words = (error as? NodeError)?.message ?? (error as? KeyFileError)?.message
-                state.withLock { $0.problem = words ?? "\(error)" }
+                state.withLock {
+                    $0.problem = (error as? KeyFileError)?.message ?? error.nodeMessage
+                }
                 pauseMs = NodeSecrets.retryMs
             }
             try? await Task.sleep(for: .milliseconds(pauseMs))

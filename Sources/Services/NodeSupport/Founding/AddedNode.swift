@@ -19,8 +19,8 @@ package struct AddedNode: Sendable {
 
     /// Reads it; `nil` for a member's first node.
     static func read(_ directory: DataDirectory) throws -> AddedNode? {
-        if FileSystem.isAbsent(directory.addedNode) { return nil }
-        let bytes = try FileSystem.read(directory.addedNode, limitBytes: bytesMax)
+        guard let bytes = try FileSystem.readIfPresent(directory.addedNode, limitBytes: bytesMax)
+        else { return nil }
         let wire = try? Wire.decode(
             WireAdmitMember.self, from: bytes, what: "node", limitBytes: bytesMax)
         guard let wire, wire.nodes.count == 2, let first = Identifier(wire.nodes[1].id) else {

@@ -2,21 +2,13 @@ import Vault
 
 /// The cold storage settings in `DIR/providers.json`.
 struct ColdSettings: Decodable {
-    private let afterDays: Int?
-    private let dataShards: Int?
-    private let parityShards: Int?
-    private let returns: Bool?
+    private let coldAfterDays: Int?
+    private let coldDataShards: Int?
+    private let coldParityShards: Int?
+    private let coldReturns: Bool?
 
-    enum Key: String, CodingKey, CaseIterable {
+    enum CodingKeys: String, CodingKey, CaseIterable {
         case coldAfterDays, coldDataShards, coldParityShards, coldReturns
-    }
-
-    init(from decoder: any Decoder) throws {
-        let values = try decoder.container(keyedBy: Key.self)
-        afterDays = try values.decodeIfPresent(Int.self, forKey: .coldAfterDays)
-        dataShards = try values.decodeIfPresent(Int.self, forKey: .coldDataShards)
-        parityShards = try values.decodeIfPresent(Int.self, forKey: .coldParityShards)
-        returns = try values.decodeIfPresent(Bool.self, forKey: .coldReturns)
     }
 
     /// The configured cold tier; `nil` if there is none.
@@ -30,7 +22,7 @@ struct ColdSettings: Decodable {
             throw VaultError.refused("tier must be hot or cold")
         }
         let cold = Set(tiers.filter { $0.value == "cold" }.keys)
-        guard let afterDays else {
+        guard let afterDays = coldAfterDays else {
             guard cold.isEmpty else {
                 throw VaultError.refused(
                     "coldAfterDays is required when a storage backend has the tier cold")
@@ -40,8 +32,8 @@ struct ColdSettings: Decodable {
         return ColdTier(
             providers: cold, afterDays: afterDays,
             erasureCode: try ErasureCode(
-                dataShards: dataShards ?? code.dataShards,
-                parityShards: parityShards ?? code.parityShards),
-            returns: returns ?? false)
+                dataShards: coldDataShards ?? code.dataShards,
+                parityShards: coldParityShards ?? code.parityShards),
+            returns: coldReturns ?? false)
     }
 }

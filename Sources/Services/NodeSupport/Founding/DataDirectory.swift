@@ -100,6 +100,14 @@ package struct DataDirectory: Sendable {
     /// The folder of one directory provider, counted from 1.
     package func provider(_ number: Int) -> String { "\(path)/providers/\(number)" }
 
+    /// Refuses a directory that no node was founded in or has joined from.
+    package func requireGenesis() throws {
+        guard !FileSystem.exists(genesis) else { return }
+        throw NodeError(
+            .notFound, "\(path) is not a node's data directory: genesis.cairn is missing",
+            hint: "specify a node's data directory with --data DIR")
+    }
+
     /// Makes the folders; those with secrets are for the owner alone.
     package func create() throws {
         try FileSystem.makeDirectory(path, mode: 0o700)
@@ -207,6 +215,21 @@ package enum FileSystem {
         }
     }
 
+    /// Like `read`; `nil` if the file definitely does not exist.
+    package static func readIfPresent(_ path: String, limitBytes: Int) throws -> [UInt8]? {
+        isAbsent(path) ? nil : try read(path, limitBytes: limitBytes)
+    }
+
+    /// Like `write`, for the owner alone, after creating the file's folder if it is missing.
+    package static func writePrivate(_ bytes: [UInt8], to path: String) throws {
+        try makeDirectory(parent(of: path), mode: 0o700)
+        try write(bytes, to: path, mode: 0o600)
+    }
+
+    private static func parent(of path: String) -> String {
+        path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
+    }
+
     /// Writes a file so that a crash leaves the old state or the whole new file.
     package static func write(_ bytes: [UInt8], to path: String, mode: UInt32) throws {
         let draft = path + draftSuffix
@@ -257,7 +280,7 @@ package enum FileSystem {
 
     /// Syncs the parent folder, which makes the file's name durable.
     package static func syncParent(of path: String) throws {
-        let parent = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
+        let parent = parent(of: path)
         let descriptor = open(parent.isEmpty ? "/" : parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else { throw failure("cannot open", parent) }
         defer { close(descriptor) }

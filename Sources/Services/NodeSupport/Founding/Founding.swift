@@ -51,34 +51,23 @@ package enum Founding {
         _ plan: FoundingPlan, in directory: DataDirectory, nowMs: UInt64
     ) throws -> NodeIdentity {
         try directory.create()
-        let keys = try NodeKeys.generate()
+        let founder = try NewMember(
+            name: plan.member, jurisdiction: plan.jurisdiction, nowMs: nowMs)
         var random = SystemRandomNumberGenerator()
-        let member = Identifier(using: &random)
-        let node = Identifier(using: &random)
-        let person = Identifier(using: &random)
-        let walletKey = WalletKey.generate()
-        let now = Date(timeIntervalSince1970: Double(nowMs) / 1000)
-        let authority = try CertificateAuthority.create(
-            memberName: plan.member, key: keys.authority, now: now)
         var body = WireGenesisBody()
         body.version = Genesis.version
         body.name = plan.network
         body.createdMs = nowMs
         body.salt = (Identifier(using: &random).bytes + Identifier(using: &random).bytes).field
         body.parameters = parameters(plan)
-        body.channels = [channel(member, etcd: plan.etcd)]
-        body.members = [try describe(member, plan.member, keys, authority, plan.jurisdiction)]
-        body.nodes = [try describe(node, of: member, keys)]
-        body.people = [try administrator(person, member, walletKey)]
+        body.channels = [channel(founder.admit.member, etcd: plan.etcd)]
+        body.members = [founder.admit.member]
+        body.nodes = founder.admit.nodes
+        body.people = founder.admit.people
         body.contracts = plan.contracts
         let genesis = try Genesis(
-            body: body, founders: [.ed25519(keys.stamp), walletKey.signingKey])
-        let wallet = try Wallet(
-            network: genesis.digest, person: person, member: member, label: "administrator",
-            server: nil, keys: [walletKey])
-        try keys.write(to: directory.nodeKeys, overwrite: true)
-        try wallet.write(
-            to: directory.administratorWallet, passphrase: plan.passphrase, overwrite: true)
+            body: body, founders: [.ed25519(founder.keys.stamp), founder.walletKey.signingKey])
+        try founder.write(to: directory, network: genesis.digest, passphrase: plan.passphrase)
         try FileSystem.write(genesis.bytes, to: directory.genesis, mode: 0o644)
         return try NodeIdentity.open(directory)
     }
@@ -101,26 +90,15 @@ package enum Founding {
         return parameters
     }
 
-    private static func channel(_ member: Identifier, etcd: [String]) -> WireChannelDescription {
+    private static func channel(_ member: WireMemberDescription, etcd: [String])
+        -> WireChannelDescription
+    {
         var channel = WireChannelDescription()
         channel.name = "main"
         channel.ordering = etcd.isEmpty ? .local : .etcd
         channel.endpoints = etcd
-        channel.members = [member.bytes.field]
+        channel.members = [member.id]
         return channel
-    }
-
-    package static func describe(
-        _ id: Identifier, _ name: String, _ keys: NodeKeys, _ authority: CertificateAuthority,
-        _ jurisdiction: String
-    ) throws -> WireMemberDescription {
-        var member = WireMemberDescription()
-        member.id = id.bytes.field
-        member.name = name
-        member.jurisdiction = jurisdiction
-        member.authority = authority.certificate.der.field
-        member.checkpointKey = [UInt8](keys.checkpoint.publicKey.rawRepresentation).field
-        return member
     }
 
     package static func describe(
@@ -135,15 +113,4 @@ package enum Founding {
         return node
     }
 
-    /// The founding administrator, who also starts with the practitioner role.
-    package static func administrator(
-        _ id: Identifier, _ member: Identifier, _ key: WalletKey
-    ) throws -> WirePersonDescription {
-        var person = WirePersonDescription()
-        person.id = id.bytes.field
-        person.member = member.bytes.field
-        person.keys = [try key.signingKey.publicKey().wire]
-        person.roles = [Role.administrator.rawValue, Role.practitioner.rawValue].sorted()
-        return person
-    }
 }

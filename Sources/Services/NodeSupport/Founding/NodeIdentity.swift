@@ -77,23 +77,37 @@ package struct NodeIdentity: Sendable {
                 hint: "restore it from another member or a backup; it never changes")
         }
         let opened = try directory.openKeys()
-        for node in genesis.body.nodes {
-            guard try isOwn(node, opened.keys), let id = Identifier(node.id),
-                let member = Identifier(node.member)
-            else { continue }
-            let description = genesis.body.members.first { $0.id == node.member }
+        /// The identity, if the description names the stamp key with which this node began.
+        func own(_ node: WireNodeDescription, authority: [UInt8], membership: Membership? = nil)
+            throws -> NodeIdentity?
+        {
+            guard
+                try PublicKey(node.stampKey)
+                    == SigningKey.ed25519(opened.keys.firstStamp).publicKey(),
+                let id = Identifier(node.id), let member = Identifier(node.member)
+            else { return nil }
             return NodeIdentity(
                 genesis: genesis, node: id, member: member, keys: opened.keys, root: opened.root,
-                authority: [UInt8](description?.authority ?? .init()), membership: nil)
+                authority: authority, membership: membership)
         }
-        if let joined = try joined(directory, genesis, opened) { return joined }
-        if let added = try AddedNode.read(directory), try isOwn(added.description, opened.keys),
-            let id = Identifier(added.description.id),
-            let member = Identifier(added.description.member)
+        for node in genesis.body.nodes {
+            let authority = genesis.body.members.first { $0.id == node.member }?.authority
+            if let founder = try own(node, authority: [UInt8](authority ?? .init())) {
+                return founder
+            }
+        }
+        if FileSystem.exists(directory.membership) {
+            let membership = try Membership.read(directory)
+            let authority = [UInt8](membership.admit.member.authority)
+            if membership.network == genesis.digest, let node = membership.admit.nodes.first,
+                let joined = try own(node, authority: authority, membership: membership)
+            {
+                return joined
+            }
+        }
+        if let added = try AddedNode.read(directory),
+            var identity = try own(added.description, authority: added.authority)
         {
-            var identity = NodeIdentity(
-                genesis: genesis, node: id, member: member, keys: opened.keys, root: opened.root,
-                authority: added.authority, membership: nil)
             identity.firstNode = added.firstNode
             return identity
         }
@@ -102,25 +116,6 @@ package struct NodeIdentity: Sendable {
             hint: "the keys and the genesis file must match; restore both from the same backup")
     }
 
-    /// The identity of a node whose member joined after genesis; `nil` for any other node.
-    private static func joined(
-        _ directory: DataDirectory, _ genesis: Genesis, _ opened: NodeKeysFile.Opened
-    ) throws -> NodeIdentity? {
-        guard FileSystem.exists(directory.membership) else { return nil }
-        let membership = try Membership.read(directory)
-        guard membership.network == genesis.digest, let node = membership.admit.nodes.first,
-            try isOwn(node, opened.keys), let id = Identifier(node.id),
-            let member = Identifier(node.member)
-        else { return nil }
-        return NodeIdentity(
-            genesis: genesis, node: id, member: member, keys: opened.keys, root: opened.root,
-            authority: [UInt8](membership.admit.member.authority), membership: membership)
-    }
-
-    /// Whether a node's description names the stamp key with which this one began.
-    private static func isOwn(_ node: WireNodeDescription, _ keys: NodeKeys) throws -> Bool {
-        try PublicKey(node.stampKey) == SigningKey.ed25519(keys.firstStamp).publicKey()
-    }
 }
 
 /// The keys that all parts of a node share.

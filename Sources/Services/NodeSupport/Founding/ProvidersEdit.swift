@@ -122,12 +122,7 @@ package struct ProvidersEdit: Sendable {
     }
 
     private func read() throws -> File {
-        guard FileSystem.exists(directory.genesis) else {
-            throw NodeError(
-                .notFound,
-                "\(directory.path) is not a node's data directory: genesis.cairn is missing",
-                hint: "specify a node's data directory with --data DIR")
-        }
+        try directory.requireGenesis()
         // Validate first, so that an invalid file gets a specific error.
         _ = try ProvidersFile.configuration(directory)
         guard FileSystem.exists(directory.providersFile) else {

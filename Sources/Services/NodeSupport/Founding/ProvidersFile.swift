@@ -21,33 +21,21 @@ package struct ProvidersFile: Decodable {
         let peer: String?
         let member: String?
         /// Whether its fragments are being moved to other backends.
-        let draining: Bool
+        let draining: Bool?
 
-        private enum Key: String, CodingKey, CaseIterable {
-            case tier
-            case name, jurisdiction, directory, bucket, endpoint, region, prefix, addressing
+        enum CodingKeys: String, CodingKey, CaseIterable {
+            case name, tier, jurisdiction, directory, bucket, endpoint, region, prefix, addressing
             case credentials, peer, member, draining
         }
+    }
+
+    /// An entry that has no unknown setting.
+    private struct CheckedEntry: Decodable {
+        let entry: Entry
 
         init(from decoder: any Decoder) throws {
-            try AnyKey.requireKnown(decoder, Key.allCases.map(\.rawValue))
-            let values = try decoder.container(keyedBy: Key.self)
-            func text(_ key: Key) throws -> String? {
-                try values.decodeIfPresent(String.self, forKey: key)
-            }
-            name = try values.decode(String.self, forKey: .name)
-            tier = try text(.tier)
-            jurisdiction = try text(.jurisdiction)
-            directory = try text(.directory)
-            bucket = try text(.bucket)
-            endpoint = try text(.endpoint)
-            region = try text(.region)
-            prefix = try text(.prefix)
-            addressing = try text(.addressing)
-            credentials = try text(.credentials)
-            peer = try text(.peer)
-            member = try text(.member)
-            draining = try values.decodeIfPresent(Bool.self, forKey: .draining) ?? false
+            try AnyKey.requireKnown(decoder, Entry.CodingKeys.allCases.map(\.rawValue))
+            entry = try Entry(from: decoder)
         }
     }
 
@@ -72,14 +60,15 @@ package struct ProvidersFile: Decodable {
 
     package init(from decoder: any Decoder) throws {
         try AnyKey.requireKnown(
-            decoder, Key.allCases.map(\.rawValue) + ColdSettings.Key.allCases.map(\.rawValue))
+            decoder, Key.allCases.map(\.rawValue) + ColdSettings.CodingKeys.allCases.map(\.rawValue)
+        )
         cold = try ColdSettings(from: decoder)
         let values = try decoder.container(keyedBy: Key.self)
         func number(_ key: Key, or usual: Int) throws -> Int {
             try values.decodeIfPresent(Int.self, forKey: key) ?? usual
         }
         let code = ErasureCode.standard
-        providers = try values.decode([Entry].self, forKey: .providers)
+        providers = try values.decode([CheckedEntry].self, forKey: .providers).map(\.entry)
         residency = try values.decodeIfPresent([String].self, forKey: .residency)
         dataShards = try number(.dataShards, or: code.dataShards)
         parityShards = try number(.parityShards, or: code.parityShards)
@@ -94,7 +83,7 @@ package struct ProvidersFile: Decodable {
     }
 
     /// An invalid or unknown setting; a mistyped key must not pass silently.
-    private struct Problem: Error { let text: String }
+    fileprivate struct Problem: Error { let text: String }
 
     private struct AnyKey: CodingKey {
         let stringValue: String
@@ -132,7 +121,7 @@ extension ProvidersFile {
                 Residency(Set(try codes.map(jurisdiction)))
             }
             configuration.providers = try file.providers.map { try $0.provider(directory) }
-            configuration.draining = Set(file.providers.filter(\.draining).map(\.name))
+            configuration.draining = Set(file.providers.filter { $0.draining == true }.map(\.name))
             configuration.scrubPace.days = file.scrubDays
             configuration.scrubPace.bytesPerSecond = file.scrubMiBPerSecond << 20
             configuration.cold = try file.cold.tier(
@@ -246,7 +235,6 @@ extension ProvidersFile {
         return code
     }
 
-    fileprivate static func problem(_ text: String) -> any Error { Problem(text: text) }
 }
 
 extension ProvidersFile.Entry {
@@ -261,24 +249,26 @@ extension ProvidersFile.Entry {
             }
         }
         guard isPlain, (1...Self.nameBytesMax).contains(name.utf8.count) else {
-            throw ProvidersFile.problem("a name must have 1 to 64 letters, digits, '-', '.' or '_'")
+            throw ProvidersFile.Problem(
+                text: "a name must have 1 to 64 letters, digits, '-', '.' or '_'")
         }
         let jurisdiction = try jurisdiction.map(ProvidersFile.jurisdiction)
         if peer != nil || member != nil { return try peerProvider(jurisdiction) }
         if let path = self.directory {
             guard bucket == nil, endpoint == nil, region == nil, credentials == nil else {
-                throw ProvidersFile.problem("\(name) must be a directory or a bucket, not both")
+                throw ProvidersFile.Problem(
+                    text: "\(name) must be a directory or a bucket, not both")
             }
             return DirectoryProvider(
                 name: name, path: try folder(path, directory), jurisdiction: jurisdiction)
         }
         guard let bucket, let endpoint, let region else {
-            throw ProvidersFile.problem(
-                "\(name) needs a directory, a peer, or a bucket with endpoint and region")
+            throw ProvidersFile.Problem(
+                text: "\(name) needs a directory, a peer, or a bucket with endpoint and region")
         }
         let style = addressing ?? S3Bucket.Addressing.path.rawValue
         guard let addressing = S3Bucket.Addressing(rawValue: style) else {
-            throw ProvidersFile.problem("the addressing of \(name) must be path or host")
+            throw ProvidersFile.Problem(text: "the addressing of \(name) must be path or host")
         }
         return S3Provider(
             name: name,
@@ -292,13 +282,14 @@ extension ProvidersFile.Entry {
     private func peerProvider(_ jurisdiction: String?) throws -> PeerProvider {
         guard directory == nil, bucket == nil, endpoint == nil, region == nil, credentials == nil
         else {
-            throw ProvidersFile.problem("\(name) must be only one of peer, directory and bucket")
+            throw ProvidersFile.Problem(
+                text: "\(name) must be only one of peer, directory and bucket")
         }
         guard let peer, peer.hasPrefix("https://"),
             let member = member.flatMap(Identifier.init(hex:))
         else {
-            throw ProvidersFile.problem(
-                "\(name) needs a node's https URL in peer, and its member's id in member")
+            throw ProvidersFile.Problem(
+                text: "\(name) needs a node's https URL in peer, and its member's id in member")
         }
         return PeerProvider(name: name, address: peer, member: member, jurisdiction: jurisdiction)
     }
@@ -309,8 +300,9 @@ extension ProvidersFile.Entry {
         let place = DataDirectory(resolved(path, directory)).path
         let start = "\(directory.path)/providers/"
         guard !place.hasPrefix(start) || !place.dropFirst(start.count).contains("/") else {
-            throw ProvidersFile.problem(
-                "\(name) must be directly inside the providers directory, or outside it: backups "
+            throw ProvidersFile.Problem(
+                text:
+                    "\(name) must be directly inside the providers directory, or outside it: backups "
                     + "skip nested directories"
             )
         }

@@ -17,8 +17,7 @@ struct AccessCheck {
         do {
             try check(&report)
         } catch {
-            report.damage(
-                AccessCheck.part, directory.accessLog, (error as? NodeError)?.message ?? "\(error)")
+            report.damage(AccessCheck.part, directory.accessLog, error.nodeMessage)
         }
     }
 
@@ -36,11 +35,7 @@ struct AccessCheck {
         try folding.finish()
         for finding in findings {
             let place = "\(finding.file) at \(finding.offset)"
-            if finding.isHarmless {
-                report.warn(AccessCheck.part, place, "\(finding.kind)")
-            } else {
-                report.damage(AccessCheck.part, place, "\(finding.kind)")
-            }
+            report.add(AccessCheck.part, place, "\(finding.kind)", isHarmless: finding.isHarmless)
         }
         guard let root, let known = Digest(root.root), try !map.had(known) else { return }
         let receipts = try map.head.receipts

@@ -35,12 +35,7 @@ package struct DataVerifier: Sendable {
         let lock = try directory.lock()
         defer { lock.release() }
         var report = VerificationReport()
-        guard FileSystem.exists(directory.genesis) else {
-            throw NodeError(
-                .notFound,
-                "\(directory.path) is not a node's data directory: genesis.cairn is missing",
-                hint: "specify a node's data directory with --data DIR")
-        }
+        try directory.requireGenesis()
         // A backup leaves out the state and the catalogue's index, which the first start builds.
         if FileSystem.exists(directory.restored), FileSystem.exists(directory.state),
             try FileSystem.names(in: directory.state).isEmpty
@@ -64,7 +59,7 @@ package struct DataVerifier: Sendable {
             _ = try Genesis(
                 bytes: try FileSystem.read(directory.genesis, limitBytes: WireLimit.genesisBytes))
         } catch {
-            let reason = (error as? NodeError)?.message ?? "\(error)"
+            let reason = error.nodeMessage
             report.damage("genesis", directory.genesis, "the file is not valid: \(reason)")
             return nil
         }
@@ -75,8 +70,7 @@ package struct DataVerifier: Sendable {
             if error.isOfOpening { throw error }
             report.damage("keys", error.path, error.message)
         } catch {
-            let reason = (error as? NodeError)?.message ?? "\(error)"
-            report.damage("keys", directory.nodeKeys, reason)
+            report.damage("keys", directory.nodeKeys, error.nodeMessage)
         }
         return nil
     }
@@ -155,10 +149,7 @@ private typealias VaultFinding = Finding
 extension VerificationReport {
     fileprivate mutating func add(_ part: String, _ found: [VaultFinding]) {
         for finding in found {
-            switch finding.severity {
-            case .damage: damage(part, finding.place, finding.reason)
-            case .warning: warn(part, finding.place, finding.reason)
-            }
+            add(part, finding.place, finding.reason, isHarmless: finding.severity == .warning)
         }
     }
 }

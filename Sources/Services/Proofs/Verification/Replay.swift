@@ -40,11 +40,7 @@ struct Replay {
         ) { waiting.append($0) }
         for finding in findings {
             let place = "\(finding.file)@\(finding.offset)"
-            if finding.isHarmless {
-                report.warn("chain", place, finding.reason)
-            } else {
-                report.damage("chain", place, finding.reason)
-            }
+            report.add("chain", place, finding.reason, isHarmless: finding.isHarmless)
         }
         finalCheckpoint = FinalCheckpointCheck(directory, &report)
         begin(waiting, &report)
@@ -91,9 +87,7 @@ struct Replay {
                 stateHeight: summary.manifest.stateHeight, firstBody: summary.manifest.firstBody)
         } catch {
             broken = true
-            let reason =
-                (error as? NodeError)?.message ?? (error as? SnapshotRefusal)?.message
-                ?? "\(error)"
+            let reason = (error as? SnapshotRefusal)?.message ?? error.nodeMessage
             report.damage("snapshot", directory.snapshot, reason + "; blocks were not checked")
         }
     }
@@ -114,8 +108,7 @@ struct Replay {
             try finalCheckpoint?.run(after: executed, state, &report)
         } catch {
             broken = true
-            let lacked = (error as? LackedVersion)?.message
-            let reason = lacked ?? (error as? NodeError)?.message ?? "\(error)"
+            let reason = (error as? LackedVersion)?.message ?? error.nodeMessage
             report.damage("ledger", place, reason + "; later blocks were not checked")
         }
     }

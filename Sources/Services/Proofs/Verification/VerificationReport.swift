@@ -52,6 +52,10 @@ package struct VerificationReport: Sendable {
     /// No damage.
     package var isSound: Bool { !findings.contains { $0.severity == .damage } }
 
+    mutating func add(_ part: String, _ place: String, _ reason: String, isHarmless: Bool) {
+        findings.append(Finding(isHarmless ? .warning : .damage, part, place, reason))
+    }
+
     mutating func damage(_ part: String, _ place: String, _ reason: String) {
         findings.append(Finding(.damage, part, place, reason))
     }

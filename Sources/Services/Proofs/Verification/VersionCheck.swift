@@ -10,17 +10,8 @@ struct VersionCheck {
     /// By record: what the index must hold of it.
     private(set) var seen: [Identifier: [CheckedVersion]] = [:]
 
-    private let contributors: [any IndexContributor.Type]
-    private let parameters: SearchParameters
-
-    init(
-        expected: [Identifier: CommittedVersion], contributors: [any IndexContributor.Type],
-        parameters: SearchParameters
-    ) {
-        self.parameters = parameters
-        self.expected = expected
-        self.contributors = contributors
-    }
+    let contributors: [any IndexContributor.Type]
+    let parameters: SearchParameters
 
     mutating func check(
         _ locator: Identifier, _ result: Result<InspectedVersion, any Error>,

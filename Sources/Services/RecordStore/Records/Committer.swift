@@ -72,13 +72,12 @@ package struct Committer: Sendable {
                 record: $0.record, previous: $0.previous, commitment: $0.commitment,
                 conditional: $0.conditional)
         }
-        var random = SystemRandomNumberGenerator()
         // Block times never decrease, even if the last block's clock was hours ahead.
         let now = max(clock(), engine.head.tip.timeMs)
         return Intent(
             network: network, channel: channel, author: request.caller.person,
             notBeforeMs: now - Committer.windowMs / 2, notAfterMs: now + Committer.windowMs,
-            nonce: Identifier(using: &random), contract: Contracts.Name.records.rawValue,
+            nonce: Identifier.random(), contract: Contracts.Name.records.rawValue,
             contractVersion: RecordsCommand.version(of: writes),
             command: RecordsCommand.bytes(writes)
         ).bytes

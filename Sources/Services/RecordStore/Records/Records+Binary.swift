@@ -12,8 +12,7 @@ extension Records {
         try committer.requireOpen()
         let (target, sidecar, secret) = try planFile(
             id: id, mediaType: mediaType, ifMatch: ifMatch, request)
-        var random = SystemRandomNumberGenerator()
-        let locator = Identifier(using: &random)
+        let locator = Identifier.random()
         do {
             let upload = try vault.beginUpload(
                 locator: locator,

@@ -83,7 +83,7 @@ package final class StorageUpkeep: Sendable {
             _ = try ProvidersFile.allowedTokenHolder(directory, among: configuration)
             try vault.take(configuration)
         } catch {
-            problem = (error as? NodeError)?.message ?? "\(error)"
+            problem = error.nodeMessage
         }
         file.withLock { file in
             file.text = text

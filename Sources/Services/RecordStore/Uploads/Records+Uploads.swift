@@ -18,10 +18,9 @@ extension Records {
         try uploads.requireRoom(for: request.caller.person)
         let (_, sidecar, secret) = try planFile(
             id: id, mediaType: mediaType, ifMatch: ifMatch, request)
-        var random = SystemRandomNumberGenerator()
         do {
             var upload = try await vault.beginResumable(
-                locator: Identifier(using: &random),
+                locator: Identifier.random(),
                 compartment: try vault.keystore.compartment(patient: nil, sensitivityClass: 0),
                 secret: secret)
             do {

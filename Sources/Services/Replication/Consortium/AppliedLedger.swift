@@ -6,13 +6,8 @@ import NodeSupport
 
 /// This node's ledger, as ordering on etcd sees it.
 struct AppliedLedger: OrderedLedger {
-    private let source: PeerCatchUp
-    private let finality: Finality
-
-    init(catchUp: PeerCatchUp, finality: Finality) {
-        source = catchUp
-        self.finality = finality
-    }
+    let source: PeerCatchUp
+    let finality: Finality
 
     private var engine: LedgerEngine { source.engine }
 

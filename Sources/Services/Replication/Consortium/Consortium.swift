@@ -146,7 +146,7 @@ package final class Consortium: Sendable {
             }
             let ordering = EtcdOrdering(
                 client: client, prefix: prefix, queue: catchUp.queue,
-                ledger: AppliedLedger(catchUp: catchUp, finality: finality), clock: clock)
+                ledger: AppliedLedger(source: catchUp, finality: finality), clock: clock)
             shared.withLock { ($0.ordering, $0.client) = (ordering, client) }
             var failure: (any Error)?
             do { try await order(ordering, client) } catch { failure = error }

@@ -137,8 +137,7 @@ package final class PeerNetwork: Sendable {
         }
         // Without the file, a restart finds its peers once etcd answers.
         FailureLog.attempt("saving peers' addresses") {
-            try FileSystem.makeDirectory(folder, mode: 0o700)
-            try FileSystem.write(Array(lines.joined().utf8), to: folder + "/addresses", mode: 0o600)
+            try FileSystem.writePrivate(Array(lines.joined().utf8), to: folder + "/addresses")
         }
     }
 }

@@ -166,10 +166,9 @@ package final class Timestamps: Sendable {
         do {
             let note = Array(checkpoint.note.utf8)
             let (response, timestamp) = try await ask(Digest.sha256(note), plan, transport)
-            try FileSystem.makeDirectory(folder, mode: 0o700)
             // The response is written last, since it marks the pair as complete.
             let path = "\(folder)/\(checkpoint.size)"
-            try FileSystem.write(note, to: path + ".note", mode: 0o600)
+            try FileSystem.writePrivate(note, to: path + ".note")
             try FileSystem.write(response, to: path + ".tsr", mode: 0o600)
             let now = clock()
             shared.withLock { shared in

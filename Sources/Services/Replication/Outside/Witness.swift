@@ -95,8 +95,7 @@ package final class Witness: Sendable {
                 var kept = checkpoint
                 kept.signatures.removeAll { key.verify(checkpoint.with($0)) == nil }
                 let path = Witness.path(folder, checkpoint.origin)
-                try FileSystem.makeDirectory(folder, mode: 0o700)
-                try FileSystem.write(Array(kept.note.utf8), to: path, mode: 0o600)
+                try FileSystem.writePrivate(Array(kept.note.utf8), to: path)
                 newest[checkpoint.origin] = kept
             }
             return try cosign(checkpoint)

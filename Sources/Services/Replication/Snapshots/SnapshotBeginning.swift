@@ -6,22 +6,15 @@ package import NodeSupport
 ///
 /// It stays there: where the state is lost, it is built again from the snapshot and the chain after
 /// it, as that of other nodes is built from the chain alone.
-package struct SnapshotBeginning {
-    package let directory: DataDirectory
-    package let genesis: Genesis
-    package let channel: String
-
-    package init(directory: DataDirectory, genesis: Genesis, channel: String) {
-        self.directory = directory
-        self.genesis = genesis
-        self.channel = channel
-    }
+extension DataDirectory {
 
     /// Loads an empty store; does nothing where there is no snapshot, or the store has a head.
     ///
     /// A crash anywhere leaves a store without a head, and the next start does it again.
-    package func load(into store: any LedgerStore, chain: ChainLog) throws {
-        guard FileSystem.exists(directory.snapshot), try store.head() == nil else { return }
+    package func loadSnapshot(
+        into store: any LedgerStore, chain: ChainLog, genesis: Genesis, channel: String
+    ) throws {
+        guard FileSystem.exists(snapshot), try store.head() == nil else { return }
         var known = [UInt64: (position: ChainPosition, digest: Digest)]()
         if let first = chain.first, let last = chain.last {
             try chain.forEach(from: first) { record in
@@ -40,12 +33,12 @@ package struct SnapshotBeginning {
                     return known.position
                 }
                 return try chain.append(height: height, payload: block)
-            }.run(directory.snapshot)
+            }.run(snapshot)
             try chain.sync()
             try store.flush()
         } catch let refusal as SnapshotRefusal {
             throw NodeError(
-                .damaged, "\(directory.snapshot): \(refusal.message) (\(refusal.reason.rawValue))",
+                .damaged, "\(snapshot): \(refusal.message) (\(refusal.reason.rawValue))",
                 hint: "join again from an empty data directory with another snapshot")
         }
     }

@@ -1,27 +1,18 @@
 import ChainStore
 import FoundationEssentials
-package import LedgerCore
-package import LedgerRuntime
+import LedgerCore
+import LedgerRuntime
 package import NodeSupport
 
 /// Makes a snapshot of the ledger while the node goes on: see docs/reference/file-formats.md.
 package struct SnapshotExport: Sendable {
-    package let genesis: Genesis
-    package let channel: String
-    package let directory: DataDirectory
-    package let engine: LedgerEngine
-    package let reader: LedgerReader
-    package let finality: Finality
+    private let directory: DataDirectory
+    private let finality: Finality
+    private var engine: LedgerEngine { finality.engine }
+    private var reader: LedgerReader { finality.reader }
 
-    package init(
-        genesis: Genesis, channel: String, directory: DataDirectory, engine: LedgerEngine,
-        reader: LedgerReader, finality: Finality
-    ) {
-        self.genesis = genesis
-        self.channel = channel
+    package init(directory: DataDirectory, finality: Finality) {
         self.directory = directory
-        self.engine = engine
-        self.reader = reader
         self.finality = finality
     }
 
@@ -64,8 +55,8 @@ package struct SnapshotExport: Sendable {
         let (checkpoint, height) = try await checkpoint(covering: moment.rootHeight)
         var manifest = WireSnapshotManifest()
         manifest.version = SnapshotFile.version
-        manifest.genesis = genesis.bytes.field
-        manifest.channel = channel
+        manifest.genesis = engine.keys.identity.genesis.bytes.field
+        manifest.channel = engine.channel
         manifest.stateHeight = moment.stateHeight
         manifest.rootHeight = moment.rootHeight
         manifest.firstBody = try firstBody(moment.stateHeight)
@@ -94,9 +85,7 @@ package struct SnapshotExport: Sendable {
     /// The newest final checkpoint, with only the members' signatures, and the height of the block
     /// whose header is its last leaf.
     private func checkpoint(covering height: UInt64) async throws -> (Checkpoint, UInt64) {
-        guard let header = try reader.header(height) else {
-            throw NodeError(.damaged, "block \(height) is missing from the chain")
-        }
+        let header = try reader.requireHeader(height)
         let final = try await finality.wait(
             covering: header.logSize, atMostMs: SnapshotExport.checkpointWaitMs)
         guard var final else {
@@ -114,22 +103,12 @@ package struct SnapshotExport: Sendable {
 
     /// The first block whose transactions could still be replayed after the state's block.
     private func firstBody(_ stateHeight: UInt64) throws -> UInt64 {
-        func time(_ height: UInt64) throws -> UInt64 {
-            guard let header = try reader.header(height) else {
-                throw NodeError(.damaged, "block \(height) is missing from the chain")
-            }
-            return header.timeMs
-        }
-        let now = try time(stateHeight)
-        let window = genesis.body.parameters.windowMaxMs
+        let now = try reader.requireHeader(stateHeight).timeMs
+        let window = engine.keys.identity.genesis.body.parameters.windowMaxMs
         // Times ascend.
-        var low: UInt64 = 0
-        var high = stateHeight
-        while low < high {
-            let middle = (low + high) / 2
-            if try time(middle) + window > now { high = middle } else { low = middle + 1 }
+        return try bisect(from: 0, below: stateHeight) {
+            try reader.requireHeader($0).timeMs + window > now
         }
-        return low
     }
 
     private func sendBlocks(
@@ -165,15 +144,8 @@ package struct SnapshotExport: Sendable {
         let header = try Header(bytes: block.headerBytes)
         let (accepted, membership) = try SnapshotBlock.contents(
             block, header, firstLeaf: header.logSize - UInt64(header.acceptedCount))
-        return light(block.headerBytes, accepted, membership)
-    }
-
-    static func light(
-        _ headerBytes: [UInt8], _ accepted: [SnapshotBlock.Accepted],
-        _ membership: [SnapshotBlock.Membership]
-    ) -> WireSnapshotBlock {
         var wire = WireSnapshotBlock()
-        wire.header = headerBytes.field
+        wire.header = block.headerBytes.field
         wire.digests = accepted.flatMap(\.digest.bytes).field
         wire.ids = accepted.flatMap(\.id.bytes).field
         wire.indices =

@@ -1,11 +1,10 @@
-import Glibc
 import LedgerCore
 import NodeSupport
 import Synchronization
 
 /// A snapshot's file, read once from its beginning.
 package final class SnapshotSource: Sendable {
-    private let descriptor: Int32
+    private let file: FileStream
     private let path: String
     private let state = Mutex(State())
 
@@ -20,13 +19,10 @@ package final class SnapshotSource: Sendable {
     /// Opens it.
     package init(_ path: String) throws {
         self.path = path
-        descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else {
+        do { file = try FileStream(reading: path) } catch {
             throw NodeError(.notFound, "\(path) cannot be read", hint: "check the path")
         }
     }
-
-    deinit { close(descriptor) }
 
     /// The next bytes; fewer than asked for only at the end.
     package func read(_ count: Int) throws -> [UInt8] {
@@ -48,18 +44,9 @@ package final class SnapshotSource: Sendable {
     }
 
     private func more() throws -> [UInt8] {
-        var failed = false
-        let bytes = [UInt8](unsafeUninitializedCapacity: SnapshotSource.aheadBytes) {
-            buffer, used in
-            var count: Int
-            repeat {
-                count = Glibc.read(descriptor, buffer.baseAddress, buffer.count)
-            } while count < 0 && errno == EINTR
-            failed = count < 0
-            used = max(0, count)
+        do { return try file.read(SnapshotSource.aheadBytes) } catch {
+            throw NodeError(.damaged, "\(path) cannot be read")
         }
-        guard !failed else { throw NodeError(.damaged, "\(path) cannot be read") }
-        return bytes
     }
 }
 

@@ -1,26 +1,20 @@
 import Contracts
 import LedgerCore
-package import LedgerRuntime
+import LedgerRuntime
 import NodeSupport
 
 /// Compares the checkpoints of the node that orders with this node's own log, and cosigns those
 /// that agree.
 package struct CheckpointCosigner: Sendable {
-    package let follower: Follower
-    package let engine: LedgerEngine
-    package let reader: LedgerReader
-    package let finality: Finality
-    package let signer: CheckpointSigner
+    private let follower: Follower
+    private let finality: Finality
+    private var engine: LedgerEngine { finality.engine }
+    private var reader: LedgerReader { finality.reader }
+    private var signer: CheckpointSigner { finality.signer }
 
-    package init(
-        follower: Follower, engine: LedgerEngine, reader: LedgerReader, finality: Finality,
-        signer: CheckpointSigner
-    ) {
+    package init(follower: Follower, finality: Finality) {
         self.follower = follower
-        self.engine = engine
-        self.reader = reader
         self.finality = finality
-        self.signer = signer
     }
 
     /// Polling interval without new blocks, to fetch other members' cosignatures.

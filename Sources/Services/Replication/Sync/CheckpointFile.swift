@@ -4,18 +4,16 @@ package import NodeSupport
 /// `DIR/peer/checkpoint`: the newest final checkpoint with its cosignatures, so that a node can
 /// prove its records after a restart although no peer is reachable.
 package struct CheckpointFile: Sendable {
-    private let folder: String
+    private let path: String
     private let finality: Finality
 
     /// A crash loses the cosignatures of at most so long; peers sign again.
     private static let pause = Duration.seconds(1)
 
     package init(_ directory: DataDirectory, _ finality: Finality) {
-        folder = directory.peer
+        path = directory.peer + "/checkpoint"
         self.finality = finality
     }
-
-    private var path: String { folder + "/checkpoint" }
 
     /// Loads the valid signatures. A missing or damaged file gives none.
     package func load() {
@@ -35,8 +33,7 @@ package struct CheckpointFile: Sendable {
                 final.signatures.count(where: { $0.name != final.origin }) > 1
             else { continue }
             do {
-                try FileSystem.makeDirectory(folder, mode: 0o700)
-                try FileSystem.write(Array(final.note.utf8), to: path, mode: 0o600)
+                try FileSystem.writePrivate(Array(final.note.utf8), to: path)
                 saved = final.size
             } catch { FailureLog.note("saving the final checkpoint", error) }
         }

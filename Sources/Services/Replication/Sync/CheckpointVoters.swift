@@ -51,9 +51,7 @@ final class CheckpointVoters: Sendable {
 
     private func seal(ofBlock height: UInt64) throws -> UInt64 {
         if let known = seals.withLock({ $0[height] }) { return known }
-        guard let leaf = try reader.header(height)?.logSize else {
-            throw NodeError(.damaged, "block \(height) is missing from the chain")
-        }
+        let leaf = try reader.requireHeader(height).logSize
         seals.withLock { $0[height] = leaf }
         return leaf
     }

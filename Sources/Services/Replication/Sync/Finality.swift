@@ -8,9 +8,9 @@ import Synchronization
 /// Checkpoints with the members' cosignatures on them: which is the newest, and which the newest
 /// that is final, cosigned by the quorum of the members that the log up to it names.
 package final class Finality: Sendable {
-    private let signer: CheckpointSigner
-    private let reader: LedgerReader
-    private let engine: LedgerEngine
+    let signer: CheckpointSigner
+    let reader: LedgerReader
+    let engine: LedgerEngine
     private let voters: CheckpointVoters
     private let isOnEtcd = Atomic(false)
     /// The size of the newest final checkpoint, for those who wait for a larger one.

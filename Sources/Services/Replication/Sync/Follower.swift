@@ -12,7 +12,8 @@ package final class Follower: Sendable {
     private let reader: LedgerReader
     private let ordering: FollowedOrdering
     private let signatures: SignatureLog
-    private let evidence: EvidenceFolder
+    /// `DIR/evidence`: contradictions that other nodes signed.
+    private let evidenceFolder: String
     private let clock: @Sendable () -> UInt64
     private let shared = Mutex(Shared())
     /// The header that was delivered last: the next one follows it.
@@ -37,13 +38,13 @@ package final class Follower: Sendable {
 
     package init(
         engine: LedgerEngine, reader: LedgerReader, ordering: FollowedOrdering,
-        signatures: SignatureLog, evidence: EvidenceFolder, clock: @escaping @Sendable () -> UInt64
+        signatures: SignatureLog, evidenceFolder: String, clock: @escaping @Sendable () -> UInt64
     ) {
         self.engine = engine
         self.reader = reader
         self.ordering = ordering
         self.signatures = signatures
-        self.evidence = evidence
+        self.evidenceFolder = evidenceFolder
         self.clock = clock
         last = Mutex((engine.head.tip.height, engine.head.tip.hash))
     }
@@ -154,7 +155,7 @@ package final class Follower: Sendable {
         guard head.header.height == height + 1 else {
             throw NodeError(.damaged, "block \(head.header.height) came after block \(height)")
         }
-        guard head.header.previous == hash else { throw Contradicted(head, at: height) }
+        guard head.header.previous == hash else { throw Contradicted(head: head, height: height) }
         // Write receipts contain signed headers, so anybody could pair one with a false batch.
         guard Domain.batch.digest(block.batchBytes) == head.header.batch else {
             throw NodeError(
@@ -236,9 +237,16 @@ package final class Follower: Sendable {
         signatures.read(height, headerBytes: headerBytes)
     }
 
+    /// Writes evidence and gives its path; `nil` where it cannot be written.
+    private func write(_ evidence: Evidence) -> String? {
+        let path = "\(evidenceFolder)/height-\(evidence.first.header.height).evidence"
+        do { try FileSystem.writePrivate(evidence.file, to: path) } catch { return nil }
+        return path
+    }
+
     /// Writes evidence and stops everything but reads.
     func convict(_ evidence: Evidence?, height: UInt64) {
-        halt(height: height, evidence: evidence.flatMap { self.evidence.write($0) })
+        halt(height: height, evidence: evidence.flatMap(write))
     }
 
     /// Handles a heartbeat: the other node's newest header, which this node may already have.
@@ -252,7 +260,9 @@ package final class Follower: Sendable {
         } else {
             known = try reader.headerBytes(head.header.height).map { BlockHash.of(header: $0) }
         }
-        if let known, known != head.hash { throw Contradicted(head, at: head.header.height) }
+        if let known, known != head.hash {
+            throw Contradicted(head: head, height: head.header.height)
+        }
         // There is more to come.
         if head.header.height > height { return }
         guard head.header.height >= height else {
@@ -280,10 +290,6 @@ package final class Follower: Sendable {
         let head: SignedHeader
         let height: UInt64
 
-        init(_ head: SignedHeader, at height: UInt64) {
-            self.head = head
-            self.height = height
-        }
     }
 
     private func contradicted(_ contradiction: Contradicted) async {
@@ -295,7 +301,7 @@ package final class Follower: Sendable {
         if let headerBytes = try? reader.headerBytes(contradiction.height),
             let first = signatures.read(contradiction.height, headerBytes: headerBytes)
         {
-            path = evidence.write(
+            path = write(
                 Evidence(
                     network: engine.network, first: first,
                     contradiction: .header(contradiction.head)
@@ -315,26 +321,5 @@ package final class Follower: Sendable {
         )
         note(error.message)
         engine.halt(because: error)
-    }
-}
-
-/// `DIR/evidence`: contradictions that other nodes signed.
-package struct EvidenceFolder: Sendable {
-    package let path: String
-
-    package init(path: String) {
-        self.path = path
-    }
-
-    /// Writes evidence and gives its path; `nil` where it cannot be written.
-    func write(_ evidence: Evidence) -> String? {
-        let name = "\(path)/height-\(evidence.first.header.height).evidence"
-        do {
-            try FileSystem.makeDirectory(path, mode: 0o700)
-            try FileSystem.write(evidence.file, to: name, mode: 0o600)
-            return name
-        } catch {
-            return nil
-        }
     }
 }

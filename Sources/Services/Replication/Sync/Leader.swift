@@ -25,12 +25,9 @@ package struct Leader: Sendable {
 
     /// The checkpoint with just one valid signature by this node; `nil` if it has none.
     func signed(_ checkpoint: Checkpoint) -> Checkpoint? {
-        for signature in checkpoint.signatures {
-            var alone = checkpoint
-            alone.signatures = [signature]
-            if (logKeys + memberKeys).contains(where: { $0.verify(alone) != nil }) { return alone }
+        checkpoint.signatures.lazy.map(checkpoint.with).first { alone in
+            (logKeys + memberKeys).contains { $0.verify(alone) != nil }
         }
-        return nil
     }
 
     /// Reads it; `nil` where the ledger has no such node in service.
