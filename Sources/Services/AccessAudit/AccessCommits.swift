@@ -8,16 +8,15 @@ import RecordStore
 /// Commits the root of a node's audit log to the ledger, under the node's signature.
 package struct AccessCommits: Sendable {
     package let engine: LedgerEngine
-    package let state: LedgerState
+    private var state: LedgerState { engine.state }
     package let identity: NodeIdentity
     package let clock: @Sendable () -> UInt64
 
     package init(
-        engine: LedgerEngine, state: LedgerState, identity: NodeIdentity,
+        engine: LedgerEngine, identity: NodeIdentity,
         clock: @escaping @Sendable () -> UInt64
     ) {
         self.engine = engine
-        self.state = state
         self.identity = identity
         self.clock = clock
     }

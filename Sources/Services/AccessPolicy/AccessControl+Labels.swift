@@ -65,14 +65,9 @@ extension AccessControl {
                 try $0.subjects(after: last, limit: AccessControl.patientsAtOnce)
             }
             guard !patients.isEmpty else { return (changed, nil) }
-            changed += try await withThrowingTaskGroup(of: [Relabelled].self) { group in
-                for patient in patients {
-                    group.addTask {
-                        try await Relabelling(access: self, patient: patient, caller: caller).run()
-                    }
-                }
-                return try await group.reduce(into: []) { $0 += $1 }
-            }
+            changed += try await patients.concurrentMap {
+                try await Relabelling(access: self, patient: $0, caller: caller).run()
+            }.joined()
             last = patients.last
             if ContinuousClock.now > end { return (changed, last) }
         }

@@ -14,7 +14,7 @@ extension NodeContext {
     ) throws {
         let (state, clock) = (records.state, records.clock)
         let commits = AccessCommits(
-            engine: records.committer.engine, state: state, identity: identity, clock: clock)
+            engine: records.committer.engine, identity: identity, clock: clock)
         let access = try AccessControl(
             records, identity, configuration.directory,
             shares: try ShareTable(state, member: identity.member),

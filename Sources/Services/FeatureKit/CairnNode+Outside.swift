@@ -6,7 +6,6 @@ import Synchronization
 
 /// The parts of a node for external witnesses and timestamp authorities.
 extension CairnNode {
-
     static func outside(
         _ configuration: NodeConfiguration, _ finality: Finality, _ reader: LedgerReader,
         _ checkpoints: CheckpointSigner, _ clock: @escaping @Sendable () -> UInt64

@@ -86,10 +86,8 @@ package struct FeatureStore<Value>: Sendable {
 extension FeatureStore where Value: Codable & Sendable {
     /// Opens a store whose values are kept as JSON.
     package init(_ declaration: StoreDeclaration, _ context: NodeContext) throws {
-        try self.init(declaration, context) { value in
-            let encoder = JSONEncoder()
-            encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-            return [UInt8](try encoder.encode(value))
+        try self.init(declaration, context) {
+            try canonicalJSON($0)
         } decode: {
             try JSONDecoder().decode(Value.self, from: Data($0))
         }

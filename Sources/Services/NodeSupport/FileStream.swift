@@ -68,15 +68,8 @@ package final class FileStream: Sendable {
     }
 
     package func write(_ bytes: [UInt8]) throws {
-        var position = 0
-        while position < bytes.count {
-            let start = position
-            let count = bytes.withUnsafeBytes {
-                Glibc.write(descriptor, $0.baseAddress?.advanced(by: start), bytes.count - start)
-            }
-            if count < 0, errno == EINTR { continue }
-            guard count > 0 else { throw FileStream.failure("cannot write", path) }
-            position += count
+        guard FileSystem.writeAll(bytes[...], to: descriptor) else {
+            throw FileStream.failure("cannot write", path)
         }
     }
 

@@ -37,7 +37,6 @@ enum FileMark {
     fileprivate static func author(_ person: Identifier) -> SearchEntry {
         SearchEntry(bringing, .token(system: nil, code: "\(person)"))
     }
-
 }
 
 extension RecordIndex {

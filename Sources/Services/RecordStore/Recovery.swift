@@ -66,18 +66,19 @@ package struct Recovery {
     }
 
     private func foundChain() throws -> (tip: LedgerTip, headerBytes: [UInt8], replayed: Int) {
-        let executed = try founded()
+        let executed = try halting(before: 0) { try execution.genesis(identity.genesis) }
         let position = try chain.append(height: 0, payload: executed.block.bytes)
         try chain.sync()
         try state.store.commit(executed.commit(at: position))
         return (executed.tip, executed.block.headerBytes, 0)
     }
 
-    private func founded() throws -> ExecutedBlock {
-        do {
-            return try execution.genesis(identity.genesis)
-        } catch let lacked as LackedVersion {
-            throw lacked.halt(before: 0)
+    /// Executes a block, or halts before it if it needs a contract version that this build lacks.
+    private func halting(before height: UInt64, _ execute: () throws -> ExecutedBlock) throws
+        -> ExecutedBlock
+    {
+        do { return try execute() } catch let lacked as LackedVersion {
+            throw lacked.halt(before: height)
         }
     }
 
@@ -85,17 +86,11 @@ package struct Recovery {
         _ entry: ReplayBatch.Entry, of blocks: ReplayBatch, after tip: LedgerTip?
     ) throws -> ExecutedBlock {
         let height = entry.record.height
-        let executed: ExecutedBlock
-        if let tip {
-            do {
-                executed = try execution.apply(
-                    entry.batch, submissions: entry.submissions, verified: blocks.verified,
-                    refused: blocks.refused, after: tip)
-            } catch let lacked as LackedVersion {
-                throw lacked.halt(before: height)
-            }
-        } else {
-            executed = try founded()
+        let executed = try halting(before: tip == nil ? 0 : height) {
+            guard let tip else { return try execution.genesis(identity.genesis) }
+            return try execution.apply(
+                entry.batch, submissions: entry.submissions, verified: blocks.verified,
+                refused: blocks.refused, after: tip)
         }
         guard executed.block.headerBytes == entry.block.headerBytes else {
             throw damaged(

@@ -93,11 +93,9 @@ package struct TokenHead {
     let height: UInt64
     /// Milliseconds since 1970.
     package let timeMs: UInt64
-
 }
 
 extension TokenHead {
-
     private static func keys(_ root: SymmetricKey) throws -> TokenKeys {
         guard let epoch = Identifier([UInt8](repeating: 0, count: Identifier.size)) else {
             throw MalformedBytes("posting", .badField)

@@ -75,8 +75,7 @@ package struct AuditSource: Sendable {
         head.toHeight = to
         if newest.size == toHeader.logSize + 1 { head.checkpoint = Array(newest.note.utf8).field }
         let size = try Header(bytes: fromHeader).logSize + 1
-        let store = engine.state.store
-        guard let log = try LogTree(size: size, tile: { try Tiles.read($0, $1, from: store) })
+        guard let log = try engine.state.log(size: size)
         else { throw NodeError(.damaged, "the log's tiles are missing or damaged") }
         head.edge = log.edge.map { $0.bytes.field }
         let tiles = reader.tiles(size: size)

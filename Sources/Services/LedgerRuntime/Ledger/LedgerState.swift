@@ -196,14 +196,19 @@ package struct LedgerState: Sendable {
     }
 
     /// The entries whose keys consist of a prefix of one byte and a digest, as `read` gives them.
-    func all<Entry>(_ prefix: [UInt8], _ read: (Digest) throws -> Entry?) throws -> [(
-        Digest, Entry
-    )] {
+    func all<Entry>(
+        _ prefix: [UInt8], _ read: (Digest) throws -> Entry?
+    ) throws -> [(Digest, Entry)] {
         var found = [(Digest, Entry)]()
         try entries(prefix: prefix) { key, _ in
             if let id = Digest(key.dropFirst()), let one = try read(id) { found.append((id, one)) }
         }
         return found
+    }
+
+    /// The log as it was with `size` leaves; `nil` if its tiles are missing.
+    package func log(size: UInt64) throws -> LogTree? {
+        try LogTree(size: size, tile: { try Tiles.read($0, $1, from: store) })
     }
 
     /// Runs batches of this channel.

@@ -112,5 +112,4 @@ package enum Founding {
         node.sealingKey = [UInt8](keys.sealing.publicKey.rawRepresentation).field
         return node
     }
-
 }

@@ -27,6 +27,7 @@ package struct NewMember {
         admit.member.authority = authority.certificate.der.field
         admit.member.checkpointKey = [UInt8](keys.checkpoint.publicKey.rawRepresentation).field
         admit.nodes = [try Founding.describe(.random(), of: member, keys)]
+        // The first administrator also starts with the practitioner role.
         var administrator = WirePersonDescription()
         administrator.id = person.bytes.field
         administrator.member = member.bytes.field

@@ -115,7 +115,6 @@ package struct NodeIdentity: Sendable {
             .damaged, "the keys in \(directory.keys) do not belong to any node of this network",
             hint: "the keys and the genesis file must match; restore both from the same backup")
     }
-
 }
 
 /// The keys that all parts of a node share.

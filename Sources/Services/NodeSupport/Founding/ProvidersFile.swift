@@ -83,7 +83,7 @@ package struct ProvidersFile: Decodable {
     }
 
     /// An invalid or unknown setting; a mistyped key must not pass silently.
-    fileprivate struct Problem: Error { let text: String }
+    private struct Problem: Error { let text: String }
 
     private struct AnyKey: CodingKey {
         let stringValue: String
@@ -235,6 +235,7 @@ extension ProvidersFile {
         return code
     }
 
+    fileprivate static func problem(_ text: String) -> any Error { Problem(text: text) }
 }
 
 extension ProvidersFile.Entry {
@@ -249,26 +250,24 @@ extension ProvidersFile.Entry {
             }
         }
         guard isPlain, (1...Self.nameBytesMax).contains(name.utf8.count) else {
-            throw ProvidersFile.Problem(
-                text: "a name must have 1 to 64 letters, digits, '-', '.' or '_'")
+            throw ProvidersFile.problem("a name must have 1 to 64 letters, digits, '-', '.' or '_'")
         }
         let jurisdiction = try jurisdiction.map(ProvidersFile.jurisdiction)
         if peer != nil || member != nil { return try peerProvider(jurisdiction) }
         if let path = self.directory {
             guard bucket == nil, endpoint == nil, region == nil, credentials == nil else {
-                throw ProvidersFile.Problem(
-                    text: "\(name) must be a directory or a bucket, not both")
+                throw ProvidersFile.problem("\(name) must be a directory or a bucket, not both")
             }
             return DirectoryProvider(
                 name: name, path: try folder(path, directory), jurisdiction: jurisdiction)
         }
         guard let bucket, let endpoint, let region else {
-            throw ProvidersFile.Problem(
-                text: "\(name) needs a directory, a peer, or a bucket with endpoint and region")
+            throw ProvidersFile.problem(
+                "\(name) needs a directory, a peer, or a bucket with endpoint and region")
         }
         let style = addressing ?? S3Bucket.Addressing.path.rawValue
         guard let addressing = S3Bucket.Addressing(rawValue: style) else {
-            throw ProvidersFile.Problem(text: "the addressing of \(name) must be path or host")
+            throw ProvidersFile.problem("the addressing of \(name) must be path or host")
         }
         return S3Provider(
             name: name,
@@ -282,14 +281,13 @@ extension ProvidersFile.Entry {
     private func peerProvider(_ jurisdiction: String?) throws -> PeerProvider {
         guard directory == nil, bucket == nil, endpoint == nil, region == nil, credentials == nil
         else {
-            throw ProvidersFile.Problem(
-                text: "\(name) must be only one of peer, directory and bucket")
+            throw ProvidersFile.problem("\(name) must be only one of peer, directory and bucket")
         }
         guard let peer, peer.hasPrefix("https://"),
             let member = member.flatMap(Identifier.init(hex:))
         else {
-            throw ProvidersFile.Problem(
-                text: "\(name) needs a node's https URL in peer, and its member's id in member")
+            throw ProvidersFile.problem(
+                "\(name) needs a node's https URL in peer, and its member's id in member")
         }
         return PeerProvider(name: name, address: peer, member: member, jurisdiction: jurisdiction)
     }
@@ -300,9 +298,8 @@ extension ProvidersFile.Entry {
         let place = DataDirectory(resolved(path, directory)).path
         let start = "\(directory.path)/providers/"
         guard !place.hasPrefix(start) || !place.dropFirst(start.count).contains("/") else {
-            throw ProvidersFile.Problem(
-                text:
-                    "\(name) must be directly inside the providers directory, or outside it: backups "
+            throw ProvidersFile.problem(
+                "\(name) must be directly inside the providers directory, or outside it: backups "
                     + "skip nested directories"
             )
         }

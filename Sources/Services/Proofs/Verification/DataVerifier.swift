@@ -46,7 +46,7 @@ package struct DataVerifier: Sendable {
         }
         guard let identity = try openIdentity(&report) else { return report }
         report.network = identity.genesis.digest.description
-        var replay = Replay(identity: identity, channel: NodeIdentity.channel, directory: directory)
+        var replay = Replay(identity: identity, directory: directory)
         try await replay.run(&report)
         AccessCheck(directory: directory, identity: identity, state: replay.state).run(&report)
         await checkVault(identity, replay, &report)

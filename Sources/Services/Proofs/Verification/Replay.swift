@@ -10,33 +10,27 @@ import Replication
 /// applied state where it stands.
 struct Replay {
     let identity: NodeIdentity
-    let channel: String
     let directory: DataDirectory
     /// By locator: what was committed.
     private(set) var versions: [Identifier: CommittedVersion] = [:]
     private let memory = MemoryLedgerStore()
-    private var tip: LedgerTip?
-    private var broken = false
-    private var finalCheckpoint: FinalCheckpointCheck?
-
-    init(identity: NodeIdentity, channel: String, directory: DataDirectory) {
-        self.identity = identity
-        self.channel = channel
-        self.directory = directory
-    }
+    private(set) var tip: LedgerTip?
+    private(set) var broken = false
+    private(set) var finalCheckpoint: FinalCheckpointCheck?
 
     /// The replayed state.
     var state: LedgerState { LedgerState(store: memory) }
 
     private var execution: Execution {
-        state.execution(network: identity.genesis.digest, channel: channel)
+        state.execution(network: identity.genesis.digest, channel: NodeIdentity.channel)
     }
 
     mutating func run(_ report: inout VerificationReport) async throws {
         let applied = StateCheck(directory: directory.state, &report)
         var waiting = [ChainRecord]()
         let findings = try ChainLog.inspect(
-            directory: directory.chain, network: identity.genesis.digest, channel: channel
+            directory: directory.chain, network: identity.genesis.digest,
+            channel: NodeIdentity.channel
         ) { waiting.append($0) }
         for finding in findings {
             let place = "\(finding.file)@\(finding.offset)"
@@ -74,7 +68,7 @@ struct Replay {
         let places = Dictionary(uniqueKeysWithValues: records.map { ($0.height, $0) })
         do {
             let summary = try SnapshotImport(
-                genesis: identity.genesis, channel: channel, store: memory
+                genesis: identity.genesis, channel: NodeIdentity.channel, store: memory
             ) { height, block in
                 guard let record = places[height], record.payload == block else {
                     throw NodeError(

@@ -81,16 +81,14 @@ final class UploadTable: Sendable {
     private func find(_ id: Identifier) async throws -> UploadDraft? {
         guard let known = state.withLock({ $0.drafts[id] }) else { return nil }
         if let known { return known }
-        guard var upload = try vault.resumable(id) else {
-            state.withLock { _ = $0.drafts.removeValue(forKey: id) }
-            return nil
+        if var upload = try vault.resumable(id) {
+            do {
+                if let draft = try await UploadDraft(resuming: upload) { return draft }
+            } catch VaultError.damaged {
+                // Its parameters are unreadable, so abandon it.
+            }
+            try await upload.abandon()
         }
-        do {
-            if let draft = try await UploadDraft(resuming: upload) { return draft }
-        } catch VaultError.damaged {
-            // Its parameters are unreadable, so abandon it.
-        }
-        try await upload.abandon()
         state.withLock { _ = $0.drafts.removeValue(forKey: id) }
         return nil
     }

@@ -132,21 +132,12 @@ package final class Publication: Sendable {
         let checkpoint = shared.withLock { shared in
             shared.published.flatMap { $0.size >= final.size ? $0 : nil } ?? final
         }
-        let signed = await withTaskGroup(of: (Int, NoteSignature?).self) { group in
-            for index in indices {
-                group.addTask { [self] in
-                    (index, await ask(index, about: checkpoint, transport))
-                }
-            }
-            var signed = [(Int, NoteSignature)]()
-            for await (index, signature) in group {
-                if let signature { signed.append((index, signature)) }
-            }
-            return signed.sorted { $0.0 < $1.0 }
+        let signed = await indices.concurrentMap { [self] in
+            await ask($0, about: checkpoint, transport)
         }
         shared.withLock { shared in
             var published = checkpoint
-            for (_, signature) in signed
+            for case let signature? in signed
             where !published.signatures.contains(where: { $0.name == signature.name }) {
                 published.signatures.append(signature)
             }

@@ -197,8 +197,7 @@ package final class Timestamps: Sendable {
         }
         let timestamp = try await plan.authority.check(answer.body, of: request)
         let now = clock()
-        let apart =
-            timestamp.timeMs > now ? timestamp.timeMs - now : now - timestamp.timeMs
+        let apart = max(timestamp.timeMs, now) - min(timestamp.timeMs, now)
         guard apart <= toleranceMs else { throw TimestampError.wrongTime }
         return (answer.body, timestamp)
     }

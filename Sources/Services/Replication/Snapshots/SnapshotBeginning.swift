@@ -7,7 +7,6 @@ package import NodeSupport
 /// It stays there: where the state is lost, it is built again from the snapshot and the chain after
 /// it, as that of other nodes is built from the chain alone.
 extension DataDirectory {
-
     /// Loads an empty store; does nothing where there is no snapshot, or the store has a head.
     ///
     /// A crash anywhere leaves a store without a head, and the next start does it again.

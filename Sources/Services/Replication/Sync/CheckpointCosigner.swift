@@ -106,11 +106,9 @@ package struct CheckpointCosigner: Sendable {
         }
         guard let headerBytes = try reader.headerBytes(low) else { return (low, nil) }
         let header = try Header(bytes: headerBytes)
-        let store = engine.state.store
         guard header.logSize + 1 == checkpoint.size,
             let first = follower.signed(low, headerBytes: headerBytes),
-            let log = try LogTree(
-                size: header.logSize, tile: { try Tiles.read($0, $1, from: store) })
+            let log = try engine.state.log(size: header.logSize)
         else { return (low, nil) }
         return (
             low,

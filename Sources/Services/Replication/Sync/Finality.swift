@@ -34,6 +34,13 @@ package final class Finality: Sendable {
         var shown: (size: UInt64, since: ContinuousClock.Instant)?
         /// This node's newest signatures, which need no verification.
         var own: (checkpoint: Checkpoint, lines: [Line], at: ContinuousClock.Instant)?
+
+        /// The offered checkpoint, until it is final or its time is up.
+        var stillShown: Checkpoint? {
+            guard let shown, shown.size > final?.size ?? 0, shown.since + Finality.shownFor > .now
+            else { return nil }
+            return checkpoints[shown.size]
+        }
     }
 
     /// A valid signature and its time in seconds since 1970.
@@ -92,11 +99,7 @@ package final class Finality: Sendable {
     func offer() throws -> Checkpoint {
         let log = engine.head.tip.log
         let held = shared.withLock { shared -> Checkpoint? in
-            if let (size, since) = shared.shown, size > shared.final?.size ?? 0,
-                since + Finality.shownFor > .now, let known = shared.checkpoints[size]
-            {
-                return known
-            }
+            if let known = shared.stillShown { return known }
             shared.shown = (log.size, .now)
             return nil
         }
@@ -178,12 +181,7 @@ package final class Finality: Sendable {
             try add(newest.with(try signer.cosign(newest, height: tip.height)))
         }
         return shared.withLock { shared in
-            if let (size, since) = shared.shown, size < newest.size,
-                size > shared.final?.size ?? 0, since + Finality.shownFor > .now,
-                let known = shared.checkpoints[size]
-            {
-                return known
-            }
+            if let known = shared.stillShown, known.size < newest.size { return known }
             if shared.shown?.size != newest.size { shared.shown = (newest.size, .now) }
             // A member may have cosigned leaves of which the log itself has signed nothing yet.
             return shared.youngest.flatMap { $0.size == newest.size ? $0 : nil } ?? newest
@@ -252,8 +250,7 @@ package final class Finality: Sendable {
         let tip = engine.head.tip
         guard size <= tip.log.size else { return nil }
         if size == tip.log.size { return tip.log.root }
-        let store = engine.state.store
-        return try LogTree(size: size, tile: { try Tiles.read($0, $1, from: store) })?.root
+        return try engine.state.log(size: size)?.root
     }
 
     /// Adds the valid members' signatures from a checkpoint of this node's own log. One dated

@@ -289,7 +289,6 @@ package final class Follower: Sendable {
     private struct Contradicted: Error {
         let head: SignedHeader
         let height: UInt64
-
     }
 
     private func contradicted(_ contradiction: Contradicted) async {
