@@ -12,4 +12,22 @@ extension CommandConfiguration {
             discussion: discussion + CommandStatus.discussion(examples: examples),
             subcommands: subcommands, defaultSubcommand: defaultSubcommand)
     }
+
+    /// The short form, for examples that all begin with the command itself.
+    ///
+    /// - Parameters:
+    ///   - words: what follows `cairn`, such as `claim list`. The last is the command's name.
+    ///   - examples: what follows these words in each example.
+    package init(
+        _ words: String, _ abstract: String, discussion: String = "", examples: String...,
+        subcommands: [any ParsableCommand.Type] = [],
+        defaultSubcommand: (any ParsableCommand.Type)? = nil, aliases: [String] = []
+    ) {
+        let lines = examples.map { "  cairn \(words)" + ($0.isEmpty ? "" : " \($0)") }
+        self.init(
+            commandName: words.split(separator: " ").last.map(String.init), abstract: abstract,
+            discussion: (discussion.isEmpty ? "" : discussion + "\n\n")
+                + CommandStatus.discussion(examples: lines.joined(separator: "\n")),
+            subcommands: subcommands, defaultSubcommand: defaultSubcommand, aliases: aliases)
+    }
 }
