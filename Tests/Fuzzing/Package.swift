@@ -91,7 +91,9 @@ let package = Package(
             "DocumentExchangeParser",
             ["FHIRXML", "ClinicalDocumentsParser", "FHIR", "ImagingParser", "LedgerCore"],
             path: "Features/Connectors/DocumentExchange/Parser"),
-        shared("HL7v2Parser", ["CivilTime", "FHIR"], path: "Features/Connectors/HL7v2/Parser"),
+        shared(
+            "HL7v2Parser", ["CivilTime", "FHIR", "LedgerCore"],
+            path: "Features/Connectors/HL7v2/Parser"),
         shared("ImagingParser", ["FHIR"], path: "Features/Connectors/Imaging/Parser"),
         shared("SignalsParser", ["FHIR"], path: "Features/Connectors/Signals/Parser"),
         shared(

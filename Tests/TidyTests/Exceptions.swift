@@ -23,14 +23,14 @@ enum Exceptions {
 
     /// Undocumented `package` and `public` declarations, by target.
     static let undocumented: [String: Int] = [
-        "AccessAudit": 1, "AccessPolicy": 1, "Backup": 1, "CLIKit": 11, "CairnClient": 6,
-        "ChainStore": 13, "ConsoleAssets": 1, "ConsoleKit": 2, "Contracts": 5, "HTTPKit": 17,
-        "Identity": 4, "KeyValue": 1, "LedgerCore": 8, "LedgerRuntime": 1, "NodeSupport": 5,
+        "AccessPolicy": 1, "Backup": 1, "CLIKit": 11, "CairnClient": 6,
+        "ChainStore": 8, "ConsoleAssets": 1, "ConsoleKit": 2, "Contracts": 5, "HTTPKit": 15,
+        "Identity": 4, "KeyValue": 1, "LedgerCore": 8, "LedgerRuntime": 1, "NodeSupport": 4,
         "RecordStore": 9, "SearchIndex": 11, "SignIn": 1, "Vault": 8,
     ]
 
     /// How often the sources may use `try?`.
-    static let optionalTriesPer100000Lines = 330
+    static let optionalTriesPer100000Lines = 295
 
     /// Files above `RepositoryTests.fileBytesMax`: test vectors and fixtures only.
     static let largeFiles: Set<String> = [

@@ -7,7 +7,6 @@ import NodeSupport
 /// HL7 version 2 messages: from files and over MLLP into the records, and results out as ORU.
 package enum HL7v2Feature: NodeFeature, SiteFileOwner {
     package static let requiredServices: [any Sendable.Type] = [IntakeService.self]
-
     /// From an older copy of `hl7v2-results`, results are sent again. Without one, those that were
     /// still to be sent would be skipped.
     package static let siteFiles = [SiteFile("hl7v2-mapping.txt"), SiteFile("hl7v2-results")]

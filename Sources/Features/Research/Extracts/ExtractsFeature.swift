@@ -9,7 +9,6 @@ package enum ExtractsFeature: NodeFeature, StoreOwner {
     package static let requiredServices: [any Sendable.Type] = [
         MemberCalls.self, StudyService.self,
     ]
-
     package static let stores = [ExtractPermits.declaration]
 
     package static func open(_ context: NodeContext) throws {

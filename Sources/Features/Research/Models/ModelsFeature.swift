@@ -9,7 +9,6 @@ package enum ModelsFeature: NodeFeature, StoreOwner {
     package static let requiredServices: [any Sendable.Type] = [
         MemberCalls.self, SecureSums.self, StudyService.self,
     ]
-
     package static let stores = [ModelStore.declaration]
 
     package static func open(_ context: NodeContext) throws {

@@ -5,7 +5,6 @@ import NodeSupport
 /// Patients with the same condition find and write to each other, under pseudonyms.
 package enum PeerSupportFeature: NodeFeature, StoreOwner, NoticeKindProvider {
     package static let requiredServices: [any Sendable.Type] = [MemberCalls.self]
-
     package static let stores = [PeerStore.formerProfiles, PeerStore.formerMessages]
     package static let noticeKinds: [Notice.Kind] = [.peerMessage]
 

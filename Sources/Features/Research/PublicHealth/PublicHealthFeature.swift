@@ -8,7 +8,6 @@ package enum PublicHealthFeature: NodeFeature, StoreOwner, NoticeKindProvider {
     package static let requiredServices: [any Sendable.Type] = [
         MemberCalls.self, ShareExchange.self,
     ]
-
     package static let stores = [
         ReportingDuties.store, CaseRegister.store, CaseReceiver.legacyStore, Surveillance.store,
     ]

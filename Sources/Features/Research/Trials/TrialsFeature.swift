@@ -9,7 +9,6 @@ package enum TrialsFeature: NodeFeature, StoreOwner, NoticeKindProvider {
     package static let requiredServices: [any Sendable.Type] = [
         Invitations.self, MemberCalls.self, StudyService.self,
     ]
-
     package static let stores = [TrialRegistry.declaration, Invitations.formerFolder]
     package static let noticeKinds: [Notice.Kind] = [.trialInvitation]
 
