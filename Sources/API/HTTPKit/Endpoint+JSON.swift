@@ -16,6 +16,8 @@ extension Endpoint {
         package static let unknownParameters = Ignored(rawValue: 1 << 0)
         /// Members of the body that the input type does not have.
         package static let unknownFields = Ignored(rawValue: 1 << 1)
+        /// The absence of a body, which then counts as `{}`.
+        package static let missingBody = Ignored(rawValue: 1 << 2)
     }
 
     /// A JSON route: decodes the body, encodes the handler's result, and documents both types.
@@ -112,8 +114,8 @@ extension Response {
 }
 
 extension Call {
-    /// Decodes the body, and hands it to `use` while its memory is reserved. An empty body counts
-    /// as `{}`. Errors name the field, and never repeat its value.
+    /// Decodes the body, and hands it to `use` while its memory is reserved. Errors name the field,
+    /// and never repeat its value.
     package func json<Input: Decodable, Result: Sendable>(
         _ type: Input.Type, limitBytes: Int, ignoring ignored: Endpoint.Ignored = [],
         _ use: (Input) async throws -> Result
@@ -127,6 +129,9 @@ extension Call {
     static func decode<Input: Decodable>(
         _ type: Input.Type, from bytes: [UInt8], ignoring ignored: Endpoint.Ignored
     ) throws -> Input {
+        guard !bytes.isEmpty || ignored.contains(.missingBody) else {
+            throw NodeError(.badRequest, "the request has no body", hint: "send a JSON object")
+        }
         // Our parser comes first: it limits nesting, and says where the syntax is wrong.
         let root: JSONView
         do throws(JSONError) {

@@ -39,7 +39,7 @@ package struct DemoCommand: AsyncParsableCommand {
     var etcd = false
 
     @Flag(
-        help: "Leave out the pharmacy, the manufacturer and the insurers, unless they have joined.")
+        help: "Leave out the pharmacy, manufacturer, insurers and institute, unless they joined.")
     var basic = false
 
     @Option(help: "The folder for all data (CAIRN_DATA; default: ./data).")

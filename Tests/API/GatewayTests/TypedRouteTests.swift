@@ -65,7 +65,8 @@ struct TypedRouteTests {
     }
 
     @Test(arguments: [
-        ("", "lacks colour"), ("[]", "is not an object of the expected fields"),
+        ("", "has no body"), ("{}", "lacks colour"),
+        ("[]", "is not an object of the expected fields"),
         (#"{"color":"red"}"#, #"has an unknown field "color""#),
         (#"{"colour":"blue"}"#, "has an invalid value for colour"),
         (#"{"colour":"red","lines":[{}]}"#, "lacks lines[0].count"),

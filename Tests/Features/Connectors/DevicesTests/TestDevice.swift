@@ -47,7 +47,9 @@ struct TestDevice {
     func counts(_ message: [UInt8]) async throws -> [Int] {
         let reply = try await post(message)
         try #require(reply.status == 200, "\(reply.text)")
-        return try reply.json.members.compactMap { $0.value.numberText.flatMap { Int($0) } }
+        let json = try reply.json
+        return ["stored", "summarised", "dropped", "repeated", "alarms"]
+            .compactMap { json[$0]?.integer }
     }
 
     func send(_ pack: String) async throws -> [Int] { try await counts(try signed(pack)) }

@@ -10,7 +10,6 @@ struct PackOutcome: Codable {
     var dropped = 0
     var repeated = 0
     var alarms = 0
-
 }
 
 /// Applies a device's policy to one pack, and gives the entries of the transaction that stores it.

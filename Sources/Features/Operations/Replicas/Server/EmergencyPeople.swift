@@ -38,7 +38,12 @@ final class EmergencyPeople: BlockObserver {
             .filter { $0.entry.sinceMs + EmergencyPeople.lastsMs > clock() }
         for (id, entry) in recent.sorted(by: { $0.entry.sinceMs < $1.entry.sinceMs })
         where Identifier(entry.member) == identity.member {
-            note(entry, at: try reader.accepted(id)?.node)
+            do {
+                note(entry, at: try reader.accepted(id)?.node)
+            } catch let error as NodeError where error.code == .gone {
+                // It precedes the snapshot from which this node started, so it was elsewhere.
+                note(entry, at: nil)
+            }
         }
     }
 

@@ -150,12 +150,12 @@ extension InsuranceFeature: EndpointProvider {
         .json(
             Routes.issue, name: "issuePolicy", permission: officers, traits: [.onRecords],
             summary: "Signs a policy for the insurer.", problems: problems,
-            bodyBytesMax: InsurancePlan.bytesMax
+            bodyBytesMax: InsurancePlan.bytesMax, ignoring: .missingBody
         ) { context, _ in try await InsuranceHandler(context).issue() },
         .json(
             Routes.end, name: "endPolicy", permission: parties, traits: [.onRecords],
             summary: "Ends a policy today, or declines a request.", problems: problems,
-            bodyBytesMax: InsurancePlan.bytesMax
+            bodyBytesMax: InsurancePlan.bytesMax, ignoring: .missingBody
         ) { context, _ in try await InsuranceHandler(context).end() },
     ]
 }

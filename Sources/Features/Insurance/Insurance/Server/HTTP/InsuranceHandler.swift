@@ -99,7 +99,8 @@ struct InsuranceHandler: RouteHandler {
         -> Response
     {
         try requireNoQuery()
-        let view = try await call.json(Input.self, limitBytes: InsurancePlan.bytesMax, run)
+        let view = try await call.json(
+            Input.self, limitBytes: InsurancePlan.bytesMax, ignoring: .missingBody, run)
         return .json(try ClaimDocument.bytes(of: view), isFHIR: false)
     }
 
