@@ -6,7 +6,10 @@ enum AnswerPrinting {
     static func lines(_ view: JSONView, indent: Int) -> [String] {
         let space = String(repeating: " ", count: indent)
         var lines = [String]()
-        for (key, value) in view.members {
+        // The node sorts members by name, but a reader looks for the id first.
+        let members = Array(view.members)
+        let id = members.filter { $0.key.string == "id" }
+        for (key, value) in id + members.filter({ $0.key.string != "id" }) {
             let name = key.string ?? ""
             switch value.kind {
             case .object:
