@@ -202,7 +202,10 @@ import Testing
     @Test func aRestartStoresTheEventOfAnInterruptedCommand() async throws {
         try await with(["Maker"]) { network in
             let maker = network[0].administrator
-            try await network[0].enrol(.administrator).act("products", Self.product)
+            let administrator = try await network[0].enrol(.administrator)
+            let misspelt = Self.product.replacing("maxCelsius", with: "maxCelcius")
+            try await administrator.act("products", misspelt, fails: "unknown field")
+            try await administrator.act("products", Self.product)
             network[0].node.services.add(Crash())
             let order = #"{"gtin":"\#(Self.gtin)","lot":"L7","expiry":"2099-01","count":2}"#
             try await maker.act("commission", order, key: "once", fails: "crashed")

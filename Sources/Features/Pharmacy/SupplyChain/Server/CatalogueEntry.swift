@@ -38,8 +38,8 @@ package struct Product: CatalogueEntry {
     var range: String? {
         switch (minCelsius, maxCelsius) {
         case (let low?, let high?): "\(low) to \(high) °C"
-        case (let low?, nil): "at least \(low) °C"
-        case (nil, let high?): "at most \(high) °C"
+        case (let low?, nil): "\(low) °C or above"
+        case (nil, let high?): "\(high) °C or below"
         case (nil, nil): nil
         }
     }

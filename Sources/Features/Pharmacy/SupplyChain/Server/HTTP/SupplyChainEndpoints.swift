@@ -17,8 +17,10 @@ extension SupplyChainFeature: EndpointProvider {
             name: "packs" + action.rawValue.prefix(1).uppercased() + action.rawValue.dropFirst(),
             permission: .roles(action.roles), documentation: action.documentation
         ) { context in
+            // A misspelt temperature limit would register a product without one.
             let request = try await context.call.json(
-                PackRequest.self, limitBytes: bodyBytesMax, ignoring: .unknownFields
+                PackRequest.self, limitBytes: bodyBytesMax,
+                ignoring: action == .register ? [] : .unknownFields
             ) { $0 }
             return try .json(
                 encoding: try await context.node.supplyChain.perform(

@@ -75,7 +75,7 @@ extension HTML {
                 chart.column(from: left, to: left + 1, value: Double(bin.count), title: bin.words)
                 chart.interval(x: left + 0.5, from: Double(bin.interval.low), to: high)
                 let hasRoom = bins.count <= Self.barsUsual
-                if hasRoom { chart.note("\(bin.count)", x: left + 0.5, y: high) }
+                if hasRoom { chart.note("\(bin.count)", x: left + 0.25, y: Double(bin.count)) }
                 if hasRoom || place == 0 { chart.xLabel(bin.from.short, at: left) }
             }
             if let last = bins.last { chart.xLabel(last.to.short, at: Double(bins.count)) }
