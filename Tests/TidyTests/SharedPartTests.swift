@@ -26,6 +26,9 @@ struct SharedPartTests {
         Pattern(
             texts: [#""effectiveDateTime", "performed"#, #""onsetDateTime", "authoredOn""#],
             use: "`clinicalDate`", within: "Sources/Features/"),
+        Pattern(
+            texts: ["Mutex<@Sendable", "Mutex<(@Sendable"],
+            use: "a struct around the closure; see `Addressee`"),
         Pattern(texts: ["XMLNode", "XMLElement"], use: "`XMLTree`"),
         Pattern(
             texts: [#""polyline""#, #""circle""#], use: "`HTML.chart`", except: "/Chart.swift"),

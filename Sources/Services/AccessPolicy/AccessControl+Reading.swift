@@ -9,7 +9,7 @@ import Synchronization
 extension AccessControl {
     /// A trail that collects one request's reads and stores them as audit events.
     package func trail() -> AccessTrail {
-        let address = addressee.withLock { $0 }
+        let address = addressee.withLock { $0.address }
         return AccessTrail { [log] in try await log.keep($0, try $1.map(address)) }
     }
 

@@ -18,7 +18,7 @@ package final class AccessControl: Sendable {
     /// The services of features; the node owns them.
     package unowned let services: FeatureServices
     /// Lets a feature name the member that is told of a read of this member's own records.
-    package let addressee = Mutex<@Sendable (AccessNote) throws -> AccessNote>({ $0 })
+    package let addressee = Mutex(Addressee())
     /// Set once, when all features are open.
     package let ruleSources = Mutex<[any AccessRuleSource]>([])
     package let records: Records

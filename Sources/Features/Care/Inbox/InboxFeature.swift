@@ -22,7 +22,7 @@ package enum InboxFeature: NodeFeature {
         services.add(NoticeDelivery(subscriptions))
         services.add(QueuedAddresses(subscriptions: subscriptions))
         context.access.emergencies.onOpened.withLock {
-            $0 = { [weak subscriptions] in subscriptions?.queueMail(aboutOpened: $0) }
+            $0.call = { [weak subscriptions] in subscriptions?.queueMail(aboutOpened: $0) }
         }
     }
 }

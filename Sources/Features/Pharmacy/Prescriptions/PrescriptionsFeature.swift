@@ -24,7 +24,9 @@ package enum PrescriptionsFeature: NodeFeature {
         context.services.add(Recalls())
         let reads = try DispenseReads(issuer.ledger)
         context.services.add(reads)
-        context.access.addressee.withLock { $0 = { [weak reads] in try reads?.address($0) ?? $0 } }
+        context.access.addressee.withLock {
+            $0.address = { [weak reads] in try reads?.address($0) ?? $0 }
+        }
     }
 }
 

@@ -57,7 +57,7 @@ package final class BreakGlassService: Sendable {
     /// Of what others keep for members whose node is away; there once this node reaches any.
     package let opener = Mutex<(any EmergencySetSource)?>(nil)
     /// Called with each Patient record of this member that is opened, to notify the patient.
-    package let onOpened = Mutex<(@Sendable (Identifier) -> Void)?>(nil)
+    package let onOpened = Mutex(OpeningListener())
     /// How people showed that it was them, as far as somebody asked.
     let confirmations = Mutex<[Digest: Confirmation]>([:])
     /// Submits events to the ledger, and opens their emergency sets.
@@ -179,7 +179,7 @@ package final class BreakGlassService: Sendable {
     /// Has the patient told outside of this node: somebody in an emergency looks into no inbox.
     ///
     /// - Parameter patient: their record, which this member keeps.
-    package func note(opened patient: Identifier) { onOpened.withLock { $0 }?(patient) }
+    package func note(opened patient: Identifier) { onOpened.withLock { $0.call }(patient) }
 
     /// Has a share that the ledger does not know yet, where another member is asked.
     func expect(_ glass: BrokenGlass) {
