@@ -1,6 +1,7 @@
 package import AccessPolicy
 package import FHIR
 package import RecordStore
+import Synchronization
 
 /// Reads one format for `IntakeService`. A feature adds its importer to `context.services`; `POST
 /// /api/v1/imports`, `cairn load` and the queue then take that format.
@@ -78,6 +79,8 @@ package struct ImportInput: Sendable {
     package var patient: String?
     /// Settings of the importer. They stay with a queued input.
     package var options: [String: String]
+    /// Whether the parts before it in its file are stored first, even if the format is unordered.
+    package var waitsForEarlier = false
 
     package var sizeBytes: Int { large?.sizeBytes ?? bytes.count }
 
@@ -129,6 +132,10 @@ package struct ImportItem: Sendable {
     package var authority = Authority.describes
     /// Inputs that share one of these names are stored one at a time, such as those of one study.
     package var locks: [String] = []
+    /// Whether it is stored apart from other such inputs about its patient, whatever their numbers.
+    package var isSerial = false
+    /// Once it is stored, the queued inputs that await one of these names are replayed.
+    package var provides: [String] = []
     /// What was left out or assumed, for whoever sent it.
     package var warnings: [String] = []
     /// A step after the commit, such as a merge; it gets the patient's FHIR id. It runs again when
@@ -161,6 +168,14 @@ package struct ImportContext: Sendable {
     package let original: String
     /// The records as the caller sees them.
     package let reader: RecordReader
+    let warnings = Warnings()
+
+    final class Warnings: Sendable { let texts = Mutex<[String]>([]) }
+
+    /// Adds to the outcome's warnings.
+    package func warn(_ text: String) {
+        warnings.texts.withLock { if !$0.contains(text) { $0.append(text) } }
+    }
 
     /// The patient's FHIR id.
     package var patientID: String { String(patient.dropFirst("Patient/".count)) }
@@ -170,12 +185,16 @@ package struct ImportContext: Sendable {
 package struct Unmappable: Error, Sendable {
     /// One sentence for staff: what is wrong, and where.
     package let reason: String
+    let awaited: [String]
 
     /// Part of the reason of an input that may be about either of two patients. It is filed under
     /// neither, because each could then read it.
     package static let contested = "belongs to another patient"
 
-    package init(_ reason: String) { self.reason = reason }
+    /// - Parameter awaiting: it is replayed when an input `provides` one of these names.
+    package init(_ reason: String, awaiting: [String] = []) {
+        (self.reason, awaited) = (reason, awaiting)
+    }
 }
 
 /// What became of one input. It is durable.

@@ -1,5 +1,6 @@
 package import AccessPolicy
 package import NodeSupport
+import Synchronization
 
 /// What became of one part of a file.
 package typealias ImportedPart = (place: String?, result: Result<ImportOutcome, NodeError>)
@@ -18,17 +19,24 @@ extension IntakeService {
     {
         let parts = try parts(of: file, importer)
         var results = [Result<ImportOutcome, NodeError>?](repeating: nil, count: parts.count)
+        let resumed = Mutex<[String: ImportOutcome]>([:])
         let width = importer.format.isOrdered ? 1 : Self.partsAtOnce
         try await withThrowingTaskGroup(of: (Int, Result<ImportOutcome, NodeError>).self) { group in
             for (index, part) in parts.enumerated() {
+                while part.waitsForEarlier, let (done, result) = try await group.next() {
+                    results[done] = result
+                }
                 if index >= width, let (done, result) = try await group.next() {
                     results[done] = result
                 }
-                group.addTask {
+                group.addTask { @Sendable in
                     var filing = Filing(part, importer, reader, self)
                     filing.isDryRun = isDryRun
                     do {
-                        return (index, .success(try await filing.run()))
+                        let outcome = try await filing.run()
+                        let more = try await self.resume(after: filing, outcome)
+                        resumed.withLock { $0.merge(more) { $1 } }
+                        return (index, .success(outcome))
                     } catch let error as NodeError
                         where parts.count > 1 && error.isAboutContent
                     {
@@ -38,7 +46,11 @@ extension IntakeService {
             }
             for try await (done, result) in group { results[done] = result }
         }
-        return zip(parts, results).compactMap { part, result in result.map { (part.place, $0) } }
+        // A part may have waited only for a later one.
+        let later = resumed.withLock { $0 }
+        return zip(parts, results).compactMap { part, result in
+            result.map { (part.place, $0.map { later[$0.queued?.id ?? ""] ?? $0 }) }
+        }
     }
 
     private func parts(of file: ImportInput, _ importer: any Importer) throws -> [ImportInput] {

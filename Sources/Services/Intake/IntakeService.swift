@@ -70,6 +70,7 @@ package final class IntakeService: Sendable {
         filing.item = item
         do {
             let outcome = try await filing.run()
+            try await resume(after: filing, outcome)
             try await reader.trail.settle(reader.request)
             return outcome
         } catch {

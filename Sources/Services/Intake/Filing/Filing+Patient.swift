@@ -63,7 +63,8 @@ extension Filing {
     ) async throws {
         let numbers = Self.numbers(of: described)
         // A merge, which has a step after the commit, is expected to change numbers.
-        guard isChosen ? item.authority == .registers : numbers.count > 1 && item.finish == nil
+        let mayMerge = item.finish != nil && item.authority == .registers
+        guard isChosen ? item.authority == .registers : numbers.count > 1 && !mayMerge
         else { return }
         let stored = try await records.open(known.row).parsed()
         let marks = [described, stored].map { patient in

@@ -5,6 +5,7 @@ import Identity
 import LedgerCore
 package import NodeSupport
 import RecordStore
+import Synchronization
 
 /// One input on its way into the records, or into the queue.
 struct Filing {
@@ -71,10 +72,10 @@ struct Filing {
         }
         do {
             var outcome = try await store(item, key, chosen, isConfirmed: isReplay)
-            outcome.warnings = item.warnings
+            outcome.warnings = item.warnings + outcome.warnings
             return outcome
         } catch let error as Unmappable {
-            return try await queue(key, because: error.reason)
+            return try await queue(key, because: error.reason, awaiting: error.awaited)
         } catch let error as NodeError where error.isAboutContent {
             return try await queue(key, because: error.sentence)
         } catch let error as Misfiled { throw error.refusal }
@@ -120,6 +121,8 @@ struct Filing {
         owner = known?.row.fhirID
         var random = SystemRandomNumberGenerator()
         let id = known?.row.fhirID ?? "\(Identifier(using: &random))"
+        let chart = item.isSerial ? await intake.turns.take(["chart \(id)"]) : nil
+        defer { chart?.end() }
         var outcome = try await write(item, described, as: id, provenance: provenance)
         if try known.map(reader.knows) ?? !isDryRun { outcome.patient = id }
         owner = id
@@ -149,6 +152,7 @@ struct Filing {
                 }
                 var outcome = ImportOutcome(status: .stored)
                 outcome.createdPatient = context.existing == nil
+                outcome.warnings = context.warnings.texts.withLock { $0 }
                 if isDryRun { try transaction.validate() }
                 guard !isDryRun else { return outcome }
                 let files = original.isSeparate && file == nil ? 1 : 0
@@ -176,7 +180,8 @@ struct Filing {
         file = original
     }
 
-    private mutating func queue(_ key: String, because reason: String) async throws -> ImportOutcome
+    private mutating func queue(_ key: String, because reason: String, awaiting: [String] = [])
+        async throws -> ImportOutcome
     {
         guard importer.format.mayWait else { throw NodeError(.unprocessable, reason) }
         var outcome = ImportOutcome(status: .queued)
@@ -193,6 +198,7 @@ struct Filing {
         next.title = [importer.format.title, item?.title].compactMap { $0 }.joined(separator: ": ")
         next.corrected = original == next.original ? nil : original
         next.wait(because: reason, patient: owner)
+        next.awaited = awaiting.map(QueueItem.token)
         next.options = input.options
         // A step after the commit may have failed, and that commit completed the item.
         next.version = try QueueItem.version(of: next.id, records)

@@ -66,10 +66,52 @@ extension IntakeService {
         guard correction.patient == nil || !correction.createsPatient else {
             throw NodeError(.unprocessable, "choose a patient or register a new one, not both")
         }
+        let (filing, outcome) = try await refile(id, correction, reader, mayBeDiscarded: true)
+        try await resume(after: filing, outcome)
+        return outcome
+    }
+
+    /// Replays the items that waited for an input. A resend of the input does so again, which
+    /// makes up for an interruption.
+    ///
+    /// - Returns: what became of them, by their ids.
+    @discardableResult
+    func resume(after filing: Filing, _ outcome: ImportOutcome) async throws -> [String:
+        ImportOutcome]
+    {
+        guard !filing.isDryRun, outcome.status != .queued, let names = filing.item?.provides,
+            !names.isEmpty
+        else { return [:] }
+        var outcomes: [String: ImportOutcome] = [:]
+        let tokens = Set(names).map {
+            TokenMatch.exact(system: QueueItem.system, code: QueueItem.token($0))
+        }
+        let query = IndexQuery(
+            type: "Task", clauses: [.token(parameter: "identifier", anyOf: tokens)],
+            limit: IndexLimits.pageRowsMax)
+        for found in try filing.records.index.rows(query, in: filing.reader.scope) {
+            let id = String(found.row.fhirID.dropFirst(Records.queuePrefix.count))
+            do {
+                let (next, outcome) = try await refile(
+                    id, Correction(), filing.reader, mayBeDiscarded: false)
+                outcomes[id] = outcome
+                outcomes.merge(try await resume(after: next, outcome)) { $1 }
+            } catch let error as NodeError where error.isAboutContent || error.code == .forbidden {
+                // It was resolved meanwhile, or stays in the queue for staff.
+            }
+        }
+        return outcomes
+    }
+
+    private func refile(
+        _ id: String, _ correction: Correction, _ reader: RecordReader, mayBeDiscarded: Bool
+    ) async throws -> (Filing, ImportOutcome) {
         let turn = await turns.take(["item \(id)"])
         defer { turn.end() }
         let item = try await QueueItem.read(id, reader)
-        guard item.state != .stored else { throw Self.isStored }
+        guard item.state == .waiting || item.state == .discarded && mayBeDiscarded else {
+            throw Self.isStored
+        }
         guard let importer = importer(named: item.format) else {
             throw NodeError(.unprocessable, "this node has no importer for the item's format")
         }
@@ -80,7 +122,8 @@ extension IntakeService {
         var filing = Filing(input, importer, reader, self)
         (filing.waiting, filing.createsPatient) = (item, correction.createsPatient)
         if changed == nil { filing.file = item.content }
-        return try await filing.run()
+        let outcome = try await filing.run()
+        return (filing, outcome)
     }
 
     /// Takes an item out of the queue. It stays on record with the reason, and can be replayed.

@@ -27,6 +27,8 @@ package struct QueueItem: Equatable, Sendable {
     let original: Original
     package var corrected: Original?
     var options: [String: String]
+    /// The `token` of each name that it waits for.
+    var awaited: [String] = []
     package var title = ""
     package var state = State.waiting
     /// Why it waits, or was discarded.
@@ -44,6 +46,9 @@ package struct QueueItem: Equatable, Sendable {
     private static let prefix = Records.queuePrefix
     private static let confidentiality = "http://terminology.hl7.org/CodeSystem/v3-Confidentiality"
     private static let optionPrefix = "option "
+
+    /// How an item's identifier gives a name, which may hold a patient's number.
+    static func token(_ name: String) -> String { Filing.name(Array(name.utf8)) }
 
     /// What a replay reads.
     package var content: Original { corrected ?? original }
@@ -76,6 +81,7 @@ package struct QueueItem: Equatable, Sendable {
         for (name, value) in texts where name.hasPrefix(Self.optionPrefix) {
             options[String(name.dropFirst(Self.optionPrefix.count))] = value
         }
+        awaited = task.identifiers.compactMap(\.value)
         title = task["description"]?.string ?? ""
         reason = task["statusReason"]?["text"]?.string ?? ""
         func target(_ name: String) -> String? {
@@ -150,6 +156,8 @@ package struct QueueItem: Equatable, Sendable {
         let isRestricted = state != .stored && patient != nil
         let task = JSONObject([
             "meta": isRestricted ? JSONObject(["security": [restricted]]) : nil,
+            "identifier": state == .waiting
+                ? awaited.map { JSONObject.identifier(Self.system, $0) } : nil,
             "status": state.rawValue, "statusReason": JSONObject(["text": reason]),
             "intent": "order", "code": JSONObject.concept(Self.system, Self.code, "Import review"),
             "description": title,

@@ -1,0 +1,65 @@
+import FHIR
+
+/// Who states something, and as of when.
+package struct Source: Sendable {
+    /// The sending system, as the input itself names it.
+    package let sender: String
+    package let time: SourceTime
+
+    /// - Parameter time: without one, the order of arrival counts.
+    package init(sender: String, time: SourceTime?) {
+        (self.sender, self.time) = (sender, time ?? .unknown)
+    }
+}
+
+/// When an input was written, by its sender's clock. It is a range, as wide as the time is
+/// imprecise. Of two inputs that neither is older, the later arrival counts.
+package struct SourceTime: Hashable, Sendable {
+    private var lowMs, highMs: Int64
+    /// When the content was last changed, which a resend leaves as it is.
+    package var revisedMs: Int64?
+
+    /// Older than nothing, and nothing is older.
+    static let unknown = SourceTime(0...Int64.max)
+
+    package init(_ rangeMs: ClosedRange<Int64>, revisedMs: Int64? = nil) {
+        (lowMs, highMs, self.revisedMs) = (rangeMs.lowerBound, rangeMs.upperBound, revisedMs)
+    }
+
+    /// From a FHIR date, dateTime or instant.
+    package init?(_ dateTime: String?) {
+        guard let range = dateTime.flatMap(FHIRTime.range) else { return nil }
+        self.init(range.lowMs...range.highMs)
+    }
+
+    /// Whether it is certainly the earlier one.
+    package func isOlder(than other: SourceTime?) -> Bool {
+        guard let other else { return false }
+        if let revisedMs, let others = other.revisedMs, revisedMs != others {
+            return revisedMs < others
+        }
+        return highMs < other.lowMs
+    }
+
+    /// The time that no input older than either of the two reaches.
+    package func latest(_ other: SourceTime?) -> SourceTime {
+        guard let other, !other.isOlder(than: self) else { return self }
+        if isOlder(than: other) { return other }
+        let start = max(lowMs, other.lowMs)
+        return SourceTime(start...max(start, highMs), revisedMs: revisedMs ?? other.revisedMs)
+    }
+
+    /// The stored form: the start of the range, and the revision after a slash.
+    ///
+    /// - Parameter limiting: replaces a time that cannot be right.
+    func text(_ limiting: (Int64) -> Int64) -> String {
+        [lowMs, revisedMs].compactMap { $0.map(limiting).map(Instant.format) }
+            .joined(separator: "/")
+    }
+
+    init?(stored text: Substring) {
+        let times = text.split(separator: "/").compactMap { Instant.parse(String($0)) }
+        guard let start = times.first else { return nil }
+        self.init(start...start, revisedMs: times.dropFirst().first)
+    }
+}
