@@ -58,10 +58,13 @@ package struct MLLPOptions: ParsableArguments {
     /// A long chain of certificates.
     private static let pemBytesMax = 256 * 1_024
 
-    var listenAddress: ListenAddress? { mllpListen.flatMap(ListenAddress.init) }
+    func requireFree(_ settings: MLLPSettings) async throws {
+        try await ServeCommand.requireFree(
+            mllpListen.flatMap(ListenAddress.init), option: "--mllp-listen")
+    }
 
     /// - Throws: `CommandFailure` with status 2.
-    func settings() throws -> MLLPSettings {
+    func settings(_ file: ConfigSection?) throws -> MLLPSettings {
         var settings = MLLPSettings()
         settings.listen = try Self.address(
             mllpListen, "--mllp-listen", mllpSender.first, "--mllp-sender")
@@ -141,9 +144,7 @@ package struct MLLPOptions: ParsableArguments {
             throw CommandFailure.usage(
                 "\(text) is not a valid HOST:PORT", hint: "for example \(option) 127.0.0.1:2575")
         }
-        // A name such as 127.example.org may resolve to anything.
-        let isName = address.host != "localhost" && address.host.contains(where: \.isLetter)
-        guard tls != nil || address.isLoopback && !isName else {
+        guard tls != nil || address.isLoopback else {
             throw CommandFailure.usage(
                 "\(option) \(text) is not a loopback address, so it needs TLS",
                 hint: "add \(tlsOption); docs/guides/hl7v2.md shows how")

@@ -87,7 +87,7 @@ package struct ServeCommand: AsyncParsableCommand {
             witnessLogs, timestampAuthority, timestampCertificates, timestampRequired, \
             timestampIntervalSeconds, timestampWindowSeconds, partners, sealByX25519, \
             emergencyJournal, noticeHosts, mailServer, mailStartTLS, mailFrom, mailUser, \
-            mailPassword, mailCertificates, etcd, etcdCA, etcdCert, etcdKey, quorum.
+            mailPassword, mailCertificates, etcd, etcdCA, etcdCert, etcdKey, quorum, channels.
             """)
     var config: String?
 
@@ -129,7 +129,7 @@ package struct ServeCommand: AsyncParsableCommand {
         let leader = try leaderAddress()
         let urls = try partners.urls(settings)
         let notices = try self.outside.notices(settings)
-        let (mail, hl7) = (try settings.mail(), try mllp.settings())
+        let (mail, hl7) = (try settings.mail(), try mllp.settings(settings.file))
         let base = try await nodeConfiguration(settings, directory)
         if link != nil, member == nil, settings.member == nil,
             !FileSystem.exists(DataDirectory(data).membership)
@@ -142,7 +142,7 @@ package struct ServeCommand: AsyncParsableCommand {
         // Before anything is founded: a start that fails leaves nothing behind.
         try await ServeCommand.requireFree(address, option: "--listen")
         try await ServeCommand.requireFree(peers.listen, option: "--peer-listen")
-        try await ServeCommand.requireFree(mllp.listenAddress, option: "--mllp-listen")
+        try await mllp.requireFree(hl7)
         do {
             let joining = joinRun(settings, peers, directory)
             if let leader { try joining.move(to: leader) }
@@ -253,7 +253,7 @@ package struct ServeCommand: AsyncParsableCommand {
         try restart?.carryOutIfDue()
     }
 
-    private static func requireFree(_ address: ListenAddress?, option: String) async throws {
+    static func requireFree(_ address: ListenAddress?, option: String) async throws {
         guard let address else { return }
         do {
             try await ListenFailure.requireFree(host: address.host, port: address.port)

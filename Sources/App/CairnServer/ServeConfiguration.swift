@@ -8,7 +8,7 @@ import LedgerRuntime
 import Logging
 
 /// The file of `cairn serve --config`: JSON, every key optional, unknown keys refused.
-struct ServeConfiguration: Sendable, Equatable {
+struct ServeConfiguration: Sendable {
     /// HOST:PORT; the option --listen goes before it.
     var listen: String?
     /// Name of the network, at the first start.
@@ -84,6 +84,11 @@ struct ServeConfiguration: Sendable, Equatable {
     /// How many members make a checkpoint final, at the first start.
     var quorum: String?
 
+    /// The file, if it has one of the `sections` that connectors read for themselves.
+    var file: ConfigSection?
+    private static let sections = ["channels"]
+    private var hasSections = false
+
     /// Largest file.
     static let bytesMax = 64 * 1024
 
@@ -113,6 +118,7 @@ struct ServeConfiguration: Sendable, Equatable {
             throw CommandFailure.usage(
                 "\(path) is not a valid configuration file", hint: Strict.hint)
         }
+        if hasSections { file = try ConfigSection(json: json, path: path) }
     }
 
     /// Decodes and refuses keys that are not known: a mistyped one must not pass silently.
@@ -123,7 +129,7 @@ struct ServeConfiguration: Sendable, Equatable {
 
         static let hint =
             "expected a JSON object with any of: "
-            + Key.allCases.map(\.rawValue).joined(separator: ", ")
+            + (Key.allCases.map(\.rawValue) + sections).joined(separator: ", ")
 
         static func words(_ error: DecodingError) -> String {
             switch error {
@@ -144,12 +150,15 @@ struct ServeConfiguration: Sendable, Equatable {
         }
 
         init(from decoder: any Decoder) throws {
+            var result = ServeConfiguration()
             for key in try decoder.container(keyedBy: AnyKey.self).allKeys
             where Key(rawValue: key.stringValue) == nil {
-                throw Problem(text: "unknown setting \(key.stringValue)")
+                guard sections.contains(key.stringValue) else {
+                    throw Problem(text: "unknown setting \(key.stringValue)")
+                }
+                result.hasSections = true
             }
             let values = try decoder.container(keyedBy: Key.self)
-            var result = ServeConfiguration()
             result.listen = try values.decodeIfPresent(String.self, forKey: .listen)
             result.network = try values.decodeIfPresent(String.self, forKey: .network)
             result.member = try values.decodeIfPresent(String.self, forKey: .member)
@@ -329,6 +338,9 @@ struct ListenAddress: Sendable, Equatable {
     /// Where a client on this machine finds it: what listens on all addresses listens on this one.
     var localHost: String { host == "0.0.0.0" || host == "::" ? "localhost" : urlHost }
 
-    /// Whether only this machine reaches it.
-    var isLoopback: Bool { host == "localhost" || host == "::1" || host.hasPrefix("127.") }
+    /// Whether only this machine reaches it. A name such as 127.example.org may be anywhere.
+    var isLoopback: Bool {
+        host == "localhost" || host == "::1"
+            || host.hasPrefix("127.") && !host.contains(where: \.isLetter)
+    }
 }
