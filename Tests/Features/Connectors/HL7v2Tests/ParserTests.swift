@@ -36,7 +36,7 @@ import Testing
         #expect(try name("CP1252") == "Mü¤")
         #expect(try name("8859/15") == "Mü€")
         #expect(throws: HL7Error.self) { try name("UNICODE UTF-8") }
-        #expect(throws: HL7Error.self) { try name("8859/5") }
+        #expect(throws: HL7Error.self) { try name("BIG-5") }
     }
 
     @Test func malformedAndOversizedMessagesNameTheCause() {

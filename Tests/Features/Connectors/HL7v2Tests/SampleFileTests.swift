@@ -35,7 +35,7 @@ import Testing
                 "4.06"
             ),
             "MDM-T02-01": ("987654321", "DocumentReference", "docStatus", "final"),
-            "OMG-O19-01": ("PATID1234", "DocumentReference", "type.text", "HL7 v2 message OMG O19"),
+            "OMG-O19-01": ("PATID1234", "ServiceRequest?code=57698-3", "status", "on-hold"),
             "OML-O21-01": ("PATID1234", "ServiceRequest?code=57698-3", "priority", "routine"),
             "ORM-O01-01": ("PATID1234", "ServiceRequest?code=24725-4", "status", "active"),
             "ORU-R01-01": (
@@ -49,8 +49,11 @@ import Testing
                 "PATID1234", "MedicationRequest?code=0143963401", "dispenseRequest.quantity.value",
                 "3"
             ),
-            "RDS-O13-01": ("PATID1234", "DocumentReference", "type.text", "HL7 v2 message RDS O13"),
-            "REF-I12-01": ("PATID1234", "DocumentReference", "type.text", "HL7 v2 message REF I12"),
+            "RDS-O13-01": ("PATID1234", "MedicationDispense", "quantity.value", "10"),
+            "REF-I12-01": (
+                "PATID1234", "ServiceRequest?identifier=226839", "performer.display",
+                "DR PAUL McWILLIAMS"
+            ),
             "SIU-S12-01": (
                 "PATID1234", "Appointment?status=booked", "start", "2021-09-24T09:30:00+02:15"
             ),

@@ -1,37 +1,66 @@
 import FHIR
+import Glibc
 
-/// The character sets of HL7 table 0211 that Cairn reads.
-enum Charset: Sendable {
+/// The character sets of HL7 table 0211 that Cairn reads, and the code pages of Windows.
+enum Charset: Sendable, Equatable {
     case utf8
     /// Read as Windows-1252, which is what most senders mean by it.
     case latin1
-    case latin9
+    /// A part of ISO 8859, or a code page from 1250 on.
+    case numbered(UInt16)
 
-    private static let latin9Changes: [UInt8: Unicode.Scalar] = [
-        0xA4: "€", 0xA6: "Š", 0xA8: "š", 0xB4: "Ž", 0xB8: "ž", 0xBC: "Œ", 0xBD: "œ", 0xBE: "Ÿ",
-    ]
+    /// The characters of the bytes from 0x80 on, for each set that glibc's iconv has.
+    private static let upperHalves = [2...16, 1250...1257].joined()
+        .reduce(into: [UInt16: [Unicode.Scalar?]]()) {
+            $0[UInt16($1)] = upperHalf($1 < 1250 ? "ISO-8859-\($1)" : "CP\($1)")
+        }
 
-    /// The character set of a message. Text that is valid UTF-8 is that, also where a file was
-    /// saved again under its old MSH-18: Latin-1 words practically never are.
+    /// From a name such as `8859/2`, `ISO-8859-2`, `windows-1250` or `UNICODE UTF-8`.
+    init?(name: String) {
+        let name = name.uppercased()
+        let numbers = name.split { !$0.isNumber }.compactMap { UInt16($0) }
+        if ["", "ASCII", "ANSI", "LATIN1", "ISO IR100"].contains(name) || numbers == [8859, 1]
+            || numbers == [1252]
+        {
+            self = .latin1
+        } else if name.contains("UTF"), numbers == [8] {
+            self = .utf8
+        } else if let last = numbers.last, numbers == (last < 1250 ? [8859, last] : [last]),
+            Self.upperHalves[last] != nil
+        {
+            self = .numbered(last)
+        } else {
+            return nil
+        }
+    }
+
+    /// The character set of a message. A file that was saved again as UTF-8 keeps its old MSH-18.
     init(declared name: String, of bytes: ArraySlice<UInt8>) throws(HL7Error) {
         let name = name.uppercased()
-        let isLatin =
-            ["", "ASCII", "ANSI", "LATIN1", "ISO IR100"].contains(name) || name.hasSuffix("8859/1")
-            || name.hasSuffix("8859-1") || name.hasSuffix("1252")
         guard !name.contains("ISO IR") || name == "ISO IR6" || !bytes.contains(0x1B) else {
             throw HL7Error("MSH-18: ISO 2022 character sets are not supported; send UTF-8")
         }
-        if Charset.utf8.decoded(bytes) != nil {
+        let declared = Charset(name: name)
+        if let text = String(validating: bytes, as: UTF8.self), declared?.yields(to: text) ?? true {
             self = .utf8
-        } else if isLatin {
-            self = .latin1
-        } else if name.hasSuffix("8859/15") || name.hasSuffix("8859-15") {
-            self = .latin9
-        } else if name.contains("UTF") {
+        } else if declared == .utf8 {
             throw HL7Error("MSH-18 declares Unicode, but the message is not valid UTF-8")
+        } else if let declared {
+            self = declared
         } else {
-            throw HL7Error("MSH-18: expected UNICODE UTF-8, 8859/1, 8859/15 or ASCII")
+            throw HL7Error("MSH-18: expected UNICODE UTF-8, ASCII, or 8859/1 to 8859/16")
         }
+    }
+
+    /// Whether valid UTF-8 is meant as that. Latin-1 words practically never are valid by chance,
+    /// but Latin-2's ÓŁ is a Cyrillic letter: it takes a character that this sender would write.
+    private func yields(to text: String) -> Bool {
+        guard case .numbered = self else { return true }
+        let own = Set(upperHalf)
+        return decoded(text.utf8) == nil
+            || text.unicodeScalars.contains {
+                !$0.isASCII && (own.contains($0) || $0 <= "ÿ" || ("‐"..."⋿").contains($0))
+            }
     }
 
     /// The text as UTF-8; `nil` if it is not in this character set.
@@ -39,9 +68,16 @@ enum Charset: Sendable {
         guard self != .utf8 else {
             return String(validating: bytes, as: UTF8.self) == nil ? nil : Array(bytes)
         }
+        let upper = upperHalf
         var result = [UInt8]()
         for byte in bytes {
-            if byte < 0x80 { result.append(byte) } else { result += scalar(byte).utf8 }
+            if byte < 0x80 {
+                result.append(byte)
+            } else if let scalar = upper[Int(byte - 0x80)] {
+                result += scalar.utf8
+            } else {
+                return nil
+            }
         }
         return result
     }
@@ -49,15 +85,37 @@ enum Charset: Sendable {
     /// The text in this character set, with `?` for what it lacks.
     func encoded(_ text: String) -> [UInt8] {
         guard self != .utf8 else { return Array(text.utf8) }
-        return text.unicodeScalars.map { wanted in
-            wanted.isASCII
-                ? UInt8(ascii: wanted) : (0x80...0xFF).first { scalar($0) == wanted } ?? 0x3F
+        let upper = upperHalf
+        return text.unicodeScalars.map {
+            $0.isASCII
+                ? UInt8(ascii: $0) : upper.firstIndex(of: $0).map { UInt8($0 + 0x80) } ?? 0x3F
         }
     }
 
-    private func scalar(_ byte: UInt8) -> Unicode.Scalar {
-        if self == .latin9 { return Charset.latin9Changes[byte] ?? Unicode.Scalar(byte) }
-        return SavedText.scalar(windows1252: byte)
+    private var upperHalf: [Unicode.Scalar?] {
+        if case .numbered(let number) = self, let half = Self.upperHalves[number] { return half }
+        return (0x80...0xFF).map { SavedText.scalar(windows1252: $0) }
+    }
+
+    /// Control codes count as missing: they show that a text is in a code page of Windows.
+    private static func upperHalf(_ name: String) -> [Unicode.Scalar?]? {
+        guard let converter = iconv_open("WCHAR_T", name), Int(bitPattern: converter) != -1 else {
+            return nil
+        }
+        defer { iconv_close(converter) }
+        return (UInt8(0x80)...0xFF).map { byte in
+            var (input, code, left, room) = (CChar(bitPattern: byte), UInt32(0), 1, 4)
+            withUnsafeMutablePointer(to: &input) { input in
+                withUnsafeMutableBytes(of: &code) { output in
+                    var source = Optional(input)
+                    var target = output.baseAddress?.assumingMemoryBound(to: CChar.self)
+                    iconv(converter, &source, &left, &target, &room)
+                    // Code page 1255 holds a letter back, in case a vowel point follows.
+                    iconv(converter, nil, nil, &target, &room)
+                }
+            }
+            return code < 0xA0 ? nil : Unicode.Scalar(code)
+        }
     }
 
     /// The bytes without a byte order mark. UTF-16, as Windows saves files, becomes UTF-8.

@@ -31,14 +31,21 @@ package struct HL7Message: Sendable {
         return bytes
     }
 
+    /// Whether a name, such as `8859/2` or `windows-1250`, is that of a supported character set.
+    package static func reads(charset: String) -> Bool { Charset(name: charset) != nil }
+
     /// Parses one message. Segments may end with CR, LF or CRLF.
-    package init(parsing input: [UInt8]) throws(HL7Error) {
+    ///
+    /// - Parameter charset: applies if MSH-18 is empty or `ASCII`.
+    package init(parsing input: [UInt8], charset: String = "") throws(HL7Error) {
         guard input.count <= HL7Limits.messageBytesMax else { throw HL7Message.tooLarge }
         let sent = Charset.withoutMark(input).drop { $0 <= 0x20 }
         var encoding = try HL7Message.encoding(of: sent)
         let first = try HL7Message.segment(sent.prefix { !HL7Message.isLineEnd($0) }, encoding)
-        encoding.charset = try Charset(declared: first[18].first, of: sent)
-        let text = encoding.charset == .utf8 ? sent : (encoding.charset.decoded(sent) ?? [])[...]
+        let declared = ["", "ASCII"].contains(first[18].first) ? charset : first[18].first
+        encoding.charset = try Charset(declared: declared, of: sent)
+        guard let text = encoding.charset == .utf8 ? sent : encoding.charset.decoded(sent)?[...]
+        else { throw HL7Error("MSH-18: the message has a byte that its character set lacks") }
         var segments = [Segment]()
         for line in try HL7Message.lines(text, separator: encoding.field) {
             let segment = try HL7Message.segment(line, encoding)

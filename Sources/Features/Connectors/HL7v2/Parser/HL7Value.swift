@@ -124,6 +124,9 @@ package struct Segment: Sendable {
     let fields: [ArraySlice<UInt8>]
     let encoding: Encoding
 
+    /// Where it starts in its message.
+    var offset: Int { fields.first?.startIndex ?? 0 }
+
     /// The first repetition of a field.
     package subscript(field: Int) -> HL7Value {
         guard fields.indices.contains(field) else { return .empty }
@@ -137,6 +140,9 @@ package struct Segment: Sendable {
         return fields[field].split(separator: encoding.repetition, omittingEmptySubsequences: false)
             .map { HL7Value(bytes: $0, encoding: encoding) }
     }
+
+    /// The code in a field, in capitals.
+    func code(_ field: Int) -> String { self[field].first.uppercased() }
 
     /// A field as it was sent.
     func raw(_ field: Int) -> String {

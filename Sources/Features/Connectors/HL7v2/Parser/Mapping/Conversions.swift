@@ -26,7 +26,9 @@ struct Conversions {
         if rule.table != nil { return authority(values.map(\.first)).map(FHIRValue.string) }
         var text = value.first
         if let map = rule.codes {
-            guard let target = tables.target(text, in: map) else { return nil }
+            guard let target = try target(value, in: map, isStrict: rule.isStrict) else {
+                return nil
+            }
             if type.name == "Coding" { return target.coding }
             if type.name == "CodeableConcept" {
                 return .object(["coding": .list([target.coding])])
@@ -76,6 +78,31 @@ struct Conversions {
 
     // MARK: Codes
 
+    /// What a code map makes of a value. Sites have their own status codes, so a strict rule also
+    /// goes by the text of a code that is unknown.
+    func target(_ value: HL7Value, in map: String, isStrict: Bool) throws(HL7Error)
+        -> MappingTables.Target?
+    {
+        var target = tables.target(value.first, in: map)
+        if target == nil, isStrict {
+            target = tables.target(value[2].text, in: map)
+            guard target != nil else {
+                throw HL7Error("has a code that is not in [codes \(map)] of the mapping tables")
+            }
+        }
+        return target?.code == MappingTables.nothing ? nil : target
+    }
+
+    /// The original text, followed by the code's display unless it has that in it.
+    private func text(of value: HL7Value) -> String {
+        let (original, display) = (value[9].text, value[value[2].text.isEmpty ? 5 : 2].text)
+        guard !original.isEmpty, !display.isEmpty else { return original + display }
+        let words = [original, display].map {
+            Set($0.lowercased().split { !$0.isLetter && !$0.isNumber })
+        }
+        return words[0].isSuperset(of: words[1]) ? original : "\(original) (\(display))"
+    }
+
     /// A CE, CWE or plain code. A translation from `[codes local]` comes first.
     func concept(_ value: HL7Value, system fallback: String = "") -> FHIRValue? {
         var codings = [FHIRValue]()
@@ -90,9 +117,7 @@ struct Conversions {
                     "system": system(name), "code": code, "display": value[start + 1].text,
                 ]))
         }
-        var concept = FHIRValue(texts: [
-            "text": [9, 2, 5].lazy.map { value[$0].text }.first { !$0.isEmpty }
-        ])
+        var concept = FHIRValue(texts: ["text": text(of: value)])
         if !codings.isEmpty { concept["coding"] = .list(codings) }
         return concept.members.isEmpty ? nil : concept
     }

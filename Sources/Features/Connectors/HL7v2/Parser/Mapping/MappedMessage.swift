@@ -10,10 +10,6 @@ package struct MappedMessage: Sendable {
     /// Values that were left out, by their place.
     package let warnings: [String]
 
-    /// The types with a mapping. Others are stored as a document.
-    private static let types: Set = [
-        "ADT", "ORU", "OUL", "ORM", "OML", "MDM", "SIU", "VXU", "RDE",
-    ]
     /// The ADT events that merge patients or change their identifiers.
     private static let mergeEvents: Set = ["A18", "A30", "A34", "A36", "A39", "A40", "A47"]
 
@@ -47,11 +43,7 @@ package struct MappedMessage: Sendable {
                         + (merged.isEmpty ? "there is no MRG segment" : "that field is empty"))
             }
         }
-        if Self.types.contains(message.type) {
-            try mapper.mapAll()
-        } else {
-            try mapper.add(MappingTables.unmapped, mapper.scope)
-        }
+        try mapper.mapAll()
         (self.merged, drafts, warnings) = (merged, mapper.drafts, mapper.evaluator.warnings)
     }
 

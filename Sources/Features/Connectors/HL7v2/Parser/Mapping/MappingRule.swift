@@ -36,14 +36,15 @@ struct MappingRule: Sendable {
         /// For messages.
         var name: String? {
             guard case .field(let segment, let path) = self else { return nil }
-            return segment + "-" + path.map { String($0) }.joined(separator: ".")
+            return segment + (path.isEmpty ? "" : "-")
+                + path.map { String($0) }.joined(separator: ".")
         }
     }
 
     /// `if SOURCE`, `if SOURCE = A,B`, `if SOURCE is SOURCE`, or the same with `unless`.
     struct Condition: Sendable {
         let source: Source
-        /// Empty: any value.
+        /// In capitals. Empty: any value.
         var values: [String] = []
         /// What it must equal, in any case.
         var other: Source?
@@ -60,7 +61,7 @@ struct MappingRule: Sendable {
     /// The coding system of a code that names none.
     var system = ""
     var conditions: [Condition] = []
-    /// Whether a value that cannot be converted stops the message, instead of being left out.
+    /// Whether an invalid value or unknown code stops the message, instead of being left out.
     var isStrict = false
 
     init(_ element: Substring, isDefault: Bool, _ text: Substring) throws(HL7Error) {
@@ -88,7 +89,7 @@ struct MappingRule: Sendable {
                 var condition = Condition(source: try Source(try next()), isWanted: word == "if")
                 if words.first == "=" {
                     words.removeFirst()
-                    condition.values = try next().split(separator: ",").map(String.init)
+                    condition.values = try next().split(separator: ",").map { $0.uppercased() }
                 } else if words.first == "is" {
                     words.removeFirst()
                     condition.other = try Source(try next())

@@ -22,6 +22,15 @@ package struct MappingTables: Sendable {
 
     /// The table of the DocumentReference for a message that is stored without mapping.
     static let unmapped = "Message"
+    /// The resource types of the tables that are not named after one.
+    static let types = [
+        unmapped: "DocumentReference", "Segments": "DocumentReference", "Problem": "Condition",
+        "Referral": "ServiceRequest", "Header": "MessageHeader",
+    ]
+    /// The pseudo-element whose value stops the message, unless the rule's code map has it.
+    static let check = "check"
+    /// The target of a code that is known, and says nothing.
+    static let nothing = "-"
     /// The pseudo-element by which a later message finds the same resource.
     static let key = "key"
     /// The conversion of an assigning authority to a URI, used like a table.
@@ -38,7 +47,8 @@ package struct MappingTables: Sendable {
     package init(overriding site: String = "") throws(HL7Error) {
         for text in [
             StandardTables.resources, StandardTables.datatypes, StandardTables.dosages,
-            StandardTables.codes,
+            StandardTables.orders, StandardTables.codes, StandardTables.statuses,
+            StandardTables.restrictions,
         ] {
             try read(text, firstLine: 0)
         }
@@ -46,7 +56,7 @@ package struct MappingTables: Sendable {
         try read(site, firstLine: -site.utf8.count)
         var used = Set<String>()
         for name in rules.keys.sorted() {
-            let type = name == Self.unmapped ? "DocumentReference" : name
+            let type = Self.types[name] ?? name
             guard known.contains(name), let layout = TypeLayout(resourceType: type) else {
                 continue
             }
@@ -57,6 +67,21 @@ package struct MappingTables: Sendable {
         }) {
             throw HL7Error("[\(unused)] is not a standard table, and no rule uses it")
         }
+    }
+
+    /// The tables for a sender whose patient numbers belong to an authority unless they name one.
+    ///
+    /// - Parameter authority: a name as in PID-3.4, an OID or a URI; empty for none.
+    package func with(authority: String) -> MappingTables {
+        guard !authority.isEmpty, let own = rules["patient-id"],
+            var rule = try? MappingRule("system", isDefault: false, "'' as authority"),
+            let source = try? MappingRule.Source("'" + authority[...])
+        else { return self }
+        rule.sources.append(source)
+        let place = own.firstIndex { $0.sources.first?.name?.hasPrefix("MSH") == true }
+        var tables = self
+        tables.rules["patient-id"]?.insert(rule, at: place ?? own.count)
+        return tables
     }
 
     func target(_ code: String, in map: String) -> Target? { codes[map]?[code.uppercased()] }
@@ -117,11 +142,12 @@ package struct MappingTables: Sendable {
         used.insert(name)
         for rule in rules[name] ?? [] where rule.path != [Self.key] || depth > 0 {
             let place = "[\(name)] \(rule.path.joined(separator: "."))"
-            guard let type = layout.elements(along: rule.path)?.last?.type else {
-                throw HL7Error("\(place): \(layout.name) has no such element")
-            }
             if let map = rule.codes, codes[map] == nil {
                 throw HL7Error("\(place): there is no [codes \(map)]")
+            }
+            if rule.path == [Self.check], depth == 0 { continue }
+            guard let type = layout.elements(along: rule.path)?.last?.type else {
+                throw HL7Error("\(place): \(layout.name) has no such element")
             }
             if let table = rule.table, ![Self.authority, Self.minutes, Self.lines].contains(table) {
                 guard rules[table] != nil, depth < Self.depthMax else {

@@ -1,4 +1,3 @@
-import CivilTime
 import FHIR
 
 /// Decides which resources the segments of a message become. The tables say what is in them.
@@ -7,8 +6,8 @@ struct MessageMapper {
     var evaluator: RuleEvaluator
     /// The segments outside of orders, and the visit.
     private(set) var scope: MappingScope
-    private(set) var drafts: [Draft] = []
-    private let groups: SegmentGroups
+    var drafts: [Draft] = []
+    let groups: SegmentGroups
     private var keyCounts: [[String]: Int] = [:]
 
     /// Characters of a parent result that each of its results repeats.
@@ -16,7 +15,7 @@ struct MessageMapper {
     /// Segments that are a resource each.
     private static let resources = [
         "AL1": "AllergyIntolerance", "IAM": "AllergyIntolerance", "DG1": "Condition",
-        "PR1": "Procedure", "IN1": "Coverage",
+        "PR1": "Procedure", "IN1": "Coverage", "PRB": "Problem",
     ]
 
     init(_ message: HL7Message, _ evaluator: RuleEvaluator) {
@@ -44,6 +43,12 @@ struct MessageMapper {
     }
 
     mutating func mapAll() throws(HL7Error) {
+        if try evaluator.draft("Header", wholeScope).elements["meta"] != nil {
+            evaluator.warn(
+                "PD1-12, PV2-22 or ARV restricts the records of this message; the patient's other "
+                    + "records need a consent rule")
+        }
+        guard message.isMapped else { return try keepAsDocument() }
         if message["PV1"] != nil {
             var visit = try evaluator.draft("Encounter", scope)
             visit.mode = message.type == "ADT" ? .merge : .create
@@ -53,15 +58,17 @@ struct MessageMapper {
                 evaluator.warn("PV1-19 has no visit number, and the visit was left out")
             }
         }
-        for segment in groups.general.segments {
-            if let table = Self.resources[segment.name] { try add(table, scope.with([segment])) }
-        }
+        try addItems()
         var observations = groups.general.observations
         if message.type == "MDM" {
             try document(observations.filter { $0.isText || $0.type == "ED" })
             observations.removeAll { $0.isText || $0.type == "ED" }
         } else if message.type == "SIU" {
             try appointment()
+        } else if message.type == "REF" {
+            try add("Referral", scope.with(groups.general.segments.filter { !$0.isDeleted }))
+        } else if message.type == "PPR" {
+            try require("PRB")
         } else if message.type != "ADT", groups.orders.isEmpty, observations.isEmpty {
             throw HL7Error("the message has no ORC, OBR, OBX or RXA segment")
         }
@@ -78,82 +85,42 @@ struct MessageMapper {
             } else if group.specimens.isEmpty, group["OBR"]?[15][1].text.isEmpty == false {
                 scope.links["Specimen"] = [.draft(try add("Specimen", scope, isRepeatable: true))]
             }
-            if message.type == "ORU" || message.type == "OUL", group["OBR"] != nil {
+            let isEnclosed = message.type == "REF" && !group.observations.isEmpty
+            if message.type == "ORU" || message.type == "OUL" || isEnclosed, group["OBR"] != nil {
                 try report(group, scope)
             } else {
                 try order(group, number, scope)
             }
         }
+        try keepUnmappedSegments()
     }
 
-    private func require(_ name: String) throws(HL7Error) {
+    /// The segments that are a resource each, with the notes that follow them.
+    private mutating func addItems() throws(HL7Error) {
+        let segments = groups.general.segments
+        // The procedures of a referral are requested, not performed.
+        for (index, segment) in segments.enumerated()
+        where segment.name != "PR1" || message.type != "REF" {
+            guard let table = Self.resources[segment.name] else { continue }
+            let notes = segments[(index + 1)...].prefix { $0.name == "NTE" }
+            try add(table, scope.with([segment] + notes))
+        }
+    }
+
+    func require(_ name: String) throws(HL7Error) {
         if message[name] == nil { throw HL7Error("the message has no \(name) segment") }
     }
 
-    private mutating func appointment() throws(HL7Error) {
-        try require("SCH")
-        var draft = try evaluator.draft(
-            "Appointment", scope.with(groups.general.segments.filter { $0.name == "NTE" }))
-        if draft.elements["end"] == nil,
-            let startMs = draft.elements["start"]?.text.flatMap(Instant.parse)
-        {
-            if let minutes = draft.elements["minutesDuration"]?.text.flatMap({ Int64($0) }) {
-                draft.elements["end"] = .string(
-                    Instant.format(startMs + Duration.minutes(minutes).signedMs))
-            } else if message.event == "S13" {
-                // The stored end belongs to the former start.
-                draft.elements["end"] = .null
-            }
-        }
-        try add(draft)
-    }
-
-    // MARK: Orders and results
-
-    private mutating func order(_ group: SegmentGroup, _ number: Int, _ scope: MappingScope)
-        throws(HL7Error)
-    {
-        var scope = scope
-        let control = group["ORC"]?[1].first ?? "NW"
-        let numbers = [2, 3].flatMap { [group["ORC"]?[$0].first, group["OBR"]?[$0].first] }
-        let prefix =
-            (numbers.compactMap { $0 }.first { !$0.isEmpty } ?? message.header[10].text) + "/"
-        if group["RXA"] != nil {
-            scope.links["Immunization"] = [.draft(try add("Immunization", scope))]
-        }
-        scope.links["Observation"] = try add(group.observations, scope, keyPrefix: prefix).map {
-            .draft($0)
-        }
-        // Prior results are sent along with an order, and order nothing.
-        guard ["ORM", "OML", "RDE"].contains(message.type), control != "PR" else { return }
-        let isMedication = group["RXE"] != nil || group["RXO"] != nil
-        guard isMedication || group["OBR"] != nil else {
-            for table in ["ServiceRequest", "MedicationRequest"] {
-                var draft = try evaluator.draft(table, scope)
-                draft.mode = .update(order: number)
-                try add(draft)
-            }
-            return
-        }
-        // In RDE the pharmacy's encoded order follows the requested one, and counts.
-        if let start = group.segments.firstIndex(where: { $0.name == "RXE" }) {
-            scope = scope.with(Array(group.segments[start...]))
-        }
-        var draft = try evaluator.draft(
-            isMedication ? "MedicationRequest" : "ServiceRequest", scope)
-        draft.isNewOrder = control == "NW"
-        try add(draft)
-    }
+    // MARK: Results
 
     private mutating func report(_ group: SegmentGroup, _ scope: MappingScope) throws(HL7Error) {
         var scope = scope
-        var order = try evaluator.draft("ServiceRequest", scope)
-        order.mode = .refer
-        scope.links["ServiceRequest"] = [.draft(try add(order))]
+        scope.links["ServiceRequest"] = [try orderOfReport(group, scope)]
         var report = try evaluator.draft("DiagnosticReport", scope)
         var forms = [FHIRValue]()
         for document in group.observations where document.type == "ED" {
-            forms += try evaluator.conversions.attachments(document)
+            forms +=
+                try isWithdrawn(document) ? [.null] : evaluator.conversions.attachments(document)
         }
         if !forms.isEmpty { report.elements["presentedForm"] = .list(forms) }
         let index = try add(report)
@@ -199,7 +166,7 @@ struct MessageMapper {
 
     /// An Observation for each, or a DocumentReference if it holds a document.
     @discardableResult
-    private mutating func add(
+    mutating func add(
         _ groups: [ObservationGroup], _ scope: MappingScope, keyPrefix: String
     )
         throws(HL7Error) -> [Int]
@@ -211,6 +178,9 @@ struct MessageMapper {
             scope = scope.with([group.segment] + group.details)
             guard group.type != "ED" else {
                 let attachments = try evaluator.conversions.attachments(group)
+                guard try !isWithdrawn(group) || attachments.isEmpty else {
+                    throw HL7Error("OBX-11 withdraws a document that has no number")
+                }
                 if !attachments.isEmpty { try add(document(attachments, scope)) }
                 continue
             }
@@ -220,51 +190,18 @@ struct MessageMapper {
             let value = isMapped ? [:] : evaluator.conversions.valueElements(group)
             draft.elements.merge(value) { $1 }
             // These statuses change a result without repeating its value.
-            let isStatusOnly = ["U", "D", "W"].contains(group.segment[11].first)
+            let isStatusOnly = ["U", "D", "W"].contains(group.segment.code(11))
             draft.mode = isStatusOnly && value.isEmpty ? .merge : .replace
             draft.key = draft.key.map { keyPrefix + $0 }
             if let series = draft.key, scope.segments["OBR"] != nil {
                 draft.reading = Reading(
                     series: series, time: group.segment[14].first, setID: group.segment[1].first,
-                    amends: isStatusOnly || ["A", "C", "X"].contains(group.segment[11].first))
+                    amends: isStatusOnly || ["A", "C", "X"].contains(group.segment.code(11)))
                 draft.key = draft.reading?.exactKey
             }
             indices.append(try add(draft))
         }
         return indices
-    }
-
-    // MARK: Documents
-
-    private mutating func document(_ parts: [ObservationGroup]) throws(HL7Error) {
-        try require("TXA")
-        let lines = parts.filter(\.isText).flatMap(\.lines)
-        let text = lines.isEmpty ? [] : [ObservationGroup(lines: lines)]
-        var attachments = [FHIRValue]()
-        for part in text + parts.filter({ !$0.isText }) {
-            attachments += try evaluator.conversions.attachments(part)
-        }
-        try add(document(attachments, scope))
-        // T09 and T10 replace the document that TXA-13 names.
-        guard ["T09", "T10"].contains(message.event), let parent = message["TXA"]?[13].first,
-            !parent.isEmpty
-        else { return }
-        var replaced = Draft(type: "DocumentReference")
-        replaced.mode = .update(order: nil)
-        replaced.elements = [
-            "status": .string("superseded"),
-            "identifier": drafts.last?.elements["relatesTo"]?.at("target.identifier")
-                .map { .list([$0]) } ?? .list([]),
-        ]
-        try add(replaced)
-    }
-
-    private mutating func document(_ attachments: [FHIRValue], _ scope: MappingScope)
-        throws(HL7Error) -> Draft
-    {
-        var draft = try evaluator.draft("DocumentReference", scope)
-        draft.elements["content"] = .list(attachments.map { .object(["attachment": $0]) })
-        return draft
     }
 
     // MARK: Drafts
@@ -284,7 +221,7 @@ struct MessageMapper {
     }
 
     @discardableResult
-    private mutating func add(_ draft: Draft) throws(HL7Error) -> Int {
+    mutating func add(_ draft: Draft) throws(HL7Error) -> Int {
         guard drafts.count < HL7Limits.resourcesMax else {
             throw HL7Error("the message maps to more than \(HL7Limits.resourcesMax) resources")
         }

@@ -39,7 +39,8 @@ struct ObservationGroup {
             return (isSamePart || next.raw(4) == next.raw(1))
                 && [3, 11].allSatisfy { next.raw($0) == segment.raw($0) }
         }
-        guard next[3].isEmpty || next[3].first == segment[3].first,
+        guard next[11].isEmpty || segment[11].isEmpty || next.raw(11) == segment.raw(11),
+            next[3].isEmpty || next[3].first == segment[3].first,
             let last = lines.last?.repetitions(5).last
         else { return false }
         return (isSamePart || start.signature != nil)

@@ -22,6 +22,8 @@ struct RuleEvaluator {
     let conversions: Conversions
     /// Values that were left out.
     private(set) var warnings: [String] = []
+    /// The offsets of the segments that a rule has taken a value from.
+    private(set) var used = Set<Int>()
 
     /// A message with more has a fault that the first ones show.
     private static let warningsMax = 20
@@ -32,19 +34,46 @@ struct RuleEvaluator {
         if warnings.count < Self.warningsMax, !warnings.contains(text) { warnings.append(text) }
     }
 
+    /// Adds a warning about the whole message, which an acknowledgement must have room for.
+    mutating func warnFirst(_ text: String) { warnings.insert(text, at: 0) }
+
     /// The resource that a table makes of a scope.
-    mutating func draft(_ table: String, _ scope: MappingScope) throws(HL7Error) -> Draft {
-        let type = table == MappingTables.unmapped ? "DocumentReference" : table
+    ///
+    /// - Parameter only: the elements that are wanted, if not all.
+    mutating func draft(_ table: String, _ scope: MappingScope, only: [String]? = nil)
+        throws(HL7Error) -> Draft
+    {
+        let type = MappingTables.types[table] ?? table
         var draft = Draft(type: type)
         guard let layout = TypeLayout(resourceType: type) else { return draft }
-        let rules = conversions.tables.rules[table] ?? []
+        var rules = conversions.tables.rules[table] ?? []
+        if let only { rules.removeAll { !only.contains($0.path.first ?? "") } }
         let outside: Found = (.empty, nil)
+        for rule in rules
+        where rule.path.first == MappingTables.check && holds(rule, scope, outside) {
+            try check(rule, scope)
+        }
         draft.elements = try apply(rules.lazy.filter { !$0.isDefault }, layout, scope, outside)
         draft.defaults = try apply(rules.lazy.filter(\.isDefault), layout, scope, outside)
         let key = rules.first { $0.path == [MappingTables.key] && holds($0, scope, outside) }
         draft.key = key?.sources.map { values($0, scope, outside).first?.value.text ?? "" }
             .joined(separator: "/")
+        try draft.settle(conversions.tables)
         return draft
+    }
+
+    private func check(_ rule: MappingRule, _ scope: MappingScope) throws(HL7Error) {
+        guard let source = rule.sources.first else { return }
+        for (value, _) in values(source, scope, (.empty, nil)) where !value.isNull {
+            let place = source.name ?? "a field"
+            guard let map = rule.codes else {
+                let reason = rule.sources.dropFirst().flatMap { values($0, scope, (.empty, nil)) }
+                throw HL7Error("\(place) \(reason.first?.value.text ?? "cannot be honoured")")
+            }
+            do { _ = try conversions.target(value, in: map, isStrict: true) } catch {
+                throw HL7Error("\(place) \(error)")
+            }
+        }
     }
 
     /// Each rule adds to a list. For any other element the first rule with a value decides.
@@ -78,6 +107,7 @@ struct RuleEvaluator {
                 }
             }
             guard let first = made.first else { continue }
+            for case (_, let segment?) in found { used.insert(segment.offset) }
             chosen[steps[0].position] = rule.path[0]
             if !leaf.isList || rule.isDefault { decided.insert(rule.path) }
             Self.put(leaf.isList ? .list(made) : first, rule.path[...], steps[...], into: &result)
@@ -105,7 +135,8 @@ struct RuleEvaluator {
         _ rule: MappingRule, _ item: Found, _ type: TypeLayout, _ scope: MappingScope,
         _ outer: Found
     ) throws(HL7Error) -> FHIRValue? {
-        if item.value.isNull { return .null }
+        // A field without a status must not hide the status in another.
+        if item.value.isNull { return rule.isStrict && rule.codes != nil ? nil : .null }
         if let table = rule.table, table != MappingTables.authority, table != MappingTables.minutes
         {
             let rules = conversions.tables.rules[table] ?? []
@@ -140,7 +171,8 @@ struct RuleEvaluator {
                     }
                 }
                 return condition.values.isEmpty
-                    ? !found.value.isNull : condition.values.contains(found.value.first)
+                    ? !found.value.isNull
+                    : condition.values.contains(found.value.first.uppercased())
             }
             return isMet == condition.isWanted
         }

@@ -14,7 +14,9 @@ struct SegmentGroups {
     private(set) var orders: [SegmentGroup] = []
 
     /// They are about the patient or the visit, wherever they stand.
-    private static let generalNames: Set = ["PID", "PD1", "NK1", "PV1", "PV2", "AL1", "IN1", "MRG"]
+    private static let generalNames: Set = [
+        "PID", "PD1", "NK1", "PV1", "PV2", "AL1", "IAM", "PR1", "IN1", "MRG", "ARV", "RF1", "PRD",
+    ]
     /// Each becomes a resource. Many senders write them with a set id alone where there is none.
     private static let itemNames: Set = ["AL1", "IAM", "DG1", "PR1", "IN1", "OBX", "SPM"]
     /// After an OBX they are about that observation.
@@ -22,7 +24,9 @@ struct SegmentGroups {
 
     init(_ message: HL7Message) {
         let segments = message.segments.filter { segment in
-            !Self.itemNames.contains(segment.name)
+            // No message lifts a restriction.
+            if segment.name == "ARV" { return segment.code(2) != "D" }
+            return !Self.itemNames.contains(segment.name)
                 || segment.fields.indices.dropFirst(2).contains {
                     !segment[$0].isEmpty && !segment[$0].isNull
                 }
@@ -39,9 +43,12 @@ struct SegmentGroups {
         }
         for segment in segments {
             let name = segment.name
+            if name == "PRB" || name == "GOL" || name == "PV1" && message.type == "REF" { close() }
             if hasOrders, ["ORC", "OBR", "RXA"].contains(name) {
+                // In RAS one order has several administrations.
+                let repeats = name == "RXA" && message.type == "RAS"
                 let isNext =
-                    seen.contains(name) || name == "ORC" && message.type != "OUL"
+                    seen.contains(name) && !repeats || name == "ORC" && message.type != "OUL"
                 if !isInOrder || isNext {
                     close()
                     (isInOrder, group.specimens) = (true, specimens)
@@ -79,4 +86,9 @@ extension SegmentGroup {
         segments += other.segments
         observations += other.observations
     }
+}
+
+extension Segment {
+    /// Whether it is a diagnosis or a procedure with the action code for deletion.
+    var isDeleted: Bool { name == "DG1" && code(21) == "D" || name == "PR1" && code(20) == "D" }
 }

@@ -1,5 +1,7 @@
 extension StandardTables {
-    private static let terms = "http://terminology.hl7.org/CodeSystem/"
+    static let terms = "http://terminology.hl7.org/CodeSystem/"
+    private static let snomed = "http://snomed.info/sct"
+    private static let dicom = "http://dicom.nema.org/resources/ontology/DCM"
 
     /// The code maps that rules apply with `by`, and those of `Conversions`.
     static let codes = """
@@ -23,7 +25,7 @@ extension StandardTables {
         RXNORM = http://www.nlm.nih.gov/research/umls/rxnorm
         RXN = http://www.nlm.nih.gov/research/umls/rxnorm
         WC = http://www.whocc.no/atc
-        DCM = http://dicom.nema.org/resources/ontology/DCM
+        DCM = \(dicom)
         MDC = urn:iso:std:iso:11073:10101
         NCIT = http://ncicb.nci.nih.gov/xml/owl/EVS/Thesaurus.owl
         HL70078 = \(terms)v3-ObservationInterpretation
@@ -41,8 +43,9 @@ extension StandardTables {
         plain = text/plain
 
         [codes yes-no]
-        Y = true
-        N = false
+        Y, Yes, True, 1 = true
+        N, No, False, 0 = false
+        U, UNK = -
 
         [codes sex]
         F = female
@@ -98,17 +101,6 @@ extension StandardTables {
         O = \(terms)v3-ActCode|AMB|ambulatory
         P = \(terms)v3-ActCode|PRENC|pre-admission
 
-        [codes event-status]
-        A01, A02, A06, A07, A13, A22 = in-progress
-        A03 = finished
-        A04, A05, A14 = planned
-        A11, A27, A38 = cancelled
-        A21 = onleave
-
-        [codes class-status]
-        E, I, O, R, B = in-progress
-        P = planned
-
         [codes participation]
         ATND = \(terms)v3-ParticipationType|ATND|attender
         REF = \(terms)v3-ParticipationType|REF|referrer
@@ -120,6 +112,20 @@ extension StandardTables {
         FA = food
         EA, AA, PA, LA = environment
 
+        [codes allergy-type]
+        AL = allergy
+        IN = intolerance
+
+        [codes no-allergy]
+        NKA, No known allergy, No known allergies = \(snomed)|716186003|No known allergy
+        160244002, None, None known, Nil known = \(snomed)|716186003|No known allergy
+        No allergies, No known active allergies = \(snomed)|716186003|No known allergy
+        NKDA, No known drug allergy = \(snomed)|409137002|No known drug allergy
+        No known drug allergies = \(snomed)|409137002|No known drug allergy
+        NKMA, No known medication allergies = \(snomed)|409137002|No known drug allergy
+        NKFA, No known food allergies = \(snomed)|429625007|No known food allergy
+        No known environmental allergies = \(snomed)|428607008|No known environmental allergy
+
         [codes allergy-criticality]
         SV = high
         MI = low
@@ -129,19 +135,9 @@ extension StandardTables {
         MO = moderate
         MI = mild
 
-        [codes allergy-action]
-        A, U = \(terms)allergyintolerance-clinical|active
-        D = \(terms)allergyintolerance-clinical|inactive
-
         [codes condition-category]
         DG1 = \(terms)condition-category|encounter-diagnosis
-
-        [codes diagnosis-action]
-        D = \(terms)condition-ver-status|entered-in-error
-
-        [codes diagnosis-type]
-        A, W = \(terms)condition-ver-status|provisional
-        F = \(terms)condition-ver-status|confirmed
+        PRB = \(terms)condition-category|problem-list-item
 
         [codes coverage-class]
         plan = \(terms)coverage-class|plan
@@ -153,63 +149,25 @@ extension StandardTables {
         m, min, mins, minute, minutes = 60
         h, hr, hour, hours = 3600
 
-        [codes order-control]
-        NW, OK, AF, RL, RO, RQ, PY = active
-        CA, CR, OC, DC, DR, OD, DF = revoked
-        HD, HR, OH = on-hold
-        FU = completed
+        [codes order-category]
+        RAD = \(snomed)|363679005|Imaging
+        REF = \(snomed)|3457005|Patient referral
 
-        [codes order-status]
-        A, IP, SC = active
-        CA, DC, RP = revoked
-        CM = completed
-        HD = on-hold
-        ER = entered-in-error
+        # By diagnostic service section (OBR-24).
+        [codes modality]
+        NMR, MRI = \(dicom)|MR
+        NMS = \(dicom)|NM
+        PET = \(dicom)|PT
+        CUS, OUS, RUS, VUS = \(dicom)|US
 
-        [codes medication-control]
-        NW, OK, AF, RL, RO, RQ, PY = active
-        CA, CR, OC, DF = cancelled
-        DC, DR, OD = stopped
-        HD, HR, OH = on-hold
-
-        [codes medication-status]
-        A, IP, SC = active
-        CA = cancelled
-        DC, RP = stopped
-        CM = completed
-        HD = on-hold
-        ER = entered-in-error
+        [codes substitution]
+        N = false
+        G, T = true
 
         [codes priority]
         S = stat
         A = asap
         R = routine
-
-        [codes report-status]
-        F = final
-        C = corrected
-        P = preliminary
-        M = preliminary
-        R = partial
-        A = partial
-        I = registered
-        O, S, N = registered
-        X = cancelled
-
-        [codes observation-status]
-        F = final
-        U, V = final
-        C = corrected
-        A = amended
-        B = amended
-        P = preliminary
-        R, S = preliminary
-        I = registered
-        O = registered
-        X = cancelled
-        N = cancelled
-        W = entered-in-error
-        D = entered-in-error
 
         # By diagnostic service section (OBR-24), and by the LOINC codes of vital signs.
         [codes observation-category]
@@ -220,36 +178,8 @@ extension StandardTables {
         8480-6, 8462-4, 39156-5, 59408-5, 9843-4 = \(terms)observation-category|vital-signs
         2708-6, 85354-9, 3141-9 = \(terms)observation-category|vital-signs
 
-        [codes completion-status]
-        CP, PA = completed
-        RE, NA = not-done
-
         [codes primary-source]
         00 = true
         01, 02, 03, 04, 05, 06, 07, 08 = false
-
-        [codes appointment-event]
-        S15, S16 = cancelled
-        S17 = entered-in-error
-        S26 = noshow
-
-        [codes appointment-status]
-        Pending = pending
-        Waitlist = waitlist
-        Booked, Overbook = booked
-        Started = checked-in
-        Complete = fulfilled
-        Cancelled, Discontinued, Dc = cancelled
-        Deleted = entered-in-error
-        Noshow = noshow
-
-        [codes document-availability]
-        AV = current
-        OB = superseded
-        CA = entered-in-error
-
-        [codes document-completion]
-        AU, LA = final
-        DI, DO, IN, IP, PA = preliminary
         """
 }

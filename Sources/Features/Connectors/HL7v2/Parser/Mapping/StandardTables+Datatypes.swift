@@ -3,6 +3,11 @@ extension StandardTables {
         "[\(name)]\ntype = '\(code)' by participation\nindividual = . as XCN"
     }
 
+    /// A note of a coded value's text, or else its code.
+    private static func note(_ name: String, _ title: String) -> String {
+        "[\(name)]\ntext = '\(title)' .2 if .2\ntext = '\(title)' .1"
+    }
+
     /// The tables that rules apply with `as`.
     static let datatypes = """
         [CX]
@@ -47,6 +52,15 @@ extension StandardTables {
         system = .2 .3 .4 as authority
         type = 'FILL' in HL70203
 
+        [accession]
+        value = .1
+        system = .2 .3 .4 as authority
+        type = 'ACSN' in HL70203
+
+        [study-uid]
+        value = '' .1 as authority if .1
+        system = 'urn:dicom:uid'
+
         [XPN]
         family = .1.1
         given = .2
@@ -55,6 +69,7 @@ extension StandardTables {
         prefix = .5
         suffix = .6
         use = .7 by name-type
+        period.end = .13
 
         [XAD]
         line = .1.1
@@ -66,6 +81,7 @@ extension StandardTables {
         use = .7 by address-use
         type = .7 by address-type
         district = .9
+        period.end = .14
 
         [XTN]
         value = .4 if .3 = Internet,X.400
@@ -78,6 +94,7 @@ extension StandardTables {
         system = 'email'
         use = 'mobile' if .3 = CP
         use = .2 by telecom-use
+        period.end = .14
 
         [XCN]
         identifier.value = .1
@@ -100,6 +117,12 @@ extension StandardTables {
         [note]
         text = .
 
+        \(note("coded-note", ""))
+        \(note("certainty", "Certainty:"))
+        \(note("rejection", "Specimen rejected:"))
+        \(note("specimen-condition", "Specimen condition:"))
+        \(note("status-modifier", "Status:"))
+
         [contact]
         name = NK1-2 as XPN
         relationship = NK1-3 in HL70063
@@ -108,6 +131,7 @@ extension StandardTables {
         telecom = NK1-5 as XTN
         telecom = NK1-6 as XTN
         organization = NK1-13 as XON
+        period.end = NK1-9 if NK1-2
 
         [maiden-name]
         url = 'http://hl7.org/fhir/StructureDefinition/patient-mothersMaidenName' if .1.1

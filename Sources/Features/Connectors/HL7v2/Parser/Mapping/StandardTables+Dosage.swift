@@ -44,7 +44,7 @@ extension StandardTables {
         timing.code = TQ1-3.1 in HL70335
         timing.code.text = TQ1-3.1.1 as lines if TQ1-3.1 = PRN
         timing.repeat.boundsPeriod.start = TQ1-7
-        timing.repeat.boundsPeriod.end = TQ1-8
+        timing.repeat.boundsPeriod.end = TQ1-8 strict
         timing.repeat.count = TQ1-14
         asNeededBoolean = 'true' if TQ1-3.1 = PRN
         asNeededBoolean = 'true' if TQ1-9 = PRN
@@ -75,7 +75,7 @@ extension StandardTables {
         [
             "timing.code = \(field).2.1 in HL70335",
             "timing.repeat.boundsPeriod.start = \(field).4.1",
-            "timing.repeat.boundsPeriod.end = \(field).5.1",
+            "timing.repeat.boundsPeriod.end = \(field).5.1 strict",
             "asNeededBoolean = 'true' if \(field).2 = PRN",
             "asNeededBoolean = 'true' if \(field).6 = PRN",
             "additionalInstruction = \(field).1 as dose-count unless \(field).1 = 1",
