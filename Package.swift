@@ -321,7 +321,10 @@ let app: [Target] = [
     target(.app, "LocalEtcd", ["Identity"], settings: unoptimised),
     target(
         .app, "Demo",
-        ["CLIKit", "Devices", "ImagingParser", "LocalEtcd", "SampleData", "SampleLogin", signals],
+        [
+            "CLIKit", "Devices", "HL7v2", "ImagingParser", "LocalEtcd", "SampleData", "SampleLogin",
+            signals,
+        ],
         settings: unoptimised),
     target(
         .app, "CairnServer",

@@ -58,13 +58,24 @@ package struct MLLPOptions: ParsableArguments {
     /// A long chain of certificates.
     private static let pemBytesMax = 256 * 1_024
 
-    func requireFree(_ settings: MLLPSettings) async throws {
-        try await ServeCommand.requireFree(
-            mllpListen.flatMap(ListenAddress.init), option: "--mllp-listen")
+    func requireFree(_ channels: [MLLPSettings]) async throws {
+        for channel in channels {
+            let isImplicit = channel.name == MLLPSettings.implicitName
+            try await ServeCommand.requireFree(
+                channel.listen.flatMap { ListenAddress("\($0.host):\($0.port)") },
+                option: isImplicit ? "--mllp-listen" : "channels.\(channel.name).listen")
+        }
     }
 
+    /// The channel of these options, and those of the configuration file.
+    ///
     /// - Throws: `CommandFailure` with status 2.
-    func settings(_ file: ConfigSection?) throws -> MLLPSettings {
+    func settings(_ file: ConfigSection?) throws -> [MLLPSettings] {
+        let implicit = [try implicitChannel()].filter { $0.listen != nil || $0.receiver != nil }
+        return try ChannelConfiguration.channels(in: file, after: implicit)
+    }
+
+    private func implicitChannel() throws -> MLLPSettings {
         var settings = MLLPSettings()
         settings.listen = try Self.address(
             mllpListen, "--mllp-listen", mllpSender.first, "--mllp-sender")
@@ -104,27 +115,33 @@ package struct MLLPOptions: ParsableArguments {
         return settings
     }
 
-    /// The listener, which listens from now on, and the sender of results.
-    func services(_ settings: MLLPSettings, _ node: CairnNode, _ logger: Logger) async throws
+    /// The listeners, which listen from now on, and the senders.
+    func services(_ channels: [MLLPSettings], _ node: CairnNode, _ logger: Logger) async throws
         -> [any Service]
     {
-        var (settings, services) = (settings, [any Service]())
-        let needsUser = settings.receiver != nil || settings.listen != nil && mllpSender.isEmpty
-        if needsUser, settings.user == nil {
+        let channels = try channels.map { channel in
+            guard channel.needsUser, channel.user == nil else { return channel }
             let wallet = try? WalletFile.read(node.configuration.directory.administratorWallet)
             guard let wallet else {
                 throw CommandFailure.usage(
                     "MLLP needs a person to act as, and the administrator's wallet is not here",
-                    hint: "add --mllp-user PERSON")
+                    hint: "add --mllp-user PERSON, or user to a channel in the configuration file")
             }
-            settings.user = wallet.person
+            var channel = channel
+            channel.user = wallet.person
+            return channel
         }
-        if let receiver = settings.receiver, let user = settings.user {
+        var services = [any Service]()
+        for channel in channels {
+            guard let receiver = channel.receiver, let user = channel.user else { continue }
             services.append(
-                try ResultSender(to: receiver, settings, as: user, node: node, logger: logger))
+                try ChannelSender(to: receiver, channel, as: user, node: node, logger: logger))
         }
-        if let address = settings.listen {
-            services.append(try await MLLPListener(address, settings, node: node, logger: logger))
+        for group in Dictionary(grouping: channels, by: { $0.listen?.port }).values {
+            guard let address = group[0].listen else { continue }
+            services.append(
+                try await MLLPListener(
+                    address, group[0], and: Array(group.dropFirst()), node: node, logger: logger))
         }
         return services
     }
@@ -147,7 +164,7 @@ package struct MLLPOptions: ParsableArguments {
         guard tls != nil || address.isLoopback else {
             throw CommandFailure.usage(
                 "\(option) \(text) is not a loopback address, so it needs TLS",
-                hint: "add \(tlsOption); docs/guides/hl7v2.md shows how")
+                hint: "add \(tlsOption); docs/guides/channels.md shows how")
         }
         return (address.host, address.port)
     }
@@ -160,8 +177,7 @@ package struct MLLPOptions: ParsableArguments {
         return person
     }
 
-    private static func use(_ path: String, _ name: String, _ take: ([UInt8]) throws -> Void) throws
-    {
+    static func use(_ path: String, _ name: String, _ take: ([UInt8]) throws -> Void) throws {
         do {
             try take(try FileWriting.read(path, bytesMax: pemBytesMax))
         } catch let error as MLLPSettings.Unusable {

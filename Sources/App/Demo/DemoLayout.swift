@@ -40,6 +40,8 @@ struct DemoLayout: Sendable {
     let isBasic: Bool
     /// In starting order: the hospital founds the network and, without etcd, orders it.
     let members: [DemoMember]
+    /// Where the hospital takes HL7 v2 messages and DICOM, unless the demo is basic.
+    private(set) var connectorPorts: (mllp: Int, dicom: Int)?
     private var ports: [DemoMember: Int] = [:]
     private var peerPorts: [DemoMember: Int] = [:]
 
@@ -74,6 +76,7 @@ struct DemoLayout: Sendable {
         for member in members where peerPorts[member] == nil {
             peerPorts[member] = try anyPort()
         }
+        connectorPorts = (try anyPort(), try anyPort())
     }
 
     /// Those who log in. The patient comes first.
@@ -81,6 +84,7 @@ struct DemoLayout: Sendable {
         DemoUser.clinical + (isBasic ? [] : DemoUser.commercial + DemoUser.scientific)
     }
     var etcd: String { "\(folder)/etcd" }
+    var hospitalConfiguration: String { "\(data(.hospital)).json" }
     var sample: String { "\(folder)/sample" }
     var people: String { "\(folder)/people" }
     var browserWallets: String { "\(people)/browser" }

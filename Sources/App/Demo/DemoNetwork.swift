@@ -54,6 +54,10 @@ final class DemoNetwork {
     /// Starts every member and returns when all of them accept requests.
     func start() async throws {
         if layout.usesEtcd { try await startEtcd() }
+        if let port = layout.connectorPorts?.mllp {
+            let json = #"{"channels": {"laboratory": {"listen": "127.0.0.1:\#(port)"}}}"#
+            try Data(json.utf8).write(to: URL(filePath: layout.hospitalConfiguration))
+        }
         try await waitUntilReady(try launch(.hospital, arguments(.hospital)))
         let governance = DemoGovernance(layout: layout)
         var applicants: [(member: DemoMember, node: DemoProcess)] = []
@@ -94,6 +98,9 @@ final class DemoNetwork {
             "--member", member.name,
         ]
         arguments += layout.peerAddress(member).map { ["--peer-listen", $0] } ?? []
+        if member == .hospital, layout.connectorPorts != nil {
+            arguments += ["--config", layout.hospitalConfiguration]
+        }
         if member == .hospital { return arguments + ["--sample"] + (etcd?.serveArguments ?? []) }
         if let link { arguments += ["--join", link] }
         if let etcd {

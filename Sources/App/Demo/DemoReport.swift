@@ -28,6 +28,9 @@ struct DemoReport {
                 + (layout.usesEtcd ? " (pid \($0.id))" : "")
         }
         lines += etcd.map { "\(Self.padded($0.name)) \($0.url) (pid \($0.id))" }
+        if let ports = layout.connectorPorts {
+            lines += ["", "The hospital takes HL7 v2 (MLLP) at 127.0.0.1:\(ports.mllp)."]
+        }
         lines += ["", "Open \(layout.url(.hospital)) and choose a person to log in as."]
         if layout.usesEtcd { return lines + failures }
         return lines + searches + dispensing + [

@@ -1,11 +1,15 @@
+import CLIKit
 import CairnClient
 import FHIR
 import FHIRAPI
+import HL7v2
 import SampleData
 
 extension DemoResearch {
-    /// A thyroid panel of the main patient, as the hospital's laboratory system sends it.
+    /// A thyroid panel of the main patient, over the laboratory's channel: preliminary, final,
+    /// and corrected.
     func setUpHL7v2() async throws {
+        guard let port = layout.connectorPorts?.mllp else { return }
         try await layout.step("hl7v2-result") {
             let client = try layout.client(.hospital)
             let id = SampleStory.patientID(.main, at: .hospital)
@@ -13,23 +17,32 @@ extension DemoResearch {
             let (number, name) = (patient?.items("identifier").first, patient?.items("name").first)
             func text(_ value: JSONView?) -> String { value?.string ?? "" }
             func stamp(_ time: String) -> String { time.filter(\.isNumber) }
-            let (drawn, reported) = (
-                stamp(time(hours: -5)) + "+0000", stamp(time(hours: -2)) + "+0000"
-            )
-            let segments = [
-                "MSH|^~\\&|LIS|Laboratory|CAIRN||\(reported)||ORU^R01^ORU_R01|70412|P|2.5.1",
-                "PID|1||\(text(number?["value"]))^^^&\(text(number?["system"]))&URI^MR||"
-                    + "\(text(name?["family"]))^\(text(name?.items("given").first))||"
-                    + "\(stamp(text(patient?["birthDate"])))|F",
-                "OBR|1||L70412^LIS|24348-5^Thyroid panel^LN|||\(drawn)"
-                    + "|||||||||||||||\(reported)||CH|F",
-                "OBX|1|NM|3016-3^Thyrotropin (TSH)^LN||5.8|m[IU]/L^mIU/L^UCUM|0.4-4.0|H|||F",
-                "OBX|2|NM|3024-7^Free thyroxine (T4)^LN||1.1|ng/dL^^UCUM|0.8-1.8|N|||F",
-                "NTE|1||Raised TSH with normal free T4. Repeat in three months.",
-            ]
-            try await client.send(
-                .post, "/api/v1/imports", segments.map { $0 + "\r" }.joined().utf8,
-                as: "x-application/hl7-v2+er7")
+            let drawn = stamp(time(hours: -5)) + "+0000"
+            let versions = [(-4, "P", "8.5"), (-3, "F", "8.5"), (-2, "C", "5.8")]
+            for (hours, status, value) in versions {
+                let reported = stamp(time(hours: .init(hours))) + "+0000"
+                let segments = [
+                    "MSH|^~\\&|LIS|Laboratory|CAIRN||\(reported)||ORU^R01^ORU_R01|"
+                        + "70412\(status)|P|2.5.1",
+                    "PID|1||\(text(number?["value"]))^^^&\(text(number?["system"]))&URI^MR||"
+                        + "\(text(name?["family"]))^\(text(name?.items("given").first))||"
+                        + "\(stamp(text(patient?["birthDate"])))|F",
+                    "OBR|1||L70412^LIS|24348-5^Thyroid panel^LN|||\(drawn)"
+                        + "|||||||||||||||\(reported)||CH|\(status)",
+                    "OBX|1|NM|3016-3^Thyrotropin (TSH)^LN||\(value)|m[IU]/L^mIU/L^UCUM|0.4-4.0|H"
+                        + "|||\(status)",
+                    "OBX|2|NM|3024-7^Free thyroxine (T4)^LN||1.1|ng/dL^^UCUM|0.8-1.8|N|||F",
+                    "NTE|1||Raised TSH with normal free T4. Repeat in three months.",
+                ]
+                let code = try await MLLPClient.with(("127.0.0.1", port)) {
+                    try await $0.send(Array(segments.map { $0 + "\r" }.joined().utf8))
+                }
+                guard code == "AA" else {
+                    throw CommandFailure(
+                        .server, "cannot-start", "the laboratory's message got \(code)",
+                        hint: "see \(layout.log(.hospital))")
+                }
+            }
         }
     }
 }

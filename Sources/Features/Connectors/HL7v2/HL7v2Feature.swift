@@ -4,17 +4,19 @@ import Intake
 import LedgerRuntime
 import NodeSupport
 
-/// HL7 version 2 messages: from files and over MLLP into the records, and results out as ORU.
-package enum HL7v2Feature: NodeFeature, SiteFileOwner {
+/// HL7 version 2 messages: from files and over MLLP into the records, and their changes out.
+package enum HL7v2Feature: NodeFeature, SiteFileOwner, StoreOwner {
     package static let requiredServices: [any Sendable.Type] = [IntakeService.self]
     /// From an older copy of `hl7v2-results`, results are sent again. Without one, those that were
     /// still to be sent would be skipped.
     package static let siteFiles = [SiteFile("hl7v2-mapping.txt"), SiteFile("hl7v2-results")]
+    package static let stores = ChannelStores.declarations
 
     /// Room for a laboratory's whole catalogue of codes.
     private static let mappingBytesMax = 4 << 20
 
     package static func open(_ context: NodeContext) throws {
+        context.services.add(try ChannelRegistry(context))
         let path = context.configuration.directory.path + "/hl7v2-mapping.txt"
         let site =
             FileSystem.exists(path) ? try FileSystem.read(path, limitBytes: mappingBytesMax) : []
@@ -30,5 +32,6 @@ package enum HL7v2Feature: NodeFeature, SiteFileOwner {
 }
 
 extension CairnNode {
+    var hl7Channels: ChannelRegistry { services[ChannelRegistry.self] }
     var hl7Importer: HL7Importer { services[HL7Importer.self] }
 }

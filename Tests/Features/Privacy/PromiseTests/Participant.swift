@@ -116,7 +116,10 @@ struct Participant: Sendable {
             try await $0.queueImports()
         },
         .init(SpreadsheetsFeature.self) { try await $0.importRows() },
-        .init(HL7v2Feature.self) { try await $0.importMessages() },
+        .init(
+            HL7v2Feature.self, stores: ["hl7v2-activity", "hl7v2-cursors", "hl7v2-parked"],
+            idleRoutes: ["/parked-messages/{id}"]
+        ) { try await $0.importMessages() },
         .init(ImagingFeature.self) { try await $0.storeImages() },
         .init(ClinicalDocumentsFeature.self) { try await $0.importDocuments() },
         .init(DocumentExchangeFeature.self) { try await $0.provideDocuments() },

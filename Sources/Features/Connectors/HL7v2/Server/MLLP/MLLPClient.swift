@@ -50,6 +50,11 @@ package struct MLLPClient {
 
     /// Sends a message, and returns MSA-1 of the first acknowledgement of it, such as `AA`.
     package mutating func send(_ message: [UInt8]) async throws -> String {
+        try await acknowledgement(of: message)["MSA"]?[1].first ?? ""
+    }
+
+    /// Sends a message, and returns the first acknowledgement of it.
+    mutating func acknowledgement(of message: [UInt8]) async throws -> HL7Message {
         let controlID = HL7Message.header(of: message)?[10].text
         let deadline = channel.eventLoop.scheduleTask(in: Self.patience) { [channel] in
             channel.close(promise: nil)
@@ -58,8 +63,15 @@ package struct MLLPClient {
         try await outbound.write(ByteBuffer(bytes: MLLPFramer.framed(message)))
         while let buffer = try await inbound.next() {
             for frame in framer.take(Array(buffer.readableBytesView)) {
-                let answer = (try? HL7Message(parsing: frame.bytes))?["MSA"]
-                if let answer, answer[2].text == controlID { return answer[1].first }
+                // Only codes are read, and those are ASCII in every character set.
+                guard let answer = try? HL7Message(parsing: frame.bytes.filter { $0 < 0x80 }),
+                    let status = answer["MSA"]
+                else { continue }
+                // A receiver that cannot parse a message cannot name it in its refusal.
+                let isRefusal = ["AE", "AR", "CE", "CR"].contains(status[1].first)
+                if status[2].text == controlID || isRefusal && status[2].text.isEmpty {
+                    return answer
+                }
             }
         }
         throw Unanswered()

@@ -6,6 +6,7 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 import NIOTLS
+import PeerAPI
 import RecordStore
 import ServiceLifecycle
 import Synchronization
@@ -13,8 +14,9 @@ import Synchronization
 /// Takes HL7 v2 messages over MLLP. Those of one connection are stored and answered in order.
 package final class MLLPListener: Service {
     private let server: NIOAsyncChannel<MLLPChannel, Never>
-    private let settings: MLLPSettings
-    private let receiver: MessageReceiver
+    private let channels: [HL7Channel]
+    private let node: CairnNode
+    private let logger: Logger
     /// Of open connections.
     private let count = Atomic(0)
 
@@ -27,10 +29,14 @@ package final class MLLPListener: Service {
     package var port: Int { server.channel.localAddress?.port ?? 0 }
 
     /// Starts to listen. Connections wait until `run` is called, which must follow.
+    ///
+    /// - Parameter others: further channels at this address, which have no `conflict`.
     package init(
-        _ address: MLLPSettings.Address, _ settings: MLLPSettings, node: CairnNode, logger: Logger
+        _ address: MLLPSettings.Address, _ settings: MLLPSettings, and others: [MLLPSettings] = [],
+        node: CairnNode, logger: Logger
     ) async throws {
-        (self.settings, receiver) = (settings, MessageReceiver(node: node, logger: logger))
+        let channels = try ([settings] + others).map { try node.hl7Channels.open($0, logger) }
+        (self.channels, self.node, self.logger) = (channels, node, logger)
         let (context, clock) = (try settings.serverContext(), node.records.clock)
         server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -39,15 +45,15 @@ package final class MLLPListener: Service {
             .childChannelOption(.allowRemoteHalfClosure, value: true)
             .bind(host: address.host, port: address.port) { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    if let context { try Self.secure(channel, context, settings, logger, clock) }
+                    if let context { try Self.secure(channel, context, channels, clock) }
                     return try MLLPChannel(wrappingChannelSynchronously: channel)
                 }
             }
     }
 
     private static func secure(
-        _ channel: any Channel, _ context: NIOSSLContext, _ settings: MLLPSettings,
-        _ logger: Logger, _ clock: @escaping @Sendable () -> UInt64
+        _ channel: any Channel, _ context: NIOSSLContext, _ channels: [HL7Channel],
+        _ clock: @escaping @Sendable () -> UInt64
     ) throws {
         let peer = channel.remoteAddress?.ipAddress ?? ""
         let deadline = channel.eventLoop.scheduleTask(in: handshakeTime) {
@@ -55,12 +61,11 @@ package final class MLLPListener: Service {
         }
         let tls = NIOSSLServerHandler(context: context) { chain, verdict in
             let seconds = Int(clock() / 1_000)
-            guard let shown = chain.first, settings.senders[shown] != nil,
+            guard let shown = chain.first,
+                channels.contains(where: { $0.settings.senders[shown] != nil }),
                 shown.notValidBefore <= seconds, seconds <= shown.notValidAfter
             else {
-                logger.warning(
-                    "an MLLP client's certificate is unknown or expired",
-                    metadata: ["from": "\(peer)"])
+                for one in channels { one.refuse(peer, "its certificate is unknown or expired") }
                 return verdict.succeed(.failed)
             }
             verdict.succeed(.certificateVerified)
@@ -70,17 +75,16 @@ package final class MLLPListener: Service {
 
     /// Serves until a graceful shutdown or cancellation.
     package func run() async throws {
-        receiver.logger.notice("listening for HL7 v2 messages", metadata: ["port": "\(port)"])
+        logger.notice("listening for HL7 v2 messages", metadata: ["port": "\(port)"])
         try await withGracefulShutdownHandler {
             try await server.executeThenClose { connections in
                 try await withThrowingDiscardingTaskGroup { group in
                     for try await connection in connections {
-                        let isAdmitted =
-                            count.add(1, ordering: .relaxed).newValue <= Self.connectionsMax
+                        let isAdmitted = admits(connection.channel)
                         group.addTask {
                             // A broken connection is the sender's to open again.
                             try? await self.serve(connection, isAdmitted: isAdmitted)
-                            self.count.subtract(1, ordering: .relaxed)
+                            if isAdmitted { self.count.subtract(1, ordering: .relaxed) }
                         }
                     }
                 }
@@ -90,18 +94,29 @@ package final class MLLPListener: Service {
         }
     }
 
+    /// Counts a connection, unless it is refused.
+    private func admits(_ connection: any Channel) -> Bool {
+        let peer = connection.remoteAddress?.ipAddress ?? ""
+        let isListed = channels.contains { $0.settings.plainFrom?.contains(peer) ?? true }
+        guard isListed, count.load(ordering: .relaxed) < Self.connectionsMax else {
+            let reason = isListed ? "too many MLLP connections" : "it is not in plainFrom"
+            for channel in channels { channel.refuse(peer, reason) }
+            return false
+        }
+        count.add(1, ordering: .relaxed)
+        return true
+    }
+
     private func serve(_ connection: MLLPChannel, isAdmitted: Bool) async throws {
         try await withGracefulShutdownHandler {
             try await connection.executeThenClose { inbound, outbound in
-                guard isAdmitted else {
-                    return receiver.logger.warning("too many MLLP connections")
-                }
-                var (framer, known) = (MLLPFramer(), MLLPUser?.none)
+                guard isAdmitted else { return }
+                var (framer, known) = (MLLPFramer(), MessageReceiver?.none)
                 for try await buffer in inbound {
-                    if known == nil { known = try await user(of: connection.channel) }
-                    guard let user = known else { return }
+                    if known == nil { known = try await receiver(for: connection.channel) }
+                    guard let receiver = known else { return }
                     for frame in framer.take(Array(buffer.readableBytesView)) {
-                        let answer = await receiver.answer(frame, from: user)
+                        let answer = await receiver.answer(frame)
                         if !answer.isEmpty { try await outbound.write(ByteBuffer(bytes: answer)) }
                     }
                 }
@@ -112,16 +127,21 @@ package final class MLLPListener: Service {
         }
     }
 
-    private func user(of channel: any Channel) async throws -> MLLPUser? {
-        let place = "MLLP \(channel.remoteAddress?.ipAddress ?? "client")"
-        guard !settings.senders.isEmpty else {
-            return settings.user.map { MLLPUser(person: $0, workstation: place) }
+    private func receiver(for connection: any Channel) async throws -> MessageReceiver? {
+        let peer = connection.remoteAddress?.ipAddress ?? "client"
+        let isPlain = channels[0].settings.senders.isEmpty
+        let shown = isPlain ? nil : try await connection.nioSSL_peerCertificate().get()
+        for channel in channels where channel.settings.plainFrom?.contains(peer) ?? true {
+            let settings = channel.settings
+            guard let person = isPlain ? settings.user : shown.flatMap({ settings.senders[$0] })
+            else { continue }
+            let place = settings.isImplicit ? "MLLP " : MLLPSettings.source(settings.name)
+            let user = MLLPUser(
+                person: person, fingerprint: try shown.map { Digest.sha256(try $0.toDERBytes()) },
+                workstation: place + peer)
+            return MessageReceiver(node: node, channel: channel, user: user)
         }
-        guard let shown = try await channel.nioSSL_peerCertificate().get(),
-            let person = settings.senders[shown]
-        else { return nil }
-        return MLLPUser(
-            person: person, fingerprint: Digest.sha256(try shown.toDERBytes()), workstation: place)
+        return nil
     }
 }
 

@@ -1,16 +1,37 @@
+package import HL7v2Parser
 package import LedgerCore
 import NIOSSL
+package import PeerAPI
 
-/// Where a node takes HL7 v2 messages, from whom, and where it sends results.
+/// One channel: how a system sends HL7 v2 messages to the node, and which ones it gets.
 package struct MLLPSettings: Sendable {
     /// A host and a port.
     package typealias Address = (host: String, port: Int)
 
+    /// What a receiver can get.
+    package enum Topic: String, CaseIterable, Sendable {
+        case adt, orders, prescriptions, results
+        case laboratoryOrders = "laboratory-orders"
+        case imagingOrders = "imaging-orders"
+    }
+
+    /// The name of the channel that the `--mllp-` options make.
+    package static let implicitName = "default"
+
+    package var name = implicitName
+    /// The addresses that may connect without TLS; `nil` for all that reach a loopback listener.
+    package var plainFrom: AddressList?
+    /// `ImportInput.options` of its messages.
+    package var options: [String: String] = [:]
+    package var topics: Set<Topic> = [.results]
+    /// Other channels of the same system. What they sent does not go to the receiver.
+    package var notFrom: [String] = []
+    package var header = OutboundMessage.Header()
     /// Where to listen. With senders it takes TLS, and without them plain connections.
     package var listen: Address?
-    /// The receiver of results. With authorities it is reached by TLS.
+    /// The receiver. With authorities it is reached by TLS.
     package var receiver: Address?
-    /// The author of messages on plain connections, and the reader of results that are sent.
+    /// The author of messages on plain connections, and the reader of records that are sent.
     package var user: Identifier?
 
     private var chain: [NIOSSLCertificateSource] = []
@@ -26,6 +47,28 @@ package struct MLLPSettings: Sendable {
 
     /// Nothing is received or sent.
     package init() {}
+
+    var isImplicit: Bool { name == Self.implicitName }
+
+    /// Whether it acts as `user`: to send, or for plain connections.
+    package var needsUser: Bool { receiver != nil || listen != nil && senders.isEmpty }
+
+    /// How the source of an import starts that came over a named channel.
+    static func source(_ name: String) -> String { "MLLP \(name) " }
+
+    /// Why a listener could not tell this channel's connections from another's; `nil` if it can.
+    package func conflict(with other: MLLPSettings) -> String? {
+        guard senders.isEmpty == other.senders.isEmpty else { return "only one of them uses TLS" }
+        guard senders.isEmpty else {
+            if chain != other.chain { return "their cert differs" }
+            return senders.keys.contains { other.senders[$0] != nil }
+                ? "they have the same clientCert" : nil
+        }
+        guard let own = plainFrom, let theirs = other.plainFrom, !own.overlaps(theirs) else {
+            return "plainFrom does not tell them apart"
+        }
+        return nil
+    }
 
     /// Sets the node's certificate chain and its key, both in PEM.
     package mutating func setIdentity(chain pem: [UInt8], key keyPEM: [UInt8]) throws {

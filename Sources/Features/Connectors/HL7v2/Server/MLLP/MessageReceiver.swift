@@ -38,21 +38,22 @@ struct MLLPUser: Sendable {
 /// Stores the message or the batch of a frame, and makes the answer.
 struct MessageReceiver: Sendable {
     let node: CairnNode
-    let logger: Logger
+    let channel: HL7Channel
+    let user: MLLPUser
 
     /// The framed acknowledgements, once the message is durable or refused. There may be none.
-    func answer(_ frame: MLLPFramer.Frame, from user: MLLPUser) async -> [UInt8] {
+    func answer(_ frame: MLLPFramer.Frame) async -> [UInt8] {
         guard !frame.isTooLarge, HL7Batch.recognises(frame.bytes) else {
-            return await acknowledgements(frame, user).flatMap(MLLPFramer.framed)
+            return await acknowledgements(frame).flatMap(MLLPFramer.framed)
         }
         let batch: HL7Batch
         do { batch = try HL7Batch(parsing: frame.bytes) } catch {
-            return refusal(error, user).messages(answering: nil, controlID: controlID, nowMs: nowMs)
+            return refusal(error, nil).messages(answering: nil, controlID: controlID, nowMs: nowMs)
                 .flatMap(MLLPFramer.framed)
         }
         var answers = [[[UInt8]]]()
         for message in batch.messages {
-            answers.append(await acknowledgements(MLLPFramer.Frame(bytes: message), user))
+            answers.append(await acknowledgements(MLLPFramer.Frame(bytes: message)))
         }
         return MLLPFramer.framed(batch.response(answers, controlID: controlID, nowMs: nowMs))
     }
@@ -60,50 +61,67 @@ struct MessageReceiver: Sendable {
     private var controlID: String { String(UInt64.random(in: 0 ... .max), radix: 36) }
     private var nowMs: Int64 { Int64(clamping: node.records.clock()) }
 
-    private func acknowledgements(_ frame: MLLPFramer.Frame, _ user: MLLPUser) async -> [[UInt8]] {
+    private func acknowledgements(_ frame: MLLPFramer.Frame) async -> [[UInt8]] {
         var header: Segment?
         let acknowledgement: Acknowledgement
         do {
             guard !frame.isTooLarge else { throw HL7Message.tooLarge }
-            let message = try HL7Message(parsing: frame.bytes)
+            let message = try HL7Message(
+                parsing: frame.bytes, charset: channel.settings.options["charset"] ?? "")
             header = message.header
             guard message.type != "ACK" else { return [] }
-            acknowledgement = try await store(message, frame.bytes, user)
+            acknowledgement = try await store(message, frame.bytes)
         } catch {
             header = header ?? HL7Message.header(of: frame.bytes)
-            acknowledgement = refusal(error, user)
+            acknowledgement = refusal(error, header)
         }
         return acknowledgement.messages(answering: header, controlID: controlID, nowMs: nowMs)
     }
 
-    private func store(_ message: HL7Message, _ bytes: [UInt8], _ user: MLLPUser) async throws
+    private func store(_ message: HL7Message, _ bytes: [UInt8]) async throws
         -> Acknowledgement
     {
-        let (importer, input) = (node.hl7Importer, ImportInput(bytes, source: user.workstation))
-        let parts = HL7Importer.byPatient(message, input)
+        let input = ImportInput(bytes, source: user.workstation, options: channel.settings.options)
         var (warnings, reasons) = ([String](), [String]())
-        for part in parts ?? [input] {
-            // The intake reads an unmappable message again, and queues it with the reason.
+        for part in HL7Importer.byPatient(message, input) ?? [input] {
             let outcome = try await node.services[IntakeService.self].take(
-                part, importer, item: parts == nil ? try? importer.item(of: message) : nil,
-                as: try user.reader(at: node))
+                part, node.hl7Importer, as: try user.reader(at: node))
             warnings += outcome.warnings
             guard let queued = outcome.queued else { continue }
             let place = part.place.map { " (\($0))" } ?? ""
             reasons.append("Stored in the intake queue\(place). \(queued.reason)")
         }
+        let type = Self.type(message.header)
+        if !reasons.isEmpty {
+            // The queue's reason may quote the message.
+            channel.count(.queued, type, problem: "it waits in the intake queue")
+        } else if warnings.contains(where: { $0.hasPrefix(HL7Message.documentOnly) }) {
+            channel.count(.documentOnly, type, problem: "its content is not mapped to resources")
+        } else {
+            channel.count(.stored, type)
+        }
         return reasons.isEmpty
             ? Acknowledgement(.accepted, warnings) : Acknowledgement(.held, reasons)
     }
 
-    private func refusal(_ error: any Error, _ user: MLLPUser) -> Acknowledgement {
+    /// MSH-9, as far as it looks like codes: a shifted field could hold anything.
+    private static func type(_ header: Segment?) -> String? {
+        let codes = [1, 2].compactMap { header?[9][$0].text }.prefix { code in
+            code.utf8.count == 3 && code.allSatisfy { $0.isUppercase || $0.isNumber }
+        }
+        return codes.isEmpty ? nil : codes.joined(separator: "^")
+    }
+
+    private func refusal(_ error: any Error, _ header: Segment?) -> Acknowledgement {
         let known = error as? NodeError
         let reason = (error as? HL7Error)?.description ?? known?.message ?? "an internal error"
         // A sender that asks for no acknowledgement would never learn of it.
-        logger.warning(
+        channel.count(
+            .refused, Self.type(header), problem: known?.loggedReason ?? reason)
+        channel.logger.warning(
             "an HL7 v2 message was not stored",
             metadata: ["sender": "\(user.workstation)", "why": "\(reason)"])
-        let isFinal = error is HL7Error || known?.code == .forbidden
+        let isFinal = error is HL7Error || [.forbidden, .unprocessable].contains(known?.code)
         return Acknowledgement(isFinal ? .rejected : .failed, ["Not stored: \(reason)."])
     }
 }

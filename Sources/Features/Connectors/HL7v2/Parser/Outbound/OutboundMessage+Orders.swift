@@ -1,0 +1,195 @@
+/// A ServiceRequest as an ORM^O01, and a MedicationRequest as an OMP^O09.
+extension OutboundMessage {
+    /// What a message can say at each path of a Dosage. Leaving anything else out could change the
+    /// dose.
+    private static let dosageElements: KeyValuePairs<String, Set<String>> = [
+        "": [
+            "sequence", "text", "patientInstruction", "additionalInstruction", "timing", "route",
+            "site", "method", "asNeededBoolean", "asNeededCodeableConcept", "doseAndRate",
+        ],
+        "timing": ["code", "repeat"],
+        "timing.repeat": ["frequency", "period", "periodUnit", "boundsPeriod", "count"],
+        "doseAndRate": ["type", "doseQuantity"],
+    ]
+
+    /// `nil` if the receiver has nothing to do or to change.
+    ///
+    /// - Throws: if the order says something that the message would lose.
+    package init?(
+        order: FHIRValue, was old: FHIRValue?, patient: FHIRValue, visit: FHIRValue?,
+        tables: MappingTables
+    ) throws(HL7Error) {
+        let (before, status) = (Self.status(of: old), Self.status(of: order))
+        let control: String
+        switch (before, status) {
+        case ("SC", "SC"), ("HD", "HD"): control = "XO"
+        case ("HD", "SC"): control = "RL"
+        case (_, "SC"): control = "NW"
+        case ("SC", _), ("HD", _): control = status == "CM" ? "SC" : status
+        case ("CM", "CA"): control = "CA"
+        default: return nil
+        }
+        try self.init(order, control, patient, visit, tables)
+        if control == "XO", let old,
+            (try? Self(old, control, patient, visit, tables))?.lines == lines
+        {
+            return nil
+        }
+    }
+
+    /// ORC-5. A draft, a proposal or a prohibition counts as cancelled: nobody is to perform it.
+    private static func status(of order: FHIRValue?) -> String {
+        guard let order, order["intent"]?.text?.hasSuffix("order") == true,
+            order["doNotPerform"]?.text != "true"
+        else { return "CA" }
+        let codes = [
+            "active": "SC", "on-hold": "HD", "unknown": "HD", "completed": "CM", "stopped": "DC",
+        ]
+        return codes[order["status"]?.text ?? ""] ?? "CA"
+    }
+
+    private init(
+        _ order: FHIRValue, _ control: String, _ patient: FHIRValue, _ visit: FHIRValue?,
+        _ tables: MappingTables
+    ) throws(HL7Error) {
+        let isMedication = order["resourceType"]?.text == "MedicationRequest"
+        let status = Self.status(of: order)
+        self.init(isMedication ? "OMP^O09^OMP_O09" : "ORM^O01^ORM_O01", of: [order], tables)
+        // An order can always be stopped, whatever it says.
+        let lost = unsupported(in: order)
+        if status == "SC", let lost { throw HL7Error("HL7 v2 cannot carry the order's \(lost)") }
+        add("PID", identity(of: patient))
+        if let visit { add("PV1", fields(ofVisit: visit).filter { $0.key <= 19 }) }
+        let (placer, filler) = (placerNumber(of: order), number("FILL", of: order) ?? "")
+        let urgency = order["priority"]?.text
+        let priority =
+            tables.source(of: urgency == "urgent" ? "asap" : urgency, in: "priority") ?? ""
+        let timing = joined([
+            text(order.at("quantityQuantity.value")), "", "",
+            time(order["occurrenceDateTime"] ?? order.at("occurrencePeriod.start")),
+            time(order.at("occurrencePeriod.end")), priority,
+        ])
+        let requester = clinician(order["requester"])
+        add(
+            "ORC",
+            [
+                1: control, 2: placer, 3: filler, 5: status, 7: timing,
+                9: control == "NW" ? time(order["authoredOn"]) : "", 12: requester,
+            ])
+        let reasons = joined((order["reasonCode"]?.items ?? []).map(coded), "~")
+        guard !isMedication else {
+            let steps = lost == nil ? order["dosageInstruction"]?.items ?? [] : []
+            addMedication(order, steps, priority: priority, reasons: reasons)
+            return
+        }
+        let details = ["bodySite", "orderDetail"].flatMap { order[$0]?.items ?? [] }
+        add(
+            "OBR",
+            [
+                1: "1", 2: placer, 3: filler, 4: coded(order["code"]), 16: requester, 27: timing,
+                31: reasons, 46: joined(details.map(coded), "~"),
+            ])
+        addNotes(of: order, after: details.map(words) + [text(order["patientInstruction"])])
+    }
+
+    /// The first element of an order that changes what is to be done, and has no field.
+    private func unsupported(in order: FHIRValue) -> String? {
+        let names = [
+            "modifierExtension", "occurrenceTiming", "asNeededCodeableConcept", "quantityRatio",
+            "quantityRange", "medicationReference",
+        ]
+        if let name = names.first(where: { order[$0] != nil }) { return name }
+        if order["asNeededBoolean"]?.text == "true" { return "asNeededBoolean" }
+        let steps = order["dosageInstruction"]?.items ?? []
+        for step in steps {
+            for (path, known) in Self.dosageElements {
+                let part = step.at(path).map { $0.items.first ?? $0 }
+                let others = Set((part?.members ?? [:]).keys).subtracting(known)
+                if let name = others.subtracting(["id", "extension"]).min() { return name }
+            }
+            if step["doseAndRate"]?.items.count ?? 0 > 1 { return "second doseAndRate" }
+            if repeatPattern(step) == nil { return "frequency" }
+            if route(step) != route(steps[0]) { return "several routes" }
+        }
+        return nil
+    }
+
+    private mutating func addMedication(
+        _ order: FHIRValue, _ steps: [FHIRValue], priority: String, reasons: String
+    ) {
+        for (index, step) in steps.enumerated() {
+            let (dose, bounds) = (step.at("doseAndRate.doseQuantity"), step.at("timing.repeat"))
+            let condition = step["asNeededCodeableConcept"]
+            let isAsNeeded = condition != nil || step["asNeededBoolean"]?.text == "true"
+            let texts = [text(step["text"]), text(step["patientInstruction"])]
+            let more = (step["additionalInstruction"]?.items ?? []).map(words)
+            let next = steps.dropFirst(index + 1).first?["sequence"]
+            let amount = [text(dose?["value"]), joined(unit(dose).components, "&")]
+            add(
+                "TQ1",
+                [
+                    1: "\(index + 1)", 2: joined(amount), 3: repeatPattern(step) ?? "",
+                    7: time(bounds?.at("boundsPeriod.start")),
+                    8: time(bounds?.at("boundsPeriod.end")),
+                    9: isAsNeeded ? joined(["PRN", priority], "~") : priority, 10: words(condition),
+                    11: joined((texts + more).filter { !$0.isEmpty }, "; "),
+                    12: next.map { $0 == step["sequence"] ? "A" : "S" } ?? "",
+                    14: text(bounds?["count"]),
+                ])
+        }
+        let only = steps.count == 1 ? steps[0] : nil
+        let (dose, supply) = (only?.at("doseAndRate.doseQuantity"), order["dispenseRequest"])
+        add(
+            "RXO",
+            [
+                1: coded(order["medicationCodeableConcept"]), 2: text(dose?["value"]),
+                4: unit(dose),
+                7: joined(["", text(only?["text"])]),
+                9: ["true": "G", "false": "N"][text(order.at("substitution.allowedBoolean"))] ?? "",
+                11: text(supply?.at("quantity.value")), 12: unit(supply?["quantity"]),
+                13: text(supply?["numberOfRepeatsAllowed"]), 20: reasons,
+            ])
+        addNotes(of: order, after: [])
+        if let step = steps.first, route(step).values.contains(where: { !$0.isEmpty }) {
+            add("RXR", route(step))
+        }
+    }
+
+    private func route(_ step: FHIRValue) -> [Int: String] {
+        [1: coded(step["route"]), 2: coded(step["site"]), 4: coded(step["method"])]
+    }
+
+    /// TQ1-3, from HL7 table 0335; `nil` if that has no code for it.
+    private func repeatPattern(_ step: FHIRValue) -> String? {
+        let rule = step.at("timing.repeat")
+        guard rule?["period"] != nil || rule?["frequency"] != nil else {
+            return joined(coded(step.at("timing.code")).components, "&")
+        }
+        let units = ["s": "S", "min": "M", "h": "H", "d": "D", "wk": "W", "mo": "L"]
+        guard let period = Double(text(rule?["period"])).flatMap({ Int(exactly: $0) }),
+            let unit = units[text(rule?["periodUnit"])]
+        else { return nil }
+        let frequency = rule?["frequency"]?.text ?? "1"
+        if frequency == "1" { return "Q\(period)\(unit)" }
+        guard period == 1, unit == "D" else { return nil }
+        return (["2": "B", "3": "T", "4": "Q"][frequency] ?? frequency) + "ID"
+    }
+
+    private mutating func addNotes(of order: FHIRValue, after first: [String]) {
+        let notes = first + (order["note"]?.items ?? []).map { text($0["text"]) }
+        for (index, note) in notes.filter({ !$0.isEmpty }).enumerated() {
+            add("NTE", [1: "\(index + 1)", 3: note])
+        }
+    }
+
+    private func words(_ concept: FHIRValue?) -> String {
+        text(concept?["text"] ?? concept?.at("coding.display") ?? concept?.at("coding.code"))
+    }
+}
+
+extension String {
+    /// Of a field that is already escaped.
+    fileprivate var components: [String] {
+        split(separator: "^", omittingEmptySubsequences: false).map { String($0) }
+    }
+}

@@ -1,0 +1,45 @@
+import FeatureKit
+import Logging
+import NodeSupport
+import Synchronization
+
+/// The channels that run at this node.
+final class ChannelRegistry: BackgroundWorker, ClosableService, HealthSource {
+    private let stores: ChannelStores
+    private let clock: @Sendable () -> UInt64
+    private let channels = Mutex<[String: HL7Channel]>([:])
+
+    /// A crash loses the counts of this long.
+    private static let saveInterval = Duration.seconds(5)
+
+    init(_ context: NodeContext) throws {
+        (stores, clock) = (try ChannelStores(context), context.clock)
+    }
+
+    /// Sorted by name.
+    var all: [HL7Channel] { channels.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value) }
+
+    /// A channel's listener and its sender share its state.
+    func open(_ settings: MLLPSettings, _ logger: Logger) throws -> HL7Channel {
+        try channels.withLock { channels in
+            let channel = try HL7Channel(
+                settings, stores, logger, clock: clock, sharing: channels[settings.name])
+            channels[settings.name] = channel
+            return channel
+        }
+    }
+
+    func run(_ environment: WorkerEnvironment) async {
+        while (try? await Task.sleep(for: Self.saveInterval)) != nil { close() }
+    }
+
+    func close() { for channel in all { channel.saveActivity() } }
+
+    var healthWarnings: [String] {
+        all.compactMap { channel in
+            let ids = FailureLog.attempt("listing parked messages") { try channel.parkedIDs() }
+            guard let count = ids?.count, count > 0 else { return nil }
+            return "hl7v2 channel \(channel.settings.name): \(count) parked; see /channels"
+        }
+    }
+}

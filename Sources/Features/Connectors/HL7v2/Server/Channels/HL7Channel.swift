@@ -1,0 +1,171 @@
+import FHIR
+import FeatureKit
+import LedgerCore
+import Logging
+import NIOPosix
+import NodeSupport
+import Ordering
+
+/// The state of a running channel, which its listener, its sender and the console share.
+struct HL7Channel: Sendable {
+    private struct State {
+        var activity: ChannelActivity
+        var isSaved = true
+        var failure: ChannelEvent?
+        var skipsFailure = false
+        var resends: [Identifier] = []
+    }
+
+    let settings: MLLPSettings
+    let logger: Logger
+    private let stores: ChannelStores
+    private let clock: @Sendable () -> UInt64
+    private let key: Identifier
+    private let state: Watched<State>
+
+    private static let errorsMax = 10
+    /// The ids of parked messages start like `key`, so that they are counted without being read.
+    private static let prefixBytes = 6
+
+    init(
+        _ settings: MLLPSettings, _ stores: ChannelStores, _ logger: Logger,
+        clock: @escaping @Sendable () -> UInt64, sharing other: HL7Channel?
+    ) throws {
+        let hash = Digest.sha256(Array(settings.name.utf8)).bytes
+        let key = try Identifier(field: hash.prefix(Identifier.size), of: "digest")
+        (self.settings, self.stores, self.logger, self.clock) = (settings, stores, logger, clock)
+        self.key = key
+        let saved = FailureLog.attempt("reading a channel's counts") {
+            try stores.activity.read(key)
+        }
+        state = other?.state ?? Watched(State(activity: saved ?? ChannelActivity()))
+    }
+
+    func log(_ message: Logger.Message, _ metadata: Logger.Metadata) {
+        logger.warning(message, metadata: metadata.merging(["channel": "\(settings.name)"]) { $1 })
+    }
+
+    // MARK: Activity
+
+    var activity: ChannelActivity { state.withLock { $0.activity } }
+    /// Since when and why the sender cannot go on.
+    var failure: ChannelEvent? { state.withLock { $0.failure } }
+
+    @discardableResult
+    func count(_ outcome: ChannelEvent.Outcome, _ type: String?, problem: String? = nil)
+        -> ChannelEvent
+    {
+        let event = ChannelEvent(
+            time: Instant.format(Int64(clamping: clock())), outcome: outcome, type: type,
+            reason: problem)
+        state.withLock { state in
+            state.isSaved = false
+            state.activity.counts[outcome.rawValue, default: 0] += 1
+            switch outcome {
+            case .stored, .documentOnly, .queued, .refused: state.activity.lastReceived = event
+            case .delivered, .parked: state.activity.lastSent = event
+            case .failed: break
+            }
+            guard problem != nil else { return }
+            let others = state.activity.errors.filter { $0.reason != problem || $0.type != type }
+            state.activity.errors = [event] + others.prefix(Self.errorsMax - 1)
+        }
+        return event
+    }
+
+    func refuse(_ peer: String, _ reason: String) {
+        count(.failed, nil, problem: "a connection from \(peer) was refused: \(reason)")
+        log("an MLLP connection was refused", ["from": "\(peer)", "why": "\(reason)"])
+    }
+
+    func setFailure(_ error: (any Error)?) {
+        guard let error else {
+            return state.withLock { ($0.failure, $0.skipsFailure) = (nil, false) }
+        }
+        let reason =
+            error is NIOConnectionError ? "the receiver cannot be reached" : error.loggedReason
+        guard reason != failure?.reason else { return }
+        let event = count(.failed, nil, problem: reason)
+        state.withLock { $0.failure = event }
+    }
+
+    func saveActivity() {
+        guard !state.withLock({ exchange(&$0.isSaved, with: true) }) else { return }
+        do { try stores.activity.write(activity, as: key) } catch {
+            FailureLog.note("saving a channel's counts", error)
+        }
+    }
+
+    // MARK: Cursor
+
+    /// The stored cursor. A new channel's is stored now, at the ledger's tip.
+    func cursor(tip: UInt64) throws -> ChannelCursor {
+        let stored = settings.isImplicit ? try implicitCursor() : try stores.cursors.read(key)
+        if let stored, stored.height <= tip { return stored }
+        try save(ChannelCursor(height: tip))
+        return ChannelCursor(height: tip)
+    }
+
+    func save(_ cursor: ChannelCursor) throws {
+        guard settings.isImplicit else { return try stores.cursors.write(cursor, as: key) }
+        try FileSystem.write(Array("\(cursor.height)".utf8), to: stores.implicitCursor, mode: 0o600)
+    }
+
+    private func implicitCursor() throws -> ChannelCursor? {
+        let path = stores.implicitCursor
+        guard let bytes = try FileSystem.readIfPresent(path, limitBytes: 32) else { return nil }
+        guard let height = UInt64(String(decoding: bytes.filter { $0 > 0x20 }, as: UTF8.self))
+        else {
+            throw NodeError(
+                .damaged, "\(path) does not hold a block height",
+                hint: "write the height after which results are to be sent, or remove the file")
+        }
+        return ChannelCursor(height: height)
+    }
+
+    // MARK: Parked messages
+
+    private var prefix: [UInt8] { Array(key.bytes.prefix(Self.prefixBytes)) }
+
+    /// A record is parked at most once in a channel, so no older state of it is left to resend.
+    func id(of record: Identifier) -> Identifier {
+        Identifier((prefix + Digest.sha256(record.bytes).bytes).prefix(Identifier.size)) ?? key
+    }
+
+    func parkedIDs() throws -> [Identifier] {
+        try stores.parked.names().filter { $0.bytes.starts(with: prefix) }
+    }
+
+    func parked(_ id: Identifier) throws -> ParkedMessage? {
+        id.bytes.starts(with: prefix) ? try stores.parked.read(id) : nil
+    }
+
+    /// Oldest first.
+    func allParked() throws -> [ParkedMessage] {
+        try parkedIDs().compactMap(parked).sorted { $0.event?.time ?? "" < $1.event?.time ?? "" }
+    }
+
+    func park(_ item: ParkedMessage) throws {
+        try stores.parked.write(item, as: id(of: item.record))
+    }
+
+    func unpark(_ id: Identifier) throws { try stores.parked.remove(id) }
+
+    // MARK: Requests to the sender
+
+    var resends: [Identifier] { state.withLock { $0.resends } }
+    var nextResend: Identifier? { resends.first }
+    /// Whether the message that keeps failing is to be parked.
+    var skipsFailure: Bool { state.withLock { $0.skipsFailure } }
+
+    func resend(_ ids: [Identifier]) {
+        state.withLock { state in
+            let waiting = Set(state.resends)
+            state.resends += ids.filter { !waiting.contains($0) }
+        }
+    }
+
+    func endResend(_ id: Identifier) { state.withLock { $0.resends.removeAll { $0 == id } } }
+
+    func skipFailure() { state.withLock { $0.skipsFailure = $0.failure != nil } }
+}

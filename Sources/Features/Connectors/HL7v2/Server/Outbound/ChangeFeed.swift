@@ -1,0 +1,169 @@
+import CivilTime
+import Contracts
+import FHIR
+import FeatureKit
+import HL7v2Parser
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import SearchIndex
+import Vault
+
+/// Finds in the ledger's blocks the changes that one receiver is to be told of.
+struct ChangeFeed {
+    /// A version of one of the member's own records.
+    struct Change {
+        /// Its transaction in the block, the rank of its type, and its place in the transaction.
+        let position: [Int]
+        let row: VersionRow
+        /// All that its transaction wrote.
+        let transaction: [VersionRow]
+    }
+
+    let node: CairnNode
+    let settings: MLLPSettings
+
+    /// Within a transaction, what others refer to goes first.
+    private static let types: [(name: String, topics: Set<MLLPSettings.Topic>)] = [
+        ("Patient", [.adt]), ("Encounter", [.adt]),
+        ("ServiceRequest", [.orders, .laboratoryOrders, .imagingOrders]),
+        ("MedicationRequest", [.prescriptions]), ("DiagnosticReport", [.results]),
+        ("Observation", [.results]),
+    ]
+    /// Reports and panels that one result is part of.
+    private static let parentsMax = 100
+    /// Between the commit of a message and the merge or move that it asks for.
+    private static let moveDelayMsMax = Int64(Duration.seconds(60).ms)
+
+    private var index: RecordIndex { node.records.index }
+    private var plain: MessageComposer { MessageComposer(node: node, reader: nil) }
+
+    /// Ordered by position.
+    func changes(in height: UInt64) throws -> [Change] {
+        guard let block = try node.reader.block(height) else { return [] }
+        let wanted = Self.types.map { $0.topics.isDisjoint(with: settings.topics) ? nil : $0.name }
+        let transactions = try Batch(bytes: block.batchBytes).submissions
+            .flatMap { (try? Submission(bytes: $0))?.transactions ?? [] }
+            .filter { $0.intent.contract == Contracts.Name.records.rawValue }
+        var changes = [Change]()
+        for (number, transaction) in transactions.enumerated() {
+            let writes = (try? RecordsCommand.writes(transaction.intent.command)) ?? []
+            let rows = try zip(writes, transaction.attachment.writes).map {
+                write, place -> VersionRow? in
+                guard let found = try index.found(record: write.record), found.data.share == nil
+                else { return nil }
+                if found.row.locator == place.locator { return found.row }
+                let row = try index.version(record: write.record, write.previous &+ 1)
+                return row?.locator == place.locator ? row : nil
+            }
+            let all = rows.compactMap { $0 }
+            for case (let place, let row?) in rows.enumerated() {
+                guard let rank = wanted.firstIndex(of: row.type) else { continue }
+                changes.append(Change(position: [number, rank, place], row: row, transaction: all))
+            }
+        }
+        return changes.sorted { $0.position.lexicographicallyPrecedes($1.position) }
+    }
+
+    /// The reports whose result changed without them.
+    func reports(of change: Change) throws -> [VersionRow] {
+        guard change.row.version > 1 else { return [] }
+        func parents(_ type: String, _ parameter: String, of rows: [VersionRow]) throws
+            -> [VersionRow]
+        {
+            let targets = rows.map { ReferenceMatch(type: $0.type, id: $0.fhirID) }
+            let query = IndexQuery(
+                type: type, clauses: [.reference(parameter: parameter, anyOf: targets)],
+                limit: Self.parentsMax)
+            return try index.rows(query, in: .whole).filter { $0.data.share == nil }.map(\.row)
+        }
+        var (results, added) = ([VersionRow](), [change.row])
+        while !added.isEmpty, results.count < Self.parentsMax {
+            results += added
+            added = try parents("Observation", "has-member", of: added).filter {
+                !results.contains($0)
+            }
+        }
+        return try parents("DiagnosticReport", "result", of: results).filter {
+            $0.lastUpdatedMs <= change.row.lastUpdatedMs && !change.transaction.contains($0)
+        }
+    }
+
+    /// Whether a change of a record is not for the receiver: it came from there, or it is a visit
+    /// or an order that an imported document only tells of.
+    func isExcluded(_ change: Change, of row: VersionRow) async throws -> Bool {
+        if settings.isImplicit {
+            let report = try await plain.read(row.type, row.fhirID, "1")
+            return report?.at("meta.source")?.text?.hasPrefix("urn:cairn:hl7v2") == true
+        }
+        guard let imported = change.transaction.first(where: Self.isImport),
+            let provenance = try await plain.read(imported.type, imported.fhirID, "1")
+        else { return try await isOwnMove(change.row) }
+        if provenance.at("activity.coding.code")?.text == "hl7v2" { return isOwn(provenance) }
+        return !["Patient", "DiagnosticReport"].contains(row.type)
+    }
+
+    private static func isImport(_ row: VersionRow) -> Bool {
+        row.type == "Provenance" && row.version == 1 && row.fhirID.hasPrefix(Records.importPrefix)
+    }
+
+    private func isOwn(_ provenance: FHIRValue) -> Bool {
+        let source = provenance.at("entity.what.display")?.text ?? ""
+        return ([settings.name] + settings.notFrom).contains {
+            source.hasPrefix(MLLPSettings.source($0))
+        }
+    }
+
+    /// If a version merges, moves or renumbers: the Patient that it leads to, and the Patient or
+    /// the visit that it was.
+    private func move(by row: VersionRow) async throws -> (to: String?, from: FHIRValue?)? {
+        guard row.version > 1 else { return nil }
+        let new = try await plain.read(row.type, row.fhirID, "\(row.version)")
+        if row.type == "Patient" { return (Self.id(new?.survivor), new) }
+        let old = try await plain.read(row.type, row.fhirID, "\(row.version - 1)")
+        let (from, to) = (Self.id(old?["subject"]), Self.id(new?["subject"]))
+        if let from, let to, from != to { return (to, try await plain.read("Patient", from)) }
+        return row.type == "Encounter" && old?.numbers != new?.numbers ? (from, old) : nil
+    }
+
+    private static func id(_ reference: FHIRValue?) -> String? {
+        let target = reference?["reference"]?.text.map(ReferenceTarget.init)
+        if case .relative(_, let id, _)? = target { return id }
+        return nil
+    }
+
+    /// A merge or a move is written after its message, which is then among the last imports of the
+    /// new patient and names the former one in MRG.
+    private func isOwnMove(_ row: VersionRow) async throws -> Bool {
+        guard case (let to?, let former?)? = try await move(by: row),
+            let subject = try index.found(type: "Patient", fhirID: to)?.data.subject
+        else { return false }
+        let field = former["resourceType"]?.text == "Patient" ? 1 : 5
+        let numbers = (former["identifier"]?.items ?? []).map { $0["value"]?.text }
+        let imports = try index.records(ofSubject: subject, type: "Provenance")
+            .filter {
+                Self.isImport($0) && 0...Self.moveDelayMsMax ~= row.lastUpdatedMs - $0.lastUpdatedMs
+            }
+        for imported in imports {
+            guard let provenance = try await plain.read(imported.type, imported.fhirID),
+                isOwn(provenance),
+                let original = Self.id(provenance.at("entity.what")),
+                try index.current(type: "Binary", fhirID: original)?.deleted == false
+            else { continue }
+            let file = try await node.records.file(id: original)
+            var bytes = [UInt8]()
+            for try await piece in try node.records.stream(file, range: 0..<file.sizeBytes) {
+                bytes += piece
+            }
+            let merges =
+                (try? HL7Message(parsing: bytes))?.segments.filter { $0.name == "MRG" } ?? []
+            if merges.flatMap({ $0.repetitions(field) }).contains(where: {
+                numbers.contains($0.first)
+            }) {
+                return true
+            }
+        }
+        return false
+    }
+}

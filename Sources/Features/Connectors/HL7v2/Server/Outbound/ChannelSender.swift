@@ -1,0 +1,221 @@
+import AccessAudit
+import AccessPolicy
+import Contracts
+package import FeatureKit
+import HL7v2Parser
+package import LedgerCore
+import LedgerRuntime
+package import Logging
+import NodeSupport
+import RecordStore
+import ServiceLifecycle
+
+/// Sends the changes of the member's records to one receiver, in the order of the ledger and at
+/// least once. The ledger is its queue: it stores only a cursor, and which records are parked.
+package struct ChannelSender: Service {
+    private let node: CairnNode
+    private let address: MLLPSettings.Address
+    private let channel: HL7Channel
+    private let user: MLLPUser
+    private let retries: RetryQueue<String>
+    /// A report whose results change together is sent once.
+    private var lastDelivered: String?
+
+    private static let pause = Duration.milliseconds(250)
+    /// Blocks without a message that a restart may have to read again.
+    private static let unsavedBlocksMax: UInt64 = 1_000
+    /// `AR` and `CE` may mean that the receiver is busy.
+    private static let attemptsMax = 3
+
+    /// Why a message is parked. It holds no text of the receiver, which may name the patient.
+    private struct Refusal {
+        let reason: String
+        var message: OutboundMessage?
+        var mayPass = false
+    }
+
+    /// At the first start it begins with the next change.
+    package init(
+        to address: MLLPSettings.Address, _ settings: MLLPSettings, as person: Identifier,
+        node: CairnNode, logger: Logger
+    ) throws {
+        (self.address, self.node) = (address, node)
+        channel = try node.hl7Channels.open(settings, logger)
+        let name = settings.isImplicit ? "results" : settings.name
+        user = MLLPUser(person: person, workstation: "MLLP \(name)")
+        retries = RetryQueue(
+            settings.isImplicit ? "hl7v2-results" : "hl7v2-channel-\(name)", node.services,
+            pauses: Self.pause...(.seconds(30)))
+        if settings.isImplicit || node.role?.isPrimary ?? true {
+            _ = try channel.cursor(tip: node.engine.head.tip.height)
+        }
+    }
+
+    /// Sends until a graceful shutdown or cancellation.
+    package func run() async throws {
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask {
+                var sender = self
+                await sender.follow()
+            }
+            try? await gracefulShutdown()
+            group.cancelAll()
+        }
+    }
+
+    private mutating func follow() async {
+        guard await node.role?.waitUntilPrimary() ?? true else { return }
+        var (cursor, saved) = (ChannelCursor(height: 0), UInt64(0))
+        let (channel, retries) = (channel, retries)
+        await retries.retry("") { cursor = try channel.cursor(tip: node.engine.head.tip.height) }
+        repeat {
+            await retries.retry("") {
+                do {
+                    try await resend()
+                    while try node.records.index.appliedHeight ?? 0 > cursor.height {
+                        try Task.checkCancellation()
+                        try await sendBlock(after: &cursor)
+                        let next = ChannelCursor(height: cursor.height + 1)
+                        if !cursor.position.isEmpty || next.height > saved + Self.unsavedBlocksMax {
+                            try channel.save(next)
+                            saved = next.height
+                        }
+                        cursor = next
+                        try await resend()
+                    }
+                    channel.setFailure(nil)
+                } catch {
+                    if !Task.isCancelled { channel.setFailure(error) }
+                    throw error
+                }
+            }
+        } while (try? await Task.sleep(for: Self.pause)) != nil
+    }
+
+    private mutating func sendBlock(after cursor: inout ChannelCursor) async throws {
+        let feed = ChangeFeed(node: node, settings: channel.settings)
+        let changes = try feed.changes(in: cursor.height + 1)
+        for change in changes where cursor.position.lexicographicallyPrecedes(change.position) {
+            let isResult = change.row.type == "Observation"
+            var isSent = false
+            for row in isResult ? try feed.reports(of: change) : [change.row] {
+                var item =
+                    try channel.parked(channel.id(of: row.record))
+                    ?? ParkedMessage(row, known: isResult ? row.version : row.version - 1)
+                item.version = row.version
+                if try await feed.isExcluded(change, of: row) {
+                    // A resend must not take the receiver back behind its own change.
+                    if item.event != nil { try channel.park(item) }
+                } else if try await deliver(item) {
+                    isSent = true
+                }
+            }
+            guard isSent else { continue }
+            cursor.position = change.position
+            if change.position != changes.last?.position { try channel.save(cursor) }
+        }
+    }
+
+    private mutating func resend() async throws {
+        while let id = channel.nextResend {
+            lastDelivered = nil
+            if let item = try channel.parked(id) { _ = try await deliver(item) }
+            channel.endResend(id)
+        }
+    }
+
+    /// Delivers or parks a change.
+    ///
+    /// - Returns: `false` if there was nothing to send.
+    private mutating func deliver(_ item: ParkedMessage) async throws -> Bool {
+        var refusal: Refusal?
+        do {
+            let due = try await item.messages(composer(nil))
+            guard !due.isEmpty, due.map(\.controlID) != [lastDelivered] else {
+                guard item.event != nil else { return false }
+                let newest = try node.records.index.found(record: item.record)?.row.version ?? 0
+                try newest > item.version
+                    ? channel.park(item) : channel.unpark(channel.id(of: item.record))
+                return false
+            }
+            for attempt in 1...Self.attemptsMax {
+                refusal = try await transmit(item)
+                guard refusal?.mayPass == true, attempt < Self.attemptsMax else { break }
+                try await Task.sleep(for: Self.pause * attempt)
+            }
+        } catch let error as HL7Error {
+            refusal = Refusal(reason: error.description)
+        } catch let error as NodeError where error.code == .unprocessable {
+            refusal = Refusal(reason: error.loggedReason)
+        } catch  where !Task.isCancelled && channel.skipsFailure {
+            refusal = Refusal(reason: "an administrator skipped it")
+        }
+        if let refusal {
+            var item = item
+            item.controlID = refusal.message?.controlID
+            item.event = channel.count(.parked, refusal.message?.type, problem: refusal.reason)
+            try channel.park(item)
+            channel.log("an HL7 v2 message was parked", ["why": "\(refusal.reason)"])
+        } else if item.event != nil {
+            try channel.unpark(channel.id(of: item.record))
+        }
+        channel.setFailure(nil)
+        retries.clear("")
+        return true
+    }
+
+    private func composer(_ reader: RecordReader?) -> MessageComposer {
+        MessageComposer(node: node, reader: reader, topics: channel.settings.topics)
+    }
+
+    /// Each message has its own connection, because some receivers close it after one.
+    private mutating func transmit(_ item: ParkedMessage) async throws -> Refusal? {
+        let reader = try user.reader(at: node)
+        let (composer, settings) = (composer(reader), channel.settings)
+        var open = [OutboundMessage]()
+        repeat {
+            // Connected first, so that attempts during an outage leave no audit events.
+            let answer: HL7Message? = try await MLLPClient.with(address, settings) { client in
+                if open.isEmpty {
+                    do { open = try await item.messages(composer) } catch {
+                        try await reader.trail.settle(reader.request)
+                        throw error
+                    }
+                    try await reader.trail.settle(reader.request)
+                }
+                guard let message = open.first else { return nil }
+                return try await client.acknowledgement(
+                    of: composer.bytes(message, settings.header))
+            }
+            guard let answer else {
+                // A report that changed meanwhile goes with that change.
+                if try await item.messages(self.composer(nil)).isEmpty { return nil }
+                return Refusal(reason: "the channel's user may not read the record")
+            }
+            let message = open.removeFirst()
+            if let refusal = Self.refusal(of: message, in: answer) { return refusal }
+            lastDelivered = message.controlID
+            channel.count(.delivered, message.type)
+        } while !open.isEmpty
+        return nil
+    }
+
+    private static func refusal(of message: OutboundMessage, in answer: HL7Message) -> Refusal? {
+        let code = answer["MSA"]?[1].first ?? ""
+        guard code != "AA", code != "CA" else { return nil }
+        // HL7 table 0357.
+        let conditions = [
+            "100": "segment sequence error", "101": "required field missing",
+            "102": "data type error", "103": "table value not found",
+            "200": "unsupported message type", "201": "unsupported event code",
+            "202": "unsupported processing id", "203": "unsupported version id",
+            "204": "unknown key identifier", "205": "duplicate key identifier",
+            "206": "application record locked", "207": "application internal error",
+        ]
+        let condition = conditions[answer["ERR"]?[3].first ?? ""].map { " (\($0))" } ?? ""
+        let shown = ["AE", "AR", "CE", "CR"].contains(code) ? code : "with an unknown code"
+        return Refusal(
+            reason: "the receiver answered \(shown)\(condition)", message: message,
+            mayPass: code == "AR" || code == "CE")
+    }
+}
