@@ -30,7 +30,7 @@ def provide_by_xds() -> None:
     for unique in ("2.999.3.1", "2.999.3.1", "2.999.3.2"):
         letter = entry(FIRST, ONE, ADA, hash=hashlib.sha1(LETTER).hexdigest().upper(),
                        size=str(len(LETTER)))
-        scan = entry("Scan", TWO, ADA, "image/png", creationTime="2023")
+        scan = entry("Scan", TWO, ADA, "image/png", creationTime="2023", serviceStartTime="2022")
         clinician.provide(unique, ADA, [(letter, LETTER), (scan, SCAN)],
                           mtom=unique.endswith("1")).expect("Success")
     assert clinician.documents(ADA).expect("Success").unique_ids == [ONE, TWO]
@@ -104,6 +104,8 @@ def refuse_messages() -> None:
 def query_by_xds() -> None:
     for expected, *slots in [
         ([ONE], ("CreationTimeFrom", "20240302140500")),
+        ([ONE], ("ServiceStartTimeFrom", "2023")), ([ONE, TWO], ("ServiceStartTimeTo", "2023")),
+        ([ONE, TWO], ("ServiceStopTimeFrom", "2020"), ("ServiceStopTimeTo", "2021")),
         ([TWO], ("CreationTimeTo", "202403021405")),
         ([ONE, TWO], ("TypeCode", "('x^^2.999', '18842-5^^2.16.840.1.113883.6.1')")),
         ([], ("TypeCode", "('18842-5^^2.999')")),

@@ -58,6 +58,8 @@ import Testing
         ("EQ_bizStep=packing", "packed"),
         ("EQ_bizStep=https://ref.gs1.org/cbv/BizStep-commissioning", "made"),
         ("EQ_disposition=urn:epcglobal:cbv:disp:in_transit", "sold"),
+        ("EQ_persistentDisposition_set=urn:epcglobal:cbv:disp:conformant", "made"),
+        ("EQ_persistentDisposition_unset=conformant", ""),
         ("EQ_setPersistentDisposition=conformant", "made"),
         ("EQ_readPoint=https://id.gs1.org/414/0614141123452", "packed"),
         ("EQ_bizTransaction_po=urn:test:order", "sold"),

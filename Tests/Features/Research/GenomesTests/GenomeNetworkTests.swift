@@ -291,6 +291,7 @@ extension JSONView {
             boolean.exists == true && boolean.carriers == nil && boolean["info"]?["total"] == nil)
         for bad in [
             "referenceName=7&start=5", snp + "&geneId=CFTR", snp + "&end=1,2", snp + "&epsilon=2",
+            snp + "&variantType=EFO:0030069",
         ] {
             #expect(try await researcher.beacon(bad)["error"]?["errorCode"]?.numberText == "400")
         }

@@ -83,9 +83,10 @@ package struct QueryParameters {
             }
         }
         if let (slot, isLower) = bound(name) {
+            // An object without this time is not ruled out by it.
             guard let time = object.slots[slot].first.flatMap(HL7Values.padded),
                 let limit = HL7Values.padded(value)
-            else { return false }
+            else { return true }
             return isLower ? limit <= time : time < limit
         }
         switch name {

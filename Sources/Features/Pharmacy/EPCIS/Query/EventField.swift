@@ -83,15 +83,16 @@ struct EventField: Sendable {
             "MATCH_inputEPCClass": epcs("inputQuantityList.epcClass"),
             "MATCH_outputEPCClass": epcs("outputQuantityList.epcClass"),
             "EQ_action": EventField("action"),
-            "EQ_setPersistentDisposition": EventField(
-                "persistentDisposition.set", .term(.disposition)),
-            "EQ_unsetPersistentDisposition": EventField(
-                "persistentDisposition.unset", .term(.disposition)),
             "EQ_errorReason": EventField("errorDeclaration.reason", .term(.errorReason)),
             "EQ_correctiveEventID": EventField("errorDeclaration.correctiveEventIDs"),
             "EQ_exception": EventField("\(report).exception", .term(.alert)),
             "EQ_component": EventField("\(report).component", .term(.component)),
         ]
+        for list in ["set", "unset"] {
+            let field = EventField("persistentDisposition.\(list)", .term(.disposition))
+            fields["EQ_persistentDisposition_\(list)"] = field
+            fields["EQ_\(list)PersistentDisposition"] = field
+        }
         for (name, field) in common { fields[name] = field }
         for name in ["deviceID", "deviceMetadata", "rawData", "dataProcessingMethod", "bizRules"] {
             fields["EQ_" + name] = EventField("\(report).\(name) \(metadata).\(name)", .identifier)

@@ -38,10 +38,7 @@ struct VariantQuery: Codable, Equatable, Sendable {
         }
         reference = try Self.bases("referenceBases", values)
         alternate = try Self.bases("alternateBases", values)
-        type = values["variantType"].map {
-            $0.uppercased().prefix(40).replacing("SNV", with: "SNP")
-        }
-        .map { String($0) }
+        type = try values["variantType"].map(VariantType.name)
         if let reference, alternate != nil, end == start + reference.count { end = nil }
         guard end.map({ $0 > start }) ?? (alternate != nil) else {
             throw Self.invalid("give alternateBases, or an end that is greater than start")
@@ -85,7 +82,7 @@ struct VariantQuery: Codable, Equatable, Sendable {
     /// Calls that failed a filter match nothing.
     func matches(_ variant: Variant) -> Bool {
         guard variant.hasPassed, variant.chromosome == chromosome,
-            type == nil || type == variant.type
+            type.map({ VariantType.includes($0, variant) }) ?? true
         else { return false }
         guard let allele = variant.allele else {
             // A symbolic allele begins after its padding base.

@@ -16,6 +16,8 @@ struct VCFFile: Sendable {
     private(set) var text: [UInt8] = []
     /// For each record of `text`, its line in the file.
     private(set) var lineNumbers: [Int] = []
+    /// By a record's place in `text`, the last base of each alternate allele that SVLEN gives one.
+    private(set) var ends: [Int: [Int?]] = [:]
     private(set) var warnings: [String] = []
 
     static func isCompressed(_ bytes: [UInt8]) -> Bool { bytes.starts(with: [0x1f, 0x8b]) }
@@ -124,7 +126,7 @@ struct VCFFile: Sendable {
             }
             let fields = line.fields("\t")
             try rules.checkLayout(fields)
-            let own = fields.dropFirst(column).prefix(1)
+            let own = fields.dropFirst(column).prefix(1).map(Self.withoutFirstPhase)
             do throws(VCFProblem) {
                 if header.isStrict {
                     try rules.checkStrictly(fields)
@@ -142,9 +144,36 @@ struct VCFFile: Sendable {
             text += line[..<fields[own.isEmpty ? 7 : 8].endIndex]
             for values in own { text += [0x09] + values }
             text.append(0x0a)
+            ends[lineNumbers.count] = ends(of: fields)
             lineNumbers.append(number)
         }
         if skipped > Self.namedMax { warnings.append("In all, \(skipped) lines were left out.") }
+    }
+
+    /// From VCF 4.4 on, a genotype may begin with its first allele's phase, as in `|0|1`. Older
+    /// versions of htslib refuse that.
+    private static func withoutFirstPhase(_ sample: Bytes) -> Bytes {
+        sample.prefix(1).has(anyOf: "/|") ? sample.dropFirst() : sample
+    }
+
+    /// From VCF 4.4 on, END is optional, and only that of the record's longest allele.
+    private func ends(of fields: [Bytes]) -> [Int?]? {
+        guard fields[4].has(anyOf: "<"), let position = fields[1].natural else { return nil }
+        func info(_ key: String) -> Bytes? {
+            fields[7].fields(";").first { $0.starts(with: key.utf8) }?.dropFirst(key.count)
+        }
+        guard header.minorVersion >= 4 || info("END=")?.natural == nil,
+            let lengths = info("SVLEN=")?.fields(",")
+        else { return nil }
+        return fields[4].fields(",").enumerated().map { place, allele in
+            let type = allele.bracketed?.fields(":")[0].text.uppercased() ?? ""
+            if type == "INS" { return position }
+            guard ["DEL", "DUP", "INV", "CNV"].contains(type),
+                let text = lengths.dropFirst(lengths.count == 1 ? 0 : place).first?.text,
+                let length = Int32(text)
+            else { return nil }
+            return min(position + Int(length.magnitude), Int(Int32.max))
+        }
     }
 
     private func checkChoice(of wanted: String?) throws {

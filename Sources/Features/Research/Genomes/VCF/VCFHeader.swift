@@ -4,7 +4,8 @@ struct VCFHeader {
 
     /// Whether the file declares version 4.3, whose rules all apply. Files of other versions
     /// commonly break rules that do not touch a call, and are read all the same.
-    let isStrict: Bool
+    var isStrict: Bool { minorVersion == 3 }
+    let minorVersion: Int
     private(set) var info: [String: FieldDefinition] = [:]
     private(set) var format: [String: FieldDefinition] = [:]
     /// Empty until the header line is read.
@@ -21,7 +22,7 @@ struct VCFHeader {
         guard let match = line.text.wholeMatch(of: /##fileformat=VCFv4\.([0-5])[ \t]*/) else {
             throw VCFProblem("expected ##fileformat=VCFv4.0 to VCFv4.5, not \(line.quoted)")
         }
-        isStrict = match.1 == "3"
+        minorVersion = Int(match.1) ?? 0
     }
 
     /// Reads a line that stands before the records.

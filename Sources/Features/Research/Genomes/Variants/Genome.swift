@@ -46,7 +46,7 @@ struct Genome: Sendable {
         (file, warnings) = (bytes, vcf.warnings)
         var (byContig, count, sizeBytes) = ([String: [Variant]](), 0, 0)
         for row in Lines(rows[...]) where sample != nil {
-            for variant in calls(row.text.fields("\t")) {
+            for variant in calls(row.text.fields("\t"), ends: vcf.ends[row.number - 1] ?? []) {
                 byContig[variant.chromosome, default: []].append(variant)
                 count += 1
                 sizeBytes += row.text.count
@@ -73,7 +73,7 @@ struct Genome: Sendable {
     }
 
     /// The variants in one of `Htslib.rows`.
-    private mutating func calls(_ row: [Bytes]) -> [Variant] {
+    private mutating func calls(_ row: [Bytes], ends: [Int?]) -> [Variant] {
         guard row.count == 12, let numbers = row[8].alleleNumbers, let position = row[1].natural
         else { return [] }
         if numbers.allSatisfy({ $0 == nil }) { noCalls += 1 }
@@ -92,6 +92,7 @@ struct Genome: Sendable {
                 alternate: alternate.text, genotype: zip(own, separators).map { $0 + $1 }.joined(),
                 id: values[3], quality: values[6], filter: failed.isEmpty ? filters.first : failed,
                 depth: values[10], genotypeQuality: values[11])
+            if number <= ends.count, let end = ends[number - 1] { variant.end = end }
             guard alternate.isBases else { return variant }
             let allele = Allele(start: position, variant.reference, variant.alternate)
                 .trimmed(keeping: 1)

@@ -48,6 +48,13 @@ struct MQTTSettings: Sendable {
         guard !topic.isEmpty, !topic.contains(where: "+#".contains), !clientID.isEmpty else {
             throw invalid("topic and client_id must not be empty, and topic takes no wildcard")
         }
+        guard password == nil || user?.isEmpty == false else {
+            throw invalid("password needs a username, as MQTT 3.1.1 sends none without it")
+        }
+        let names = (topic + clientID + (user ?? "")).unicodeScalars
+        guard !names.contains(where: { $0.properties.generalCategory == .control }) else {
+            throw invalid("topic, client_id and username must not contain control characters")
+        }
         var configuration = TLSConfiguration.makeClientConfiguration()
         do {
             if let file = root["ca_file"]?.string {

@@ -37,6 +37,11 @@ final class MQTTSubscriber: PrimaryWorker, HealthSource {
     private static let job = "connection"
     /// Messages that are stored side by side, and so share blocks.
     private static let batchMessages = 64
+    /// By the return code of CONNACK.
+    private static let refusals: [UInt8: String] = [
+        1: "it does not speak MQTT 3.1.1", 2: "client_id is not allowed", 3: "it is unavailable",
+        4: "username or password is wrong", 5: "not authorized; check username and password",
+    ]
 
     init(_ settings: MQTTSettings?, _ service: DeviceService, _ services: FeatureServices) {
         (self.settings, self.service) = (settings, service)
@@ -121,7 +126,9 @@ final class MQTTSubscriber: PrimaryWorker, HealthSource {
         switch packet {
         case .connected(code: 0): return MQTTPacket.subscribe(settings.topic + "/+")
         case .connected(let code):
-            throw Refusal(description: "the broker refused the client with return code \(code)")
+            let reason = Self.refusals[code].map { ": \($0)" } ?? ""
+            throw Refusal(
+                description: "the broker refused the client with return code \(code)\(reason)")
         case .subscribed(code: 1):
             retries.clear(Self.job)
             state.withLock { $0.isSubscribed = true }
