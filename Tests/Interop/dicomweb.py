@@ -69,8 +69,9 @@ def check_pixels(client: DICOMwebClient, uids: tuple[str, str, str], read: Datas
     if is_lossless and read.BitsAllocated > 1 and read.PhotometricInterpretation.startswith("MONO"):
         last = read.pixel_array.reshape(count, -1)[-1]
         assert plain == last.astype(last.dtype.newbyteorder("<")).tobytes(), "uncompressed frame"
-    elif read.PhotometricInterpretation != "YBR_FULL_422":
-        bits = read.Rows * read.Columns * read.SamplesPerPixel * read.BitsAllocated
+    else:
+        samples = 2 if read.PhotometricInterpretation == "YBR_FULL_422" else read.SamplesPerPixel
+        bits = read.Rows * read.Columns * samples * read.BitsAllocated
         assert len(plain) == (bits + 7) // 8, "size of the uncompressed frame"
     png = client.retrieve_instance_frames_rendered(*uids, [count], media_types=("image/png",))
     picture = Image.open(io.BytesIO(png))

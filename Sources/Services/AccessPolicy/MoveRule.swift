@@ -23,6 +23,9 @@ extension RecordReader {
         guard file.type == "Binary", try records.readers(of: file) == nil,
             try records.index.found(naming: file).contains(where: knows)
         else { return nil }
+        if try records.index.found(naming: file).contains(where: \.row.isWithdrawal) {
+            return NodeError(.notFound, "this file is withheld: its sender has withdrawn it")
+        }
         return NodeError(
             .notFound,
             "this file is withheld: a record that it holds was moved to another patient or erased, "

@@ -12,6 +12,9 @@ extension Records {
     /// were read from a clinical document.
     package static let (importPrefix, queuePrefix, entryPrefix) = ("import-", "intake-", "doc-")
 
+    /// The start of the id of a Provenance whose files their sender has withdrawn.
+    package static let withdrawalPrefix = importPrefix + "withdrawn-"
+
     /// Longest chain of patient merges that is followed.
     private static let mergesMax = 16
 
@@ -21,6 +24,7 @@ extension Records {
     package func readers(of file: VersionRow) throws -> [FoundRecord]? {
         let naming = try index.found(naming: file)
         let own = naming.filter { $0.data.share == nil }
+        if own.contains(where: \.row.isWithdrawal) { return nil }
         for record in own where try formerPatient(in: file, of: record) != nil { return nil }
         for (type, id) in try contents(of: file, own) {
             guard let record = try index.found(type: type, fhirID: id),
@@ -182,6 +186,9 @@ extension Records {
 }
 
 extension VersionRow {
+    /// Whether it is a Provenance that withholds the files which it names.
+    package var isWithdrawal: Bool { isImportNote && fhirID.hasPrefix(Records.withdrawalPrefix) }
+
     /// Whether it is the Provenance or the queue item of an import.
     package var isImportNote: Bool {
         type == "Provenance" && fhirID.hasPrefix(Records.importPrefix)

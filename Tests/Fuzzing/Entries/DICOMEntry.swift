@@ -37,7 +37,9 @@ enum DICOMEntry {
             let path = json.bytes[link...].prefix { $0 != UInt8(ascii: "\"") }
             _ = file.bulkData(at: String(decoding: path, as: UTF8.self))
         }
-        _ = file.frames([1, file.frameCount])
+        for frame in file.frames([1, file.frameCount]) ?? [] { _ = file.arranged(frame, as: file) }
+        _ = (RejectionNote(file), file.restrictions, file.revision, file.content)
+        _ = file.flattened(forFrame: 1)
         return (try? file.checkPixels()) != nil
     }
 }

@@ -124,7 +124,7 @@ control("out").addEventListener("click", () => zoom(0.8));
 control("reset").addEventListener("click", reset);
 control("preset").addEventListener("change", ({ target: { value: name } }) => {
   if (presets[name]) setWindow(...presets[name], name);
-  if (name === "Full range") setWindow(picture.range.center, picture.range.width, name);
+  if (name === "Full range") view.window = picture.range;
   if (name === "Default") view.window = null;
   draw();
 });

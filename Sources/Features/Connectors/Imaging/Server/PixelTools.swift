@@ -1,5 +1,6 @@
 import ChildProcess
 import ImagingParser
+import LedgerCore
 import NodeSupport
 
 /// Decodes and renders pixels with GDCM and DCMTK. They run in child processes, so a malformed
@@ -10,9 +11,27 @@ enum PixelTools {
         var frame = 1
         var isPNG = false
         var quality = 90
-        var window: (center: Double, width: Double, isSigmoid: Bool)?
+        var window: Window?
         /// The image is scaled to fit.
         var viewport: (width: Int, height: Int)?
+    }
+
+    /// A window as `LINEAR_EXACT` or `SIGMOID` states it (PS3.3 C.11.2.1.3).
+    struct Window {
+        let center, width: Double
+        let isSigmoid: Bool
+
+        /// `nil` for an unknown function, or a width that it does not allow.
+        init?(center: Double?, width: Double?, function: String) {
+            let function = function.lowercased().replacing("_", with: "-")
+            let shift = ["", "linear"].contains(function) ? 1.0 : 0
+            guard let center, let width, abs(center) < 1e12, width < 1e12, width > 0,
+                width >= shift,
+                shift == 1 || ["linear-exact", "sigmoid"].contains(function)
+            else { return nil }
+            (self.center, self.width) = (center - shift / 2, width - shift)
+            isSigmoid = function == "sigmoid"
+        }
     }
 
     static let notInstalled = NodeError(
@@ -37,6 +56,18 @@ enum PixelTools {
         return try await run("gdcmconv", ["--raw"], bytes)
     }
 
+    /// Whether two files have the same pixels and public attributes, however they are encoded.
+    static func areEquivalent(_ one: [UInt8], _ other: [UInt8]) async throws -> Bool {
+        func content(_ bytes: [UInt8]) async throws -> Digest {
+            let stored = try DICOMFile(checking: bytes)
+            let file = try DICOMFile(checking: try await uncompressed(bytes, from: stored.syntax))
+            return Digest.sha256(file.content)
+        }
+        do { return try await content(one) == content(other) } catch let error as NodeError
+            where error.code == .notAcceptable
+        { return false }
+    }
+
     /// One frame as JPEG or PNG.
     static func render(_ bytes: [UInt8], _ wanted: Rendering) async throws -> [UInt8] {
         let file = try DICOMFile(checking: bytes)
@@ -47,6 +78,15 @@ enum PixelTools {
                     .notAcceptable, "the instance is not an image", hint: "ask for its metadata")
         }
         try requireKnownByteOrder(file)
+        guard let flat = file.flattened(forFrame: wanted.frame) else {
+            return try await render(file, bytes, wanted)
+        }
+        return try await render(try DICOMFile(checking: flat), flat, wanted)
+    }
+
+    private static func render(_ file: DICOMFile, _ bytes: [UInt8], _ wanted: Rendering)
+        async throws -> [UInt8]
+    {
         var arguments = ["+F", "\(wanted.frame)"]
         arguments += wanted.isPNG ? ["+on", "-il"] : ["+oj", "+Jq", "\(wanted.quality)"]
         if file.text(.photometricInterpretation)?.hasPrefix("MONOCHROME") == true {
@@ -76,24 +116,37 @@ enum PixelTools {
         throw undecodable("the byte order of big-endian pixels of more than 16 bits is ambiguous")
     }
 
-    private static func undecodable(_ cause: String) -> NodeError {
+    static func undecodable(_ cause: String) -> NodeError {
         NodeError(
             .notAcceptable, "the image cannot be decoded: \(cause)",
             hint: "retrieve the instance as stored, with transfer-syntax=*")
     }
 
     private static func window(_ wanted: Rendering, _ file: DICOMFile) -> [String] {
-        if let window = wanted.window {
-            return [
-                "+Ww", "\(window.center)", "\(window.width)", window.isSigmoid ? "+Wfs" : "+Wfl",
-            ]
+        func number(_ tag: DICOMTag) -> Double? {
+            file.text(tag).flatMap { Double($0) }.flatMap { $0.isFinite ? $0 : nil }
         }
-        let width = file.text(.windowWidth).flatMap { Double($0) } ?? 0
-        if width >= 1, file.text(.windowCenter) != nil { return ["+Wi", "1"] }
-        return file.dataSet[.voiLUTSequence]?.items.isEmpty == false ? ["+Wl", "1"] : ["+Wm"]
+        let window =
+            wanted.window
+            ?? Window(
+                center: number(.windowCenter), width: number(.windowWidth),
+                function: file.text(.voiLUTFunction) ?? "")
+        if window == nil, !file.dataSet.items(.voiLUTSequence).isEmpty { return ["+Wl", "1"] }
+        var (arguments, slope, intercept) = ([String](), 1.0, 0.0)
+        // DCMTK rounds rescaled values to whole numbers, so the window is applied to stored ones.
+        if file.dataSet.items(.modalityLUTSequence).isEmpty {
+            slope = number(.rescaleSlope).flatMap { $0 == 0 ? nil : $0 } ?? 1
+            intercept = number(.rescaleIntercept) ?? 0
+            arguments = slope < 0 ? ["-M", "+P"] : ["-M"]
+        }
+        guard let window else { return arguments + ["+Wm"] }
+        let shift = window.isSigmoid ? 0 : 1.0
+        let center = (window.center - intercept) / slope + shift / 2
+        let width = max(window.width / abs(slope) + shift, 1)
+        return arguments + ["+Ww", "\(center)", "\(width)", window.isSigmoid ? "+Wfs" : "+Wfl"]
     }
 
-    private static func run(_ program: String, _ options: [String], _ input: [UInt8]) async throws
+    static func run(_ program: String, _ options: [String], _ input: [UInt8]) async throws
         -> [UInt8]
     {
         let cause: String

@@ -25,6 +25,11 @@ package struct DICOMDictionary: Sendable {
     /// The attribute with a keyword such as `PatientName`.
     package func tag(named keyword: String) -> DICOMTag? { tags[keyword] }
 
+    /// Whether a name is a keyword, whatever its case.
+    package func resemblesKeyword(_ name: String) -> Bool {
+        tags.keys.contains { $0.utf8.elementsEqual(name.utf8) { $0 | 0x20 == $1 | 0x20 } }
+    }
+
     /// The type of an attribute that a file does not state.
     package func type(of tag: DICOMTag, hasSignedPixels: Bool = false) -> ValueRepresentation {
         if tag.group & 1 == 1 { return (0x10...0xff).contains(tag.element) ? .lo : .un }

@@ -67,13 +67,20 @@ package struct DICOMFile: Sendable {
     /// The value at a path such as `54000100/0/54001010`, in little endian. It is `nil` for what is
     /// absent, for a sequence and for encapsulated pixel data.
     package func bulkData(at path: String) -> [UInt8]? {
+        element(at: path).flatMap { $0.type == .sq || $0.fragments != nil ? nil : littleEndian($0) }
+    }
+
+    /// The fragments of the encapsulated pixel data at a path, joined: a video, or an icon.
+    package func bitStream(at path: String) -> [UInt8]? {
+        element(at: path)?.fragments?.dropFirst().reduce(into: []) { $0 += bytes[$1] }
+    }
+
+    private func element(at path: String) -> DICOMElement? {
         var steps = path.split(separator: "/")[...]
         var current = dataSet
         while let element = steps.popFirst().flatMap({ DICOMTag(hex: $0) }).flatMap({ current[$0] })
         {
-            guard let step = steps.popFirst() else {
-                return element.type == .sq || element.fragments != nil ? nil : littleEndian(element)
-            }
+            guard let step = steps.popFirst() else { return element }
             guard let number = Int(step), element.items.indices.contains(number) else { break }
             current = element.items[number]
         }

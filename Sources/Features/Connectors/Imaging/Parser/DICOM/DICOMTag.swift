@@ -56,6 +56,7 @@ package struct DICOMTag: Hashable, Comparable, Sendable, ExpressibleByIntegerLit
     package static let instanceNumber: Self = 0x0020_0013
     package static let samplesPerPixel: Self = 0x0028_0002
     package static let photometricInterpretation: Self = 0x0028_0004
+    package static let planarConfiguration: Self = 0x0028_0006
     package static let numberOfFrames: Self = 0x0028_0008
     package static let rows: Self = 0x0028_0010
     package static let columns: Self = 0x0028_0011
@@ -63,6 +64,10 @@ package struct DICOMTag: Hashable, Comparable, Sendable, ExpressibleByIntegerLit
     package static let pixelRepresentation: Self = 0x0028_0103
     package static let windowCenter: Self = 0x0028_1050
     package static let windowWidth: Self = 0x0028_1051
+    package static let rescaleIntercept: Self = 0x0028_1052
+    package static let rescaleSlope: Self = 0x0028_1053
+    package static let voiLUTFunction: Self = 0x0028_1056
+    package static let modalityLUTSequence: Self = 0x0028_3000
     package static let voiLUTSequence: Self = 0x0028_3010
     package static let universalEntityID: Self = 0x0040_0032
     package static let pixelData: Self = 0x7fe0_0010
@@ -133,13 +138,19 @@ package struct TransferSyntax: Hashable, Sendable {
                 .contains(uid.drop(prefix: "1.2.840.10008.1.2."))
     }
 
+    /// Whether the pixel data is one MPEG-2, H.264 or HEVC stream.
+    package var isVideo: Bool { frameMediaType.hasPrefix("video/") }
+
     /// The media type of a stored frame (PS3.18 table 8.7.3-5).
     package var frameMediaType: String {
-        switch Int(uid.dropFirst("1.2.840.10008.1.2.4.".count)) ?? 0 {
+        switch Int(uid.drop(prefix: "1.2.840.10008.1.2.4.").prefix { $0 != "." }) ?? 0 {
         case 50...70: "image/jpeg"
         case 80, 81: "image/jls"
         case 90, 91: "image/jp2"
         case 92, 93: "image/jpx"
+        case 100, 101: "video/mpeg"
+        case 102...106: "video/mp4"
+        case 107, 108: "video/h265"
         case 110...112: "image/jxl"
         case 201...203: "image/jphc"
         default: uid == "1.2.840.10008.1.2.5" ? "image/dicom-rle" : "application/octet-stream"

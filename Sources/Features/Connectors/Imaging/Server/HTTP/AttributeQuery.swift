@@ -21,6 +21,8 @@ struct AttributeQuery {
     private(set) var included: Set<DICOMTag>? = []
     private(set) var limit: Int
     private(set) var offset = 0
+    /// The names of parameters that are not supported.
+    private(set) var ignored: [String] = []
     let isFuzzy: Bool
 
     /// More than any viewer's search form has.
@@ -38,7 +40,7 @@ struct AttributeQuery {
         }
         for (name, value) in parameters {
             switch name {
-            case "fuzzymatching": continue
+            case "fuzzymatching", "accept", "charset": continue
             case "limit", "offset":
                 guard let number = Int32(value).map(Int.init), number >= 0 else {
                     throw NodeError(.badRequest, "\(name) must be a whole number from 0")
@@ -57,6 +59,8 @@ struct AttributeQuery {
                         included?.insert(tag)
                     }
                 }
+            case _ where try ignored.count < Self.keysMax && Self.isOption(name):
+                ignored.append(name)
             default: try match(name, value, level)
             }
         }
@@ -86,6 +90,14 @@ struct AttributeQuery {
             throw NodeError(.badRequest, "a search may have at most \(Self.keysMax) keys")
         }
         matches.append(match)
+    }
+
+    /// PS3.18 section 8.3 has unsupported parameters ignored. A misspelt attribute is none of
+    /// those: ignoring it would return other patients' studies.
+    private static func isOption(_ name: String) throws -> Bool {
+        try name.wholeMatch(of: /[a-z_][A-Za-z0-9_-]{0,63}/) != nil && DICOMTag(hex: name) == nil
+            && !name.hasPrefix("patient")
+            && !SystemLibraries().dictionary.resemblesKeyword(name.filter { !"_-".contains($0) })
     }
 
     private static func tag(_ name: String) throws -> DICOMTag {

@@ -31,17 +31,17 @@ extension DICOMwebExchange {
         let (type, accepted) = (InstanceFile.mediaType, accepted)
         var parts: [(choice: Choice, stored: StoredFile)] = []
         for instance in try await instances().instances {
-            let choice = accepted.lazy.compactMap { range -> Choice? in
+            var choice: Choice?
+            for range in accepted where choice == nil {
                 let isMultipart = range.includesParts(of: type)
-                guard isMultipart || call.arguments.count == 3 && range.includes(type) else {
-                    return nil
+                if isMultipart || call.arguments.count == 3 && range.includes(type) {
+                    choice = try await choose(instance, range, isMultipart)
                 }
-                return choose(instance, range, isMultipart)
-            }.first { _ in true }
+            }
             guard let choice else {
                 throw Self.notAcceptable(#"multipart/related; type="\#(type)"; transfer-syntax=*"#)
             }
-            parts.append((choice, try await stored(choice.file)))
+            parts.append((choice, try await reader.stored(choice.file)))
         }
         if let (choice, stored) = parts.first, parts.count == 1,
             choice.isConverted || !choice.isMultipart
@@ -82,7 +82,7 @@ extension DICOMwebExchange {
         var output = Array("[".utf8)
         // A slice has some 10 KB. Whoever holds memory already does not wait for more.
         try await call.accessContext.lease?.reserve(instances.count << 14)
-        try await forEachMetadata(instances, of: study) { _, json in
+        try await studies.forEachMetadata(instances, of: study) { _, json in
             if output.count > 1 { output += ",".utf8 }
             output += json
             guard output.count <= Self.metadataBytesMax else {
@@ -103,15 +103,18 @@ extension DICOMwebExchange {
     func bulkData() async throws -> Response {
         let (instance, path) = (try await instances().instances[0], call.argument(3))
         let isPixelData = path.uppercased() == DICOMTag.pixelData.hex
-        if isPixelData, !instance.file.syntax.isNative {
+        if isPixelData, !instance.file.syntax.isNative, !instance.file.syntax.isVideo {
             return try await respond(frames: nil, of: instance)
+        }
+        let file = try DICOMFile(checking: try await bytes(try await reader.stored(instance.file)))
+        if let stream = file.bitStream(at: path) {
+            return try respond(stream: stream, of: instance.file)
         }
         guard
             let range = accepted.first(where: {
                 $0.includesParts(of: Response.octets) || $0.includes(Response.octets)
             })
         else { throw Self.notAcceptable(#"multipart/related; type="\#(Response.octets)""#) }
-        let file = try DICOMFile(checking: try await bytes(try await stored(instance.file)))
         guard let value = file.bulkData(at: path) else {
             throw NodeError(.notFound, "the instance has no bulk data at this path")
         }
@@ -127,7 +130,7 @@ extension DICOMwebExchange {
             throw Self.notAcceptable(types.joined(separator: ", "))
         }
         rendering.isPNG = type == "image/png"
-        let file = try await stored(try await instances().instances[0].file)
+        let file = try await reader.stored(try await instances().instances[0].file)
         return Response.bytes(
             try await PixelTools.render(try await bytes(file), rendering), mediaType: type)
     }
@@ -137,7 +140,7 @@ extension DICOMwebExchange {
     /// The newest file in a transfer syntax, or one that can be converted to it.
     private func choose(
         _ instance: Study.Instance, _ range: ParameterizedMediaType, _ isMultipart: Bool
-    ) -> Choice? {
+    ) async throws -> Choice? {
         guard let syntax = range.parameters["transfer-syntax"] else {
             // PS3.18 makes Explicit VR Little Endian the default, except for lossy images.
             let stored = instance.file.syntax
@@ -147,11 +150,40 @@ extension DICOMwebExchange {
                 file: instance.file, isConverted: isConverted, isMultipart: isMultipart,
                 isDefault: true)
         }
-        if let file = instance.files.last(where: { syntax == "*" || $0.syntax.uid == syntax }) {
+        if let file = instance.files.last(where: { syntax == "*" || $0.syntax.uid == syntax }),
+            try await isCurrent(file, of: instance)
+        {
             return Choice(file: file, isConverted: false, isMultipart: isMultipart)
         }
         guard syntax == TransferSyntax.explicitLittleEndian.uid else { return nil }
         return Choice(file: instance.file, isConverted: true, isMultipart: isMultipart)
+    }
+
+    /// Whether a file is the instance's newest, or differs from that only in its encoding.
+    private func isCurrent(_ file: InstanceFile, of instance: Study.Instance) async throws -> Bool {
+        guard file.digest != instance.file.digest else { return true }
+        return try await PixelTools.areEquivalent(
+            try await bytes(try await reader.stored(file)),
+            try await bytes(try await reader.stored(instance.file)))
+    }
+
+    /// Sends a video or a compressed icon as it is stored. Neither is decoded, so a request for
+    /// bytes in no particular syntax gets it too.
+    private func respond(stream: [UInt8], of file: InstanceFile) throws -> Response {
+        let type = file.syntax.frameMediaType
+        // Earlier editions of PS3.18 name MPEG-2 and HEVC differently.
+        let types = [
+            type, Response.octets,
+            ["video/mpeg": "video/mpeg2", "video/h265": "video/mp4"][type] ?? type,
+        ]
+        for range in accepted
+        where [nil, "*", file.syntax.uid].contains(range.parameters["transfer-syntax"]) {
+            let isMultipart = types.contains(where: range.includesParts)
+            guard isMultipart || types.contains(where: range.includes) else { continue }
+            return respond(
+                [stream], type, Choice(file: file, isConverted: false, isMultipart: isMultipart))
+        }
+        throw Self.notAcceptable(#"multipart/related; type="\#(type)""#)
     }
 
     private func content(_ choice: Choice, _ stored: StoredFile) async throws
@@ -160,14 +192,18 @@ extension DICOMwebExchange {
         let bytes = try await bytes(stored)
         guard choice.isConverted else { return (bytes, choice) }
         do {
-            let converted = try await PixelTools.uncompressed(bytes, from: choice.file.syntax)
-            try await call.accessContext.lease?.reserve(2 * converted.count)
-            return (converted, choice)
+            return (try await decoded(bytes, choice.file.syntax), choice)
         } catch is NodeError where choice.isDefault {
             var unconverted = choice
             unconverted.isConverted = false
             return (bytes, unconverted)
         }
+    }
+
+    private func decoded(_ bytes: [UInt8], _ syntax: TransferSyntax) async throws -> [UInt8] {
+        let converted = try await PixelTools.uncompressed(bytes, from: syntax)
+        try await call.accessContext.lease?.reserve(2 * converted.count)
+        return converted
     }
 
     /// How to send frames: as they are stored, or uncompressed.
@@ -202,8 +238,13 @@ extension DICOMwebExchange {
     private func respond(frames numbers: [Int]?, of instance: Study.Instance) async throws
         -> Response
     {
+        guard !instance.file.syntax.isVideo else {
+            throw NodeError(
+                .notAcceptable, "the frames of a video cannot be retrieved separately",
+                hint: "retrieve the whole video from the instance's /bulk/7FE00010")
+        }
         let (choice, type) = try chooseFrames(instance.file, count: numbers?.count)
-        let (stored, syntax) = (try await stored(choice.file), choice.file.syntax)
+        let (stored, syntax) = (try await reader.stored(choice.file), choice.file.syntax)
         let isDecoded = choice.isConverted && (!syntax.isNative || syntax == .explicitBigEndian)
         let ranges = try await MetadataFile(choice.file.metadata, reader)
             .frames(of: choice.file, sizeBytes: stored.sizeBytes)
@@ -223,17 +264,26 @@ extension DICOMwebExchange {
             }
             return respond(frames, type, choice)
         }
-        let file = try DICOMFile(
-            checking: isDecoded ? try await content(choice, stored).bytes : try await bytes(stored))
-        if numbers == nil, isDecoded, let pixels = file.bulkData(at: DICOMTag.pixelData.hex) {
+        let original = try DICOMFile(checking: try await bytes(stored))
+        let file =
+            isDecoded
+            ? try DICOMFile(checking: try await decoded(original.bytes, syntax)) : original
+        if numbers == nil, isDecoded, file.integer(.samplesPerPixel) != 3,
+            let pixels = file.bulkData(at: DICOMTag.pixelData.hex)
+        {
             return respond([pixels], type, choice)
         }
         guard let frames = file.frames(numbers ?? (0..<file.frameCount).map { $0 + 1 }) else {
             throw NodeError(
                 .notFound, "the instance has no such frame; it has \(file.frameCount)",
-                hint: "frames count from 1; a video can be retrieved only as an instance")
+                hint: "frames count from 1")
         }
-        return respond(frames, type, choice)
+        guard isDecoded else { return respond(frames, type, choice) }
+        let arranged = frames.compactMap { file.arranged($0, as: original) }
+        guard arranged.count == frames.count else {
+            throw PixelTools.undecodable("its PhotometricInterpretation cannot describe the result")
+        }
+        return respond(numbers == nil ? [Array(arranged.joined())] : arranged, type, choice)
     }
 
     private func respond(_ parts: [[UInt8]], _ type: String, _ choice: Choice) -> Response {
@@ -279,16 +329,12 @@ extension DICOMwebExchange {
             let parts = value.split(separator: ",", omittingEmptySubsequences: false)
             switch name {
             case "window":
-                let numbers = parts.prefix(2).compactMap { Double($0) }.filter { abs($0) < 1e12 }
-                let function = parts.dropFirst(2).joined().lowercased()
-                guard numbers.count == 2, numbers[1] >= 1,
-                    ["", "linear", "linear-exact", "sigmoid"].contains(function)
-                else { throw invalid(name, "center,width,linear with a width of at least 1") }
-                // PS3.3 C.11.2.1.3.2: the exact function is the linear one, shifted by a half.
-                let shift = function == "linear-exact" ? 1.0 : 0
-                rendering.window = (
-                    numbers[0] + shift / 2, numbers[1] + shift, function == "sigmoid"
-                )
+                rendering.window = PixelTools.Window(
+                    center: Double(parts[0]), width: parts.dropFirst().first.flatMap { Double($0) },
+                    function: parts.dropFirst(2).joined())
+                guard rendering.window != nil else {
+                    throw invalid(name, "center,width,linear with a width of at least 1")
+                }
             case "viewport":
                 let sizes = parts.compactMap { Int($0) }.filter((1...Self.viewportMax).contains)
                 guard sizes.count == 2, parts.count == 2 else {

@@ -128,17 +128,21 @@ private struct StoreReport {
 
     mutating func add(_ outcome: InstanceStore.Outcome, _ instance: IncomingInstance) {
         var item = Self.item(instance.sopClass, instance.uid)
+        func warn(_ text: String) {
+            item.set(0x0008_1196, .us, [Reason.warning.rawValue])
+            item.set(0x0040_a160, .ut, [text])
+            hasWarnings = true
+            accepted.append(item)
+        }
         switch outcome {
+        case .stored where instance.rejection != nil: accepted.append(item)
         case .stored:
             item.set(
                 .retrieveURL, .ur, [exchange.url(instance.study, instance.series, instance.uid)])
             studies.insert(instance.study)
             accepted.append(item)
-        case .queued(let reason):
-            item.set(0x0008_1196, .us, [Reason.warning.rawValue])
-            item.set(0x0040_a160, .ut, ["It waits in the import queue. \(reason)"])
-            hasWarnings = true
-            accepted.append(item)
+        case .rejected: warn("A rejection note names it, so it is stored but not served.")
+        case .queued(let reason): warn("It waits in the import queue. \(reason)")
         case .failed(let error):
             let isTransient = [.busy, .unavailable, .halted, .storageFull].contains(error.code)
             if isTransient { transient = error }

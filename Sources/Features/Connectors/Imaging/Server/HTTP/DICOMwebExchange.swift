@@ -9,18 +9,26 @@ import RecordStore
 struct DICOMwebExchange: RouteHandler {
     let context: RouteContext
     let reader: RecordReader
-    private let root: String
+    let studies: StudySearch
+    /// Those of the `accept` parameter (PS3.18 section 8.3.3.1), or else of the header.
+    let accepted: [ParameterizedMediaType]
 
     static let json = "application/dicom+json"
 
     init(context: RouteContext) throws {
         let call = context.call
         (self.context, reader) = (context, try context.reader)
-        root =
+        let root =
             call.address.said
             ?? ServiceRoot.url(
                 origin: call.origin, fields: call.head.headerFields,
                 port: context.handlers.configuration.port)
+        studies = StudySearch(reader: reader, root: root)
+        // Clients leave the plus of a media type unescaped, so it arrives as a blank.
+        let asked = try call.parameters().filter { $0.name == "accept" && !$0.value.isEmpty }
+            .map { $0.value.replacing("dicom json", with: "dicom+json") }
+        accepted = ParameterizedMediaType.accepted(
+            asked.isEmpty ? call.header(.accept) : asked.joined(separator: ","))
         guard call.arguments.prefix(3).allSatisfy({ DICOMFile.isUID($0.utf8) }) else {
             throw NodeError(
                 .badRequest, "the path contains an invalid UID",
@@ -28,13 +36,8 @@ struct DICOMwebExchange: RouteHandler {
         }
     }
 
-    var accepted: [ParameterizedMediaType] { ParameterizedMediaType.accepted(call.header(.accept)) }
-
     /// The URL of a study, series or instance.
-    func url(_ uids: String...) -> String {
-        zip(["studies", "series", "instances"], uids)
-            .reduce(root + "/dicomweb") { "\($0)/\($1.0)/\($1.1)" }
-    }
+    func url(_ uids: String...) -> String { studies.url(uids) }
 
     /// The media type under which the client takes DICOM JSON.
     func jsonType() throws -> String {
@@ -64,39 +67,9 @@ struct DICOMwebExchange: RouteHandler {
         return (study, instances)
     }
 
-    /// Decides about an instance's file, and audits the read.
-    func stored(_ file: InstanceFile) async throws -> StoredFile {
-        let stored = try await reader.file(id: Attachments.file(at: file.content)?.id ?? "")
-        guard stored.sidecar.form.isFile, stored.sizeBytes <= DICOMLimits.instanceBytesMax else {
-            throw NodeError(.notFound, "the ImagingStudy names a Binary that is no DICOM file")
-        }
-        return stored
-    }
-
     /// A whole file, once there is memory for it and for what is made of it.
     func bytes(_ file: StoredFile) async throws -> [UInt8] {
         try await call.accessContext.lease?.reserve(2 * file.sizeBytes)
         return try await reader.head(of: file, bytes: file.sizeBytes)
-    }
-
-    /// Hands each instance's DICOM JSON to `take`, and reads each metadata file once.
-    func forEachMetadata(
-        _ instances: [Study.Instance], of study: Study,
-        _ take: (Study.Instance, [UInt8]) async throws -> Void
-    ) async throws {
-        var remaining = Dictionary(instances.map { ($0.file.metadata, 1) }, uniquingKeysWith: +)
-        var open: [String: MetadataFile] = [:]
-        let base = url(study.uid)
-        for instance in instances {
-            let name = instance.file.metadata
-            let file =
-                if let file = open[name] { file } else { try await MetadataFile(name, reader) }
-            remaining[name, default: 0] -= 1
-            open[name] = remaining[name] == 0 ? nil : file
-            var json: [UInt8] = []
-            let bulk = "\(base)/series/\(instance.series)/instances/\(instance.uid)/bulk/"
-            try file.append(instance.file, bulkURL: bulk, to: &json)
-            try await take(instance, json)
-        }
     }
 }

@@ -75,7 +75,8 @@ extension ImagingFeature: EndpointProvider {
             Endpoint(
                 .get, instance + "/bulk/{path...}", name: "retrieveBulkData", permission: readers,
                 traits: reading,
-                documentation: wado("the value behind a BulkDataURI", [Response.octets])
+                documentation: wado(
+                    "the value behind a BulkDataURI", [Response.octets, "image/*", "video/*"])
             ) { try await DICOMwebExchange($0).bulkData() },
         ] + rendering
 

@@ -83,6 +83,9 @@ struct ViewerPage: RouteHandler {
                 let birth = person["birthDate"]?.string.map { ", born \(FHIRTime.words($0))" }
                 html.text("\(birth ?? "") · \(study.summary)")
             }
+            for note in study.json.items("note").compactMap({ $0["text"]?.filled }) {
+                html.paragraph(note, style: "quiet")
+            }
             html.element("div", [("class", "reading")]) { html in
                 html.viewer(study)
                 html.section("Report", id: "report") { html in

@@ -29,6 +29,19 @@ struct MetadataFile: Sendable {
             ])
             file.add(instance.digest, described)
         }
+        return entry(file, fullURL: fullURL)
+    }
+
+    /// The transaction entry of a copy that describes only some of the files.
+    func entry(keeping files: [InstanceFile], fullURL: String) -> JSONObject {
+        var copy = JSONObject()
+        for file in files {
+            copy.add(file.digest, entries[file.digest].map { JSONValue.raw($0.rawBytes) })
+        }
+        return Self.entry(copy, fullURL: fullURL)
+    }
+
+    private static func entry(_ file: JSONObject, fullURL: String) -> JSONObject {
         let data = Data(file.bytes).base64EncodedString()
         return .creating(
             "Binary", JSONObject(["contentType": "application/json", "data": data]),

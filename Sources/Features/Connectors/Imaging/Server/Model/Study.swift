@@ -54,7 +54,11 @@ struct Study: Sendable {
     /// Empty until an instance is stored.
     var uid: String { attributes[.study].flatMap { DICOMFile.isUID($0.utf8) ? $0 : nil } ?? "" }
     var instances: [Instance] { series.flatMap(\.instances) }
-    var digests: Set<String> { Set(instances.flatMap(\.files).map(\.digest)) }
+    /// Of the files that it has received, rejected ones too.
+    var digests: Set<String> {
+        Set(instances.flatMap(\.files).map(\.digest)).union(rejected.digests)
+    }
+    var rejected: RejectedInstances { RejectedInstances(json) }
     var patient: String? { json.reference("subject")?.literal }
     var isWithdrawn: Bool { json["status"]?.string == "entered-in-error" }
     /// Whether DICOMweb has anything of it.
@@ -73,25 +77,35 @@ struct InstanceFile: Sendable {
     private static let typePrefix = "\(mediaType); transfer-syntax="
 
     /// References to Binaries.
-    let content, metadata: String
+    let content: String
+    var metadata: String
     let syntax: TransferSyntax
     /// The first 128 bits of the file's SHA-256, in hex: its key in the metadata.
     let digest: String
+    /// See `DICOMFile.revision`.
+    let revision: String?
 
     var contentType: String { Self.typePrefix + syntax.uid }
 
     var asExtension: JSONObject {
         let attachment = JSONObject(["contentType": contentType, "url": content])
-        let parts = [
+        var parts = [
             JSONObject(["url": "content", "valueAttachment": attachment]),
             JSONObject(["url": "metadata", "valueAttachment": JSONObject(["url": metadata])]),
             JSONObject(["url": "digest", "valueString": digest]),
         ]
+        if let revision { parts.append(JSONObject(["url": "revision", "valueString": revision])) }
         return JSONObject(["url": Self.url, "extension": parts])
     }
 }
 
 extension InstanceFile {
+    init(_ instance: IncomingInstance, content: String, metadata: String) {
+        self.init(
+            content: content, metadata: metadata, syntax: instance.syntax, digest: instance.digest,
+            revision: instance.revision)
+    }
+
     init?(_ json: JSONView) {
         let attachment = json.extensions("content").first?["valueAttachment"]
         guard let content = attachment?["url"]?.string,
@@ -102,6 +116,7 @@ extension InstanceFile {
         else { return nil }
         self.init(
             content: content, metadata: metadata,
-            syntax: TransferSyntax(String(decoding: syntax, as: UTF8.self)), digest: digest)
+            syntax: TransferSyntax(String(decoding: syntax, as: UTF8.self)), digest: digest,
+            revision: json.extensions("revision").first?["valueString"]?.string)
     }
 }

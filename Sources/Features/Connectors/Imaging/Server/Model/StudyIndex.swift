@@ -1,6 +1,7 @@
 import AccessAudit
 import AccessPolicy
 import ImagingParser
+import LedgerCore
 import NodeSupport
 import RecordStore
 import SearchIndex
@@ -21,7 +22,11 @@ enum StudyIndex {
     }
 
     /// Studies that have DICOM attributes and may match.
-    static func clauses(for matches: [AttributeMatch], isFuzzy: Bool) -> [IndexClause] {
+    ///
+    /// - Parameter merged: the subjects whose studies may match under another Patient's details.
+    static func clauses(for matches: [AttributeMatch], isFuzzy: Bool, merged: [Identifier])
+        -> [IndexClause]
+    {
         let narrowing = matches.compactMap { match -> IndexClause? in
             let standard: [DICOMTag: String] = [
                 .series: "series", .sopInstance: "instance", .modality: "modality",
@@ -35,14 +40,16 @@ enum StudyIndex {
             let starts = match.alternatives.map {
                 code(match.tag, literalStart(of: $0, match.type))
             }
-            return .token(
+            let clause = IndexClause.token(
                 parameter: parameter,
                 anyOf: starts.map { match.isExact ? .noSystem(code: $0) : .prefix($0) })
+            let isWidened = !merged.isEmpty && Attributes.ofPatient.contains(match.tag)
+            return isWidened ? .any([clause, .subject(anyOf: merged)]) : clause
         }
         return narrowing + [.missing(parameter: parameter, false)]
     }
 
-    private static func literalStart(of pattern: String, _ type: ValueRepresentation) -> String {
+    static func literalStart(of pattern: String, _ type: ValueRepresentation) -> String {
         guard type == .da else { return String(pattern.prefix { !"*?^".contains($0) }) }
         let ends = pattern.split(separator: "-", omittingEmptySubsequences: false)
         return String(zip(ends[0], ends[ends.count - 1]).prefix { $0 == $1 }.map(\.0))
@@ -78,11 +85,38 @@ extension RecordReader {
         throw NodeError(.notFound, "there is no study with this UID")
     }
 
+    /// Decides about an instance's file, and audits the read.
+    func stored(_ file: InstanceFile) async throws -> StoredFile {
+        let stored = try await self.file(id: Attachments.file(at: file.content)?.id ?? "")
+        guard stored.sidecar.form.isFile, stored.sizeBytes <= DICOMLimits.instanceBytesMax else {
+            throw NodeError(.notFound, "the ImagingStudy names a Binary that is no DICOM file")
+        }
+        return stored
+    }
+
     /// Whether `study(uid:)` gives this study, and not another one with the same UID.
     func serves(_ study: Study) async throws -> Bool {
         for found in try records.studies(uid: study.uid, in: scope) {
             if found.row.record == study.row.record { return true }
             if try Study(try await records.open(found.row, isDecided: true)).isServed { break }
+        }
+        return false
+    }
+
+    /// Whether another study of this member, which the caller sees, has one of these UIDs.
+    func hasElsewhere(_ instances: [String], than study: String) async throws -> Bool {
+        let uids = IndexClause.token(
+            parameter: "instance", anyOf: instances.map { .anySystem(code: $0) })
+        let other = IndexClause.token(
+            parameter: "identifier",
+            anyOf: [.exact(system: Study.uidSystem, code: "urn:oid:\(study)")],
+            negated: true)
+        let query = IndexQuery(type: Study.type, clauses: [uids, other], limit: 16)
+        for found in try records.index.rows(query, in: scope)
+        where found.data.share == nil {
+            if try Study(try await records.open(found.row, isDecided: true)).isServed {
+                return true
+            }
         }
         return false
     }

@@ -38,7 +38,7 @@ extension DICOMImporter: Refiler {
     private func refileBatch(of pending: [Named], in study: Study, _ refiling: inout Refiling)
         async throws
     {
-        let patient = Self.attributes(of: refiling.patient)
+        let patient = Attributes.values(of: refiling.patient)
         let metadata = RandomUUID.urn()
         var parts: [(old: JSONView, new: JSONObject)] = []
         var added: [(instance: IncomingInstance, url: String)] = []
@@ -51,9 +51,7 @@ extension DICOMImporter: Refiler {
                 parts.append((json, JSONObject(["url": Self.withheldURL, "valueBoolean": true])))
                 continue
             }
-            let file = InstanceFile(
-                content: RandomUUID.urn(), metadata: metadata, syntax: instance.syntax,
-                digest: instance.digest)
+            let file = InstanceFile(instance, content: RandomUUID.urn(), metadata: metadata)
             parts.append((json, file.asExtension))
             added.append((instance, file.content))
             sizeBytes += instance.sizeBytes
@@ -107,25 +105,6 @@ extension DICOMImporter: Refiler {
     }
 
     private static func id(_ url: String) -> String { Attachments.file(at: url)?.id ?? "" }
-
-    /// A FHIR Patient in DICOM's terms.
-    private static func attributes(of patient: JSONView) -> [DICOMTag: String] {
-        let name = patient.names.first
-        let parts = [name?.family ?? name?.text ?? ""] + (name?.given.prefix(2) ?? [])
-        let number = patient.items("identifier").first {
-            $0["value"] != nil && $0["system"]?.string != Records.personSystem
-        }
-        let birth = patient["birthDate"]?.string?.filter(\.isNumber)
-        let values: [DICOMTag: String?] = [
-            .patientName: parts.joined(separator: "^"),
-            .patientID: (number?["value"] ?? patient["id"])?.string,
-            .issuerOfPatientID: number?["system"]?.string,
-            .birthDate: birth?.count == 8 ? birth : nil,
-            .sex: ["male": "M", "female": "F", "other": "O"][patient["gender"]?.string ?? ""],
-        ]
-        // A backslash separates values, and none may be longer.
-        return values.compactMapValues { $0.map { String($0.filter { $0 != "\\" }.prefix(64)) } }
-    }
 }
 
 extension Attributes {
@@ -141,12 +120,6 @@ extension Attributes {
 
     /// Those of a study, for another patient.
     fileprivate func refiled(for patient: [DICOMTag: String]) -> Attributes {
-        var next = keeping(Set(byTag.keys.filter { !DICOMFile.isIdentifying($0) }))
-        next.set(.patientName, .pn, [JSONObject(["Alphabetic": patient[.patientName]])])
-        let others: [(DICOMTag, ValueRepresentation)] = [
-            (.patientID, .lo), (.issuerOfPatientID, .lo), (.birthDate, .da), (.sex, .cs),
-        ]
-        for (tag, type) in others { next.set(tag, type, patient[tag].map { [$0] } ?? []) }
-        return next
+        keeping(Set(byTag.keys.filter { !DICOMFile.isIdentifying($0) })).naming(patient)
     }
 }

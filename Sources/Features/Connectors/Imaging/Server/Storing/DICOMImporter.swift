@@ -1,3 +1,4 @@
+import AccessPolicy
 import FHIR
 import ImagingParser
 import Intake
@@ -10,6 +11,9 @@ struct DICOMImporter: Importer {
     let records: Records
     /// STOW-RS requests change one study one at a time.
     let turns = KeyedMutex()
+
+    /// A note usually names one study, and all change in one transaction.
+    private static let rejectedStudiesMax = 16
 
     let format = ImportFormat(
         name: "dicom", title: "DICOM instance", mediaType: InstanceFile.mediaType, isText: false,
@@ -35,29 +39,104 @@ struct DICOMImporter: Importer {
         let patient = try await studyPatient(instance) ?? instance.patient.bytes
         let modality = instance.attributes.line(.modality) ?? "OT"
         var item = ImportItem(patient: patient, title: modality) { context in
-            let study = try await context.reader.ownStudy(uid: instance.study)
-            if let study {
-                guard !study.isWithdrawn else {
-                    throw Unmappable("The study with this UID is marked as entered in error.")
-                }
-                // After a merge, the study still names the Patient that was replaced.
-                let fits =
-                    study.patient == context.patient || !isChosen && study.hasPatient(of: instance)
-                guard fits else {
-                    throw Unmappable("The study with this UID \(Unmappable.contested).")
-                }
-                if isChosen, try await namesFormerPatient(instance, of: study) {
-                    throw Unmappable(
-                        "The study was moved, and this file's header \(Unmappable.contested). "
-                            + "Correct it at its source, and send it again.")
-                }
-            }
-            return try StudyUpdate(study, adding: [(instance, context.original)])?
-                .entries(patient: context.patient) ?? study.map { [.unchanged($0.row.reference)] }
-                ?? []
+            instance.rejection == nil
+                ? try await adding(instance, context, isChosen: isChosen)
+                : try await rejecting(by: instance, context, isChosen: isChosen)
         }
-        (item.key, item.locks) = (instance.digest, ["study \(instance.study)"])
+        // Release 0.5.0 stored notes without applying them, so those must not count as repeats.
+        item.key = instance.digest + (instance.rejection == nil ? "" : " rejection")
+        item.locks = ["study \(instance.study)"]
+        if let note = instance.rejection {
+            item.warnings = ["The instances that it names are rejected \(note.reason), and hidden."]
+        }
         return item
+    }
+
+    private func adding(_ instance: IncomingInstance, _ context: ImportContext, isChosen: Bool)
+        async throws -> [JSONObject]
+    {
+        let reader = context.reader
+        let study = try await study(instance.study, for: instance, context, isChosen: isChosen)
+        let isRejected = study?.rejected.contains(uid: instance.uid) == true
+        guard let update = StudyUpdate(study, adding: [(instance, context.original)]) else {
+            guard let study else { return [] }
+            return [.unchanged(study.row.reference)]
+                + (isRejected
+                    ? [StudyUpdate.withholding([context.original], of: study, reader)] : [])
+        }
+        if !isChosen, !isRejected,
+            try await reader.hasElsewhere([instance.uid], than: instance.study)
+        {
+            throw Unmappable(
+                "Another study has an instance with this UID, and perhaps \(Unmappable.contested). "
+                    + "Reject or correct that one, or choose the patient to keep both.")
+        }
+        return try update.entries(patient: context.patient, reader)
+    }
+
+    private func rejecting(by note: IncomingInstance, _ context: ImportContext, isChosen: Bool)
+        async throws -> [JSONObject]
+    {
+        let uids = note.rejection?.instances.keys.sorted() ?? []
+        guard (1...Self.rejectedStudiesMax).contains(uids.count),
+            uids.allSatisfy({ DICOMFile.isUID($0.utf8) })
+        else {
+            throw Unmappable(
+                "A rejection note must name instances of 1 to \(Self.rejectedStudiesMax) studies, "
+                    + "by valid UIDs.")
+        }
+        var entries: [JSONObject] = []
+        for uid in uids {
+            let study = try await study(uid, for: note, context, isChosen: isChosen)
+            let some = (note.rejection?.instances[uid] ?? []).sorted().prefix(
+                MetadataFile.instancesMax)
+            if study == nil, !isChosen,
+                try await context.reader.hasElsewhere(Array(some), than: uid)
+            {
+                throw Unmappable(
+                    "The rejected instances are in another study than the note says, which perhaps "
+                        + "\(Unmappable.contested).")
+            }
+            entries += try await StudyUpdate(study, uid: uid, applying: note, context.reader)
+                .entries(patient: context.patient, context.reader)
+        }
+        return entries
+    }
+
+    /// The study that an instance changes; `nil` for one to create.
+    ///
+    /// - Throws: `Unmappable` unless it is the same patient's.
+    private func study(
+        _ uid: String, for instance: IncomingInstance, _ context: ImportContext, isChosen: Bool
+    ) async throws -> Study? {
+        // After a merge, the study still names the Patient that was replaced.
+        let person = try context.existing.map { try context.reader.combined($0.record) }
+        guard let study = try await context.reader.ownStudy(uid: uid) else {
+            // A second study with this UID would hide nothing, or split the restricted one.
+            if instance.rejection != nil || !instance.classes.isEmpty,
+                let hidden = try records.studies(uid: uid, in: .whole).first,
+                hidden.data.share == nil, let subject = hidden.data.subject,
+                person?.subjects.contains(subject) == true
+            {
+                throw NodeError(
+                    .forbidden, "you may not change the study with this UID",
+                    hint: "send it as somebody who may read this patient's restricted records")
+            }
+            return nil
+        }
+        guard !study.isWithdrawn else {
+            throw Unmappable("The study with this UID is marked as entered in error.")
+        }
+        guard
+            person?.ids.contains(where: { study.patient == "Patient/\($0)" }) == true
+                || !isChosen && uid == instance.study && study.hasPatient(of: instance)
+        else { throw Unmappable("The study with this UID \(Unmappable.contested).") }
+        if isChosen, try await namesFormerPatient(instance, of: study) {
+            throw Unmappable(
+                "The study was moved, and this file's header \(Unmappable.contested). "
+                    + "Correct it at its source, and send it again.")
+        }
+        return study
     }
 
     private func namesFormerPatient(_ instance: IncomingInstance, of study: Study) async throws

@@ -16,13 +16,18 @@ struct IncomingInstance: Sendable {
     let attributes: Attributes
     /// Empty where frames are not ranges of the file's bytes.
     let frames: [[Range<Int>]]
+    let rejection: RejectionNote?
+    /// The classes of sensitivity that its confidentiality attributes ask for.
+    let classes: Set<String>
+    /// See `DICOMFile.revision`.
+    let revision: String?
     /// The system of its PatientID, if it names an issuer.
     private let issuer: String?
 
     /// Identifies a patient of whom the files say too little, by the study.
     private static let unidentified = "urn:cairn:dicom-study"
     /// Precedes an issuer's name that is no URI or OID, as it does an HL7 v2 assigning authority.
-    private static let authorityPrefix = "urn:cairn:authority:"
+    static let authorityPrefix = "urn:cairn:authority:"
 
     /// - Throws: `unprocessable`, with the reason.
     init(_ bytes: [UInt8]) throws {
@@ -50,6 +55,10 @@ struct IncomingInstance: Sendable {
         digest = String("\(Digest.sha256(bytes))".prefix(32))
         frames = syntax == .deflated ? [] : file.frameRanges ?? []
         issuer = Self.issuer(file)
+        (rejection, revision) = (RejectionNote(file), file.revision)
+        // HL7 table 0177, from which a worklist takes the code.
+        let named = ["ETH": "sud", "HIV": "hiv", "AID": "hiv", "PSY": "psy"]
+        classes = Set(file.restrictions.flatMap { ["r", named[$0] ?? "r"] })
     }
 
     var sizeBytes: Int { bytes.count + metadata.bytes.count }

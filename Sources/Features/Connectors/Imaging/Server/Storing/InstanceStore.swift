@@ -17,15 +17,17 @@ struct InstanceStore: Sendable {
     let importer: DICOMImporter
     let intake: IntakeService
     let reader: RecordReader
+    var source = "STOW-RS"
 
     /// What became of one instance.
     enum Outcome: Sendable {
         case stored
+        /// It is durable, but a rejection note hides it.
+        case rejected
         case queued(reason: String)
         case failed(NodeError)
     }
 
-    static let source = "STOW-RS"
     /// Files and metadata of one batch, unless one instance has more.
     static let batchBytesMax = 24 << 20
     /// How often a batch is planned anew after another write changed the study.
@@ -58,28 +60,32 @@ struct InstanceStore: Sendable {
         return outcomes
     }
 
-    /// Stores all if their study is filed with a patient, and otherwise the first.
-    private func storeSome(_ batch: [IncomingInstance]) async throws -> [Outcome] {
-        let first = batch[0]
+    /// Stores those before the next rejection note if their study is filed with a patient, and
+    /// otherwise the first.
+    private func storeSome(_ instances: [IncomingInstance]) async throws -> [Outcome] {
+        let (first, batch) = (instances[0], Array(instances.prefix { $0.rejection == nil }))
+        var rejected = RejectedInstances(nil)
         let turn = await importer.turns.take([first.study])
         defer { turn.end() }
         for attempt in 1... {
-            guard let study = try await reader.ownStudy(uid: first.study),
-                study.hasPatient(of: first)
+            guard !batch.isEmpty, let study = try await reader.ownStudy(uid: first.study),
+                study.hasPatient(of: first),
+                try await !reader.hasElsewhere(batch.map(\.uid), than: study.uid)
             else { return [try await file(first)] }
             do {
                 try await extend(study, with: batch)
+                rejected = study.rejected
                 break
             } catch let error as NodeError
                 where [.conflict, .preconditionFailed].contains(error.code)
                 && attempt < Self.attemptsMax
             {}
         }
-        return batch.map { _ in .stored }
+        return batch.map { rejected.contains(uid: $0.uid) ? .rejected : .stored }
     }
 
     private func file(_ instance: IncomingInstance) async throws -> Outcome {
-        let input = ImportInput(instance.bytes, source: Self.source)
+        let input = ImportInput(instance.bytes, source: source)
         var item = try await importer.item(instance)
         var outcome = try await intake.take(input, importer, item: item, as: reader)
         if outcome.status == .duplicate, outcome.provenance != nil,
@@ -90,7 +96,10 @@ struct InstanceStore: Sendable {
             item.key = RandomUUID.urn()
             outcome = try await intake.take(input, importer, item: item, as: reader)
         }
-        return outcome.queued.map { .queued(reason: $0.reason) } ?? .stored
+        if let queued = outcome.queued { return .queued(reason: queued.reason) }
+        guard instance.rejection == nil else { return .stored }
+        let study = try await reader.ownStudy(uid: instance.study)
+        return study?.rejected.contains(uid: instance.uid) == true ? .rejected : .stored
     }
 
     /// Writes new instances and the version of the study that names them, all or none.
@@ -101,11 +110,11 @@ struct InstanceStore: Sendable {
         let provenance = reader.records.provenance(
             of: [study.patient, study.row.reference].compactMap { $0 }, importer.format.activity,
             by: reader.request.caller.person,
-            entities: update.contents.map { .source($0, display: Self.source) })
+            entities: update.contents.map { .source($0, display: source) })
         // Files first. The next request reads the study, which has its whole pack checked.
         let entries =
             try update.contents.map { JSONObject.creating("Binary", binary, fullURL: $0) }
-            + update.entries(patient: study.patient ?? "")
+            + update.entries(patient: study.patient ?? "", reader)
             + [.creating("Provenance", provenance)]
         let contents = Dictionary(uniqueKeysWithValues: files.map { ($1, $0.bytes) })
         _ = try await reader.commit(entries, files: contents)
