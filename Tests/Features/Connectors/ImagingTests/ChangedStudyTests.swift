@@ -142,6 +142,8 @@ import Testing
         var elsewhere = Self.adas(30)
         elsewhere.attributes.set(.study, .ui, "2.25.32")
         #expect(try await scanner.stow([elsewhere.file(1)]).shows("import queue", "Another study"))
+        #expect(try await scanner.stow([Self.adas(30).note("113038", slices: [1])]).status == 200)
+        try await scanner.wait("/dicomweb/studies/2.25.32/instances", for: "2.25.30.1.1")
     }
 
     private func followAMerge(_ scanner: TestPerson) async throws {

@@ -141,7 +141,7 @@ private struct StoreReport {
                 .retrieveURL, .ur, [exchange.url(instance.study, instance.series, instance.uid)])
             studies.insert(instance.study)
             accepted.append(item)
-        case .rejected: warn("A rejection note names it, so it is stored but not served.")
+        case .rejected: warn(RejectedInstances.warning)
         case .queued(let reason): warn("It waits in the import queue. \(reason)")
         case .failed(let error):
             let isTransient = [.busy, .unavailable, .halted, .storageFull].contains(error.code)

@@ -5,6 +5,7 @@ import LedgerCore
 /// it arrives.
 struct RejectedInstances {
     static let url = "urn:cairn:dicom-rejected"
+    static let warning = "A rejection note names this instance, so it is stored but not served."
     /// Keeps each extension far below the longest FHIR string.
     private static let digestsPerExtension = 10_000
 

@@ -103,8 +103,8 @@ extension RecordReader {
         return false
     }
 
-    /// Whether another study of this member, which the caller sees, has one of these UIDs.
-    func hasElsewhere(_ instances: [String], than study: String) async throws -> Bool {
+    /// The UID of another study of this member that the caller sees, and that has such an instance.
+    func otherStudy(with instances: [String], than study: String) async throws -> String? {
         let uids = IndexClause.token(
             parameter: "instance", anyOf: instances.map { .anySystem(code: $0) })
         let other = IndexClause.token(
@@ -114,11 +114,10 @@ extension RecordReader {
         let query = IndexQuery(type: Study.type, clauses: [uids, other], limit: 16)
         for found in try records.index.rows(query, in: scope)
         where found.data.share == nil {
-            if try Study(try await records.open(found.row, isDecided: true)).isServed {
-                return true
-            }
+            let holder = try Study(try await records.open(found.row, isDecided: true))
+            if holder.isServed { return holder.uid }
         }
-        return false
+        return nil
     }
 
     /// This member's study to which the caller adds instances.

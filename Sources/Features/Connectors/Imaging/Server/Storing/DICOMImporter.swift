@@ -47,6 +47,7 @@ struct DICOMImporter: Importer {
         item.key = instance.digest + (instance.rejection == nil ? "" : " rejection")
         item.locks = ["study \(instance.study)"]
         if let note = instance.rejection {
+            item.provides = note.instances.keys.map { "rejection \($0)" }
             item.warnings = ["The instances that it names are rejected \(note.reason), and hidden."]
         }
         return item
@@ -58,6 +59,7 @@ struct DICOMImporter: Importer {
         let reader = context.reader
         let study = try await study(instance.study, for: instance, context, isChosen: isChosen)
         let isRejected = study?.rejected.contains(uid: instance.uid) == true
+        if isRejected { context.warn(RejectedInstances.warning) }
         guard let update = StudyUpdate(study, adding: [(instance, context.original)]) else {
             guard let study else { return [] }
             return [.unchanged(study.row.reference)]
@@ -65,11 +67,12 @@ struct DICOMImporter: Importer {
                     ? [StudyUpdate.withholding([context.original], of: study, reader)] : [])
         }
         if !isChosen, !isRejected,
-            try await reader.hasElsewhere([instance.uid], than: instance.study)
+            let other = try await reader.otherStudy(with: [instance.uid], than: instance.study)
         {
             throw Unmappable(
                 "Another study has an instance with this UID, and perhaps \(Unmappable.contested). "
-                    + "Reject or correct that one, or choose the patient to keep both.")
+                    + "Reject or correct that one, or choose the patient to keep both.",
+                awaiting: ["rejection \(other)"])
         }
         return try update.entries(patient: context.patient, reader)
     }
@@ -91,7 +94,7 @@ struct DICOMImporter: Importer {
             let some = (note.rejection?.instances[uid] ?? []).sorted().prefix(
                 MetadataFile.instancesMax)
             if study == nil, !isChosen,
-                try await context.reader.hasElsewhere(Array(some), than: uid)
+                try await context.reader.otherStudy(with: Array(some), than: uid) != nil
             {
                 throw Unmappable(
                     "The rejected instances are in another study than the note says, which perhaps "

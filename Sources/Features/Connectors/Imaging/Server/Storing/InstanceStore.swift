@@ -70,7 +70,7 @@ struct InstanceStore: Sendable {
         for attempt in 1... {
             guard !batch.isEmpty, let study = try await reader.ownStudy(uid: first.study),
                 study.hasPatient(of: first),
-                try await !reader.hasElsewhere(batch.map(\.uid), than: study.uid)
+                try await reader.otherStudy(with: batch.map(\.uid), than: study.uid) == nil
             else { return [try await file(first)] }
             do {
                 try await extend(study, with: batch)
