@@ -104,7 +104,7 @@ def refuse_messages() -> None:
 def query_by_xds() -> None:
     for expected, *slots in [
         ([ONE], ("CreationTimeFrom", "20240302140500")),
-        ([ONE], ("ServiceStartTimeFrom", "2023")), ([ONE, TWO], ("ServiceStartTimeTo", "2023")),
+        ([ONE], ("ServiceStartTimeFrom", "2023")), ([TWO], ("ServiceStartTimeTo", "2023")),
         ([ONE, TWO], ("ServiceStopTimeFrom", "2020"), ("ServiceStopTimeTo", "2021")),
         ([TWO], ("CreationTimeTo", "202403021405")),
         ([ONE, TWO], ("TypeCode", "('x^^2.999', '18842-5^^2.16.840.1.113883.6.1')")),
