@@ -26,6 +26,8 @@ enum HL7Entry {
         }
         guard let message = try? HL7Message(parsing: bytes) else { return false }
         _ = (message.byPatient(), MappedMessage.patient(of: message, tables: tables))
+        _ = try? MessageChanges(message, tables: tables)
+        _ = message.rangeMs(of: message.header[7]) { _ in 60 }
         guard let mapped = try? MappedMessage(message, tables: tables, zone: { _ in 60 }) else {
             return false
         }
@@ -35,7 +37,7 @@ enum HL7Entry {
                 throw BrokenPromise("a mapped \(draft.type) is not JSON")
             }
             try expectSame("a mapped \(draft.type)", FHIRValue(read.root), resource)
-            _ = (draft.match(among: [resource]), draft.resource(over: resource, links: [:]))
+            _ = draft.withoutPlaceholders.statement(links: [:])
         }
         return true
     }

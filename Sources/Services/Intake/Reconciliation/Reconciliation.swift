@@ -59,12 +59,13 @@ package final class Reconciliation {
     /// Tells the sender what was left out or assumed.
     package func warn(_ text: String) { context?.warn(text) }
 
-    /// One of the patient's records, audited; `nil` if it is absent, deleted or hidden.
+    /// A Patient or one of the patient's records, audited; `nil` if it is absent, deleted or hidden.
     package func record(_ reference: String) async throws -> ReconciledRecord? {
         if let known = loaded[reference] { return deleted.contains(reference) ? nil : known }
         guard case .relative(let type, let id, _) = ReferenceTarget(reference),
             let found = try reader.records.index.found(type: type, fhirID: id), !found.row.deleted,
-            found.data.share == nil, found.data.subject.map(subjects.contains) ?? true,
+            found.data.share == nil,
+            type == "Patient" || found.data.subject.map(subjects.contains) ?? true,
             try reader.knows(found)
         else { return nil }
         return add(try ReconciledRecord(try await reader.read(type: type, id: id)))

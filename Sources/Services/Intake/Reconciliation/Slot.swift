@@ -89,7 +89,9 @@ struct Slot {
         let items =
             old.map { replacements[identity($0)]?.first ?? $0 }
             + new.filter { !known.contains(identity($0)) }
-        return Slot(key: key, element: element, value: .array(items))
+        // Pages show the first identifier.
+        let sorted = items.sorted { $0["use"] != "old" && $1["use"] == "old" }
+        return Slot(key: key, element: element, value: .array(sorted))
     }
 }
 

@@ -70,7 +70,7 @@ import Testing
             let doctor = network.members[0].administrator
             for name in names {
                 let reply = try await doctor.send(
-                    "POST", "/api/v1/imports",
+                    "POST", "/api/v1/imports?option=processing=P,T",
                     body: try SharedData.bytes(folder.appending(path: name)),
                     type: "application/octet-stream")
                 #expect(reply.text.contains(#""status":"stored""#), "\(name): \(reply.text)")

@@ -112,7 +112,10 @@ struct Corrector {
         _ change: Change, reason: String, author: JSONObject, answersRequests: Bool = true
     ) async throws -> String {
         let (correction, versions, owner) = try await plan(change)
-        var entries = [provenance(correction, versions.map(\.row), owner, reason, author)]
+        var entries = [
+            Self.provenance(
+                correction, versions.map(\.row), owner, reason, author, atMs: node.access.clock())
+        ]
         entries += versions.map { Corrector.entry($0.row, $0.resource) }
         let moves = MovedRecords(access: node.access)
         if correction == .move {
@@ -229,9 +232,9 @@ struct Corrector {
     }
 
     /// Its last target files it with the patient.
-    private func provenance(
+    static func provenance(
         _ correction: Correction, _ rows: [VersionRow], _ patient: VersionRow, _ reason: String,
-        _ author: JSONObject
+        _ author: JSONObject, atMs: UInt64
     ) -> JSONObject {
         let targets =
             rows.filter { $0.type != "Provenance" }
@@ -245,7 +248,7 @@ struct Corrector {
             JSONObject([
                 "meta": JSONObject(["tag": [own]]),
                 "target": targets.map { JSONObject.reference($0) },
-                "recorded": Instant.format(Int64(clamping: node.access.clock())),
+                "recorded": Instant.format(Int64(clamping: atMs)),
                 "reason": [JSONObject(["text": reason])],
                 "activity": JSONObject(["coding": [own, standard], "text": correction.outcome]),
                 "agent": [JSONObject(["who": author])],

@@ -1,9 +1,11 @@
+import AccessAudit
 import AccessPolicy
 import ChainStore
 import Contracts
 import Erasure
 import FHIR
 import Identity
+import Intake
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -163,5 +165,39 @@ struct MovedRecords: MoveRule {
 
     private static func agent(_ caller: Caller) -> JSONObject {
         JSONObject(["identifier": JSONObject.identifier(Records.personSystem, "\(caller.person)")])
+    }
+}
+
+extension MovedRecords: RecordMover {
+    func move(
+        _ versions: [StoredVersion], from former: VersionRow, to patient: VersionRow,
+        as reader: RecordReader
+    ) async throws {
+        guard let wrong = try index.subject(of: former.record), !versions.isEmpty else { return }
+        // The reasons for earlier corrections are about the right patient's data, too.
+        let all =
+            try await versions + reader.withoutRoleLimits().provenances(of: versions.map(\.row))
+        let (rows, caller) = (all.map(\.row), reader.request.caller)
+        let words = Reassignment.words(
+            of: try await records.open(former).parsed(),
+            besides: try await records.open(patient).parsed())
+        let moving = Set(rows.map(\.reference))
+        var entries = try all.map {
+            let move = Reassignment(
+                index: index, wrong: $0.sidecar.patient ?? wrong, patient: patient, moving: moving,
+                words: words)
+            return Corrector.entry($0.row, try move.moved(try $0.parsed()))
+        }
+        entries.append(removal(of: rows, from: former, by: Self.agent(caller)))
+        entries.append(
+            Corrector.provenance(
+                .move, rows, patient, "The sending system moved the visit.", Self.agent(caller),
+                atMs: access.clock()))
+        try await reader.write(entries)
+        await access.corrections.refresh()
+        try await endResultShares(of: Set(rows.map(\.record)))
+        for follower in access.services.all((any ImportFollower).self) {
+            for row in rows { try await follower.refile(row.record, by: caller) }
+        }
     }
 }

@@ -1,4 +1,3 @@
-import Glibc
 import HL7v2Parser
 import Intake
 import LedgerCore
@@ -21,7 +20,7 @@ struct HL7Importer: Importer {
             var part = file
             part.bytes = bytes
             if messages.count > 1 { part.place = "message \(index + 1)" }
-            let message = try? HL7Message(parsing: bytes)
+            let message = try? HL7Message(parsing: bytes, charset: file.options["charset"] ?? "")
             if let number = message?["PID"]?[3].first { patients.insert(number) }
             let own = message.flatMap { Self.byPatient($0, part) }
             guard file.patient == nil || own == nil && patients.count <= 1 else {
@@ -45,30 +44,44 @@ struct HL7Importer: Importer {
 
     func read(_ input: ImportInput) throws -> ImportItem {
         let message: HL7Message
-        do { message = try HL7Message(parsing: input.bytes) } catch {
+        do {
+            message = try HL7Message(parsing: input.bytes, charset: input.options["charset"] ?? "")
+        } catch {
             throw NodeError(.unprocessable, "this is not a valid HL7 v2 message: \(error)")
         }
-        return try item(of: message)
+        return try item(of: message, options: input.options)
     }
 
-    /// - Throws: `Unmappable`.
-    func item(of message: HL7Message) throws -> ImportItem {
-        let mapped: MappedMessage
-        do { mapped = try MappedMessage(message, tables: tables, zone: Self.localOffset) } catch {
+    /// - Parameter options: the settings of the sender's channel.
+    /// - Throws: `Unmappable`, or `NodeError` for a message that is refused.
+    func item(of message: HL7Message, options: [String: String] = [:]) throws -> ImportItem {
+        try Self.requireProcessingID(message, in: options["processing"])
+        guard let zone = options["timezone"].map(SenderZone.init(named:)) ?? SenderZone() else {
+            throw NodeError(
+                .unprocessable, "the setting `timezone` names no time zone",
+                hint: "give a name such as Europe/Warsaw, or an offset such as +01:00")
+        }
+        let tables = tables.with(authority: options["authority"] ?? "")
+        let feed: FeedMessage
+        do { feed = try FeedMessage(message, tables, zone, options) } catch {
             let problem = Unmappable("The message cannot be mapped: \(error).")
             // As an item it has a patient and a key while it waits.
             guard let patient = MappedMessage.patient(of: message, tables: tables) else {
                 throw problem
             }
-            return Self.item(of: message, about: patient) { _ in throw problem }
+            return Self.item(of: message, about: patient.withoutPlaceholders) { _ in throw problem }
         }
-        var item = Self.item(of: message, about: mapped.patient) {
-            try await MessageTransaction(message: mapped, context: $0).entries()
+        var item = Self.item(of: message, about: feed.patient) {
+            try await MessageTransaction.entries(of: feed, $0)
         }
         // Two messages about one new order or visit must not both create it.
-        item.locks = mapped.patient.identifierValues.map { "hl7v2 \($0)" }
-        item.warnings = mapped.warnings
-        if !mapped.merged.isEmpty { item.finish = { try await mapped.merge(into: $0, as: $1) } }
+        (item.locks, item.isSerial) = (feed.patientNames, true)
+        (item.warnings, item.provides) = (feed.warnings, feed.provides)
+        if !feed.merged.isEmpty { item.finish = { try await feed.merge(into: $0, as: $1) } }
+        if !feed.changes.visits.isEmpty {
+            let key = item.key ?? ""
+            item.finish = { try await VisitMove(feed, key: key, to: $0, as: $1)?.run() }
+        }
         return item
     }
 
@@ -84,12 +97,15 @@ struct HL7Importer: Importer {
         return item
     }
 
-    /// The offset in minutes of the node's time zone at a local time.
-    private static func localOffset(_ localSeconds: Int64) -> Int {
-        var (seconds, parts) = (time_t(localSeconds), tm())
-        gmtime_r(&seconds, &parts)
-        parts.tm_isdst = -1
-        mktime(&parts)
-        return parts.tm_gmtoff / 60
+    /// Refuses a training or debugging message (HL7 table 0103), unless the channel takes those.
+    private static func requireProcessingID(_ message: HL7Message, in accepted: String?) throws {
+        let (stated, kinds) = (
+            message.header[11].first.uppercased(), ["T": "training", "D": "debugging"]
+        )
+        let id = kinds[stated] == nil ? "P" : stated
+        guard !(accepted ?? "P").uppercased().contains(id) else { return }
+        throw NodeError(
+            .unprocessable, "this is a \(kinds[id] ?? "production") message (MSH-11 is \(id))",
+            hint: "to store such messages, add \(id) to the setting `processing`")
     }
 }

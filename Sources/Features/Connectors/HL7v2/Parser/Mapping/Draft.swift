@@ -1,4 +1,4 @@
-import FHIR
+package import FHIR
 
 /// What a message says about one resource, which may be stored already.
 package struct Draft: Sendable {
@@ -8,7 +8,7 @@ package struct Draft: Sendable {
         case merge
         /// The message has the whole resource.
         case replace
-        /// A stored one stays as it is.
+        /// It only fills the gaps of a stored one.
         case create
         /// It is never created. Of the drafts that name the same order, one must be found.
         case update(order: Int?)
@@ -20,78 +20,53 @@ package struct Draft: Sendable {
     package static let keySystem = "urn:cairn:hl7v2:key"
 
     package let type: String
-    package internal(set) var mode = Mode.merge
+    package var mode = Mode.merge
     /// The draft that it is a part of: if that one is new, so is this.
     package internal(set) var parent: Int?
     var elements: [String: FHIRValue] = [:]
     var defaults: [String: FHIRValue] = [:]
     /// Without one, a stored resource is found by its identifiers.
-    var key: String?
+    package internal(set) var key: String?
     /// Of a result under an OBR, which may be one of several readings.
     package internal(set) var reading: Reading?
     /// Whether a stored resource with another code is another one.
-    var isNewOrder = false
+    package internal(set) var isNewOrder = false
 
     init(type: String) { self.type = type }
 
-    private var ownIdentifiers: [FHIRValue] { elements["identifier"]?.resolved()?.items ?? [] }
+    var ownIdentifiers: [FHIRValue] { elements["identifier"]?.resolved()?.items ?? [] }
 
     /// The identifier values of which a stored version has one.
     package var identifierValues: [String] {
         key.map { [$0] } ?? ownIdentifiers.compactMap { $0["value"]?.text }
     }
 
-    /// The stored resource that it is about, among those that have one of `identifierValues`.
-    package func match(among candidates: [FHIRValue]) -> Int? {
-        let own = ownIdentifiers
-        let fitting = candidates.indices.filter { index in
-            let stored = candidates[index]["identifier"]?.items ?? []
-            guard key == nil else {
-                return stored.contains {
-                    $0["system"]?.text == Self.keySystem && $0["value"]?.text == key
-                }
-            }
-            // Orders that repeat share a placer number, and differ in their filler numbers.
-            let same = own.flatMap { one in
-                stored.compactMap { other -> Bool? in
-                    let kinds = [one, other].compactMap { $0.at("type.coding.code")?.text }
-                    let systems = Set([one, other].compactMap { $0["system"]?.text })
-                    guard Set(kinds).count < 2, systems.count < 2 else { return nil }
-                    return one["value"] == other["value"] ? true : kinds.count == 2 ? false : nil
-                }
-            }
-            return same.contains(true) && !same.contains(false)
-        }
-        let path = type == "MedicationRequest" ? "medicationCodeableConcept" : "code"
-        let code = elements[path]?.at("coding.code")
-        return fitting.first { candidates[$0][path]?.at("coding.code") == code }
-            ?? (isNewOrder ? nil : fitting.first)
+    /// The same under another key of its report.
+    package func rekeyed(from old: String, to new: String) -> Draft {
+        var draft = self
+        draft.key = key.map { new + $0.dropFirst(old.count) }
+        if let reading { draft.reading?.series = new + reading.series.dropFirst(old.count) }
+        return draft
     }
 
-    /// The resource to store.
+    /// What the message states, with `null` for what it removes, and what holds unless stated.
+    package func statement(links: [FHIRValue.Link: String]) -> (
+        elements: JSONValue, defaults: JSONValue
+    ) {
+        let (stated, assumed) = (FHIRValue.object(keyedElements), FHIRValue.object(defaults))
+        return (
+            stated.stated(links, nullDepth: 2) ?? [:], assumed.stated(links, nullDepth: 0) ?? [:]
+        )
+    }
+
+    /// The resource as this message alone describes it.
     ///
-    /// - Parameter stored: its current version, if it has one.
-    package func resource(over stored: FHIRValue?, links: [FHIRValue.Link: String]) -> FHIRValue {
+    /// - Parameter base: gives the elements that the message lacks.
+    package func resource(over base: FHIRValue?, links: [FHIRValue.Link: String]) -> FHIRValue {
         let layout = TypeLayout(resourceType: type)
         func position(_ name: String) -> Int? { layout?.element(named: name)?.position }
-        var result = stored?.members ?? [:]
-        if mode == .replace { result = result.filter { ["id", "meta"].contains($0.key) } }
-        var elements = elements
-        if let key {
-            // A change of status alone may have another OBX-1, and leaves the reading its keys.
-            let isKept = reading != nil && mode == .merge && stored != nil
-            let keys = isKept ? [] : [key] + (reading?.keys ?? [])
-            elements["identifier"] = .list(
-                ownIdentifiers
-                    + keys.map { FHIRValue(texts: ["system": Self.keySystem, "value": $0]) })
-        }
-        for (name, value) in elements where value.resolved(links) != nil || value.hasNull {
-            let old = result[name]
-            if stored != nil, let place = position(name) {
-                result = result.filter { position($0.key) != place }
-            }
-            result[name] = merged(name, old, value, links, layout)
-        }
+        var result = keyedElements.merging(base?.members ?? [:]) { own, _ in own }
+            .compactMapValues { $0.resolved(links) }
         let taken = Set(result.keys.compactMap(position))
         for (name, value) in defaults where !taken.contains(position(name) ?? -1) {
             result[name] = value.resolved(links)
@@ -100,50 +75,36 @@ package struct Draft: Sendable {
         return .object(result)
     }
 
-    /// A resource with these identifiers marked as old, unless the draft itself has them.
-    package func retiring(_ identifiers: [FHIRValue], in resource: FHIRValue) -> FHIRValue {
-        var (resource, all) = (resource, resource["identifier"]?.items ?? [])
-        for var old in identifiers {
-            let name = [old["system"], old["value"]]
-            guard !ownIdentifiers.contains(where: { [$0["system"], $0["value"]] == name }) else {
-                continue
-            }
-            old["use"] = .string("old")
-            all = all.filter { [$0["system"], $0["value"]] != name } + [old]
+    private var keyedElements: [String: FHIRValue] {
+        guard let key else { return elements }
+        let keys = ([key] + (reading?.keys ?? [])).map {
+            FHIRValue(texts: ["system": Self.keySystem, "value": $0])
         }
-        resource["identifier"] = FHIRValue.list(all).resolved()
-        return resource
-    }
-
-    private func merged(
-        _ name: String, _ old: FHIRValue?, _ new: FHIRValue, _ links: [FHIRValue.Link: String],
-        _ layout: TypeLayout?
-    ) -> FHIRValue? {
-        guard let old else { return new.resolved(links) }
-        // A message may have only some identifiers, and only the results that changed.
-        let identity = [
-            "identifier": ["system", "value"], "result": ["reference"], "extension": ["url"],
-        ]
-        if let names = identity[name] {
-            let sent = new.resolved(links)?.items ?? []
-            func key(_ item: FHIRValue) -> [String?] { names.map { item[$0]?.text } }
-            let (known, replacements) = (
-                Set(old.items.map(key)), Dictionary(grouping: sent, by: key)
-            )
-            return .list(
-                old.items.map { replacements[key($0)]?.first ?? $0 }
-                    + sent.filter { !known.contains(key($0)) })
-        }
-        let element = layout?.element(named: name)
-        let isGroup = element?.type.name == "Period" || element?.type.name.contains(".") == true
-        let value =
-            isGroup && element?.isList == false
-            ? .object(old.members.merging(new.members) { $1 }) : new
-        return value.resolved(links)
+        return elements.merging(["identifier": .list(ownIdentifiers + keys)]) { $1 }
     }
 }
 
 extension FHIRValue {
+    /// The JSON with its links filled in. Down to a depth, what is left empty by a null is `null`.
+    package func stated(_ links: [Link: String] = [:], nullDepth: Int = 0) -> JSONValue? {
+        let value: JSONValue?
+        switch self {
+        case .string(let text): value = .string(text)
+        case .literal(let text): value = Bool(text).map(JSONValue.boolean) ?? .number(text)
+        case .null: value = nil
+        case .link(let link): value = links[link].map(JSONValue.string)
+        case .list(let items): value = .array(items.compactMap { $0.stated(links) })
+        case .object(let members):
+            let pairs = members.sorted { $0.key < $1.key }.compactMap { name, member in
+                let stated = member.stated(links, nullDepth: nullDepth - 1)
+                return (stated ?? (nullDepth > 0 && member.hasNull ? .null : nil))
+                    .map { (name: name, value: $0) }
+            }
+            value = .object(JSONObject(members: pairs))
+        }
+        return value?.isEmptyJSON == false ? value : nil
+    }
+
     /// Whether it asks for something to be removed.
     fileprivate var hasNull: Bool {
         self == .null || items.contains(where: \.hasNull)

@@ -1,0 +1,120 @@
+import CivilTime
+import FHIR
+import HL7v2Parser
+import Intake
+
+/// A mapped message with its sender, its time and the settings of its channel.
+struct FeedMessage: Sendable {
+    let patient: Draft
+    let drafts: [Draft]
+    /// For each MRG of a merge, the identifiers of the Patient that is replaced.
+    let merged: [[JSONValue]]
+    let changes: MessageChanges
+    let warnings: [String]
+    /// The ADT event; `nil` for other messages, which do not change a Patient.
+    let event: String?
+    let source: Source
+    let zone: SenderZone
+    /// Whether the sender repeats all results of a report each time.
+    let isSnapshot: Bool
+
+    init(
+        _ message: HL7Message, _ tables: MappingTables, _ zone: SenderZone,
+        _ options: [String: String]
+    ) throws(HL7Error) {
+        let mapped = try MappedMessage(message, tables: tables, zone: zone.offsetMinutes)
+        changes = try MessageChanges(message, tables: tables)
+        merged = mapped.merged.map { $0.withoutPlaceholders.compactMap { $0.stated() } }
+        (patient, warnings, self.zone) = (mapped.patient.withoutPlaceholders, mapped.warnings, zone)
+        event = mapped.isRegistration ? message.event : nil
+        // The visit is still the other patient's. A draft that is only looked up keeps its place.
+        drafts =
+            event == "A45"
+            ? mapped.drafts.map { $0.type == "Encounter" ? $0.referred : $0 } : mapped.drafts
+        source = Source(message, zone, channel: options["sender"])
+        isSnapshot = options["snapshot"] == "true"
+    }
+
+    /// How locks and waiting messages name a number of a patient or a record.
+    static func name(_ type: String, _ value: String) -> String { "hl7v2 \(type) \(value)" }
+
+    /// Of the patients in PID and MRG.
+    var patientNames: [String] {
+        let prior =
+            merged.joined().compactMap { $0["value"]?.string }
+            + changes.visits.flatMap(\.patient).compactMap { $0["value"]?.text }
+        return Set(patient.identifierValues + prior).map { Self.name("Patient", $0) }
+    }
+
+    /// What an earlier message may wait for. None waits for a result.
+    var provides: [String] {
+        let written = drafts.filter {
+            $0.mayCreate && !["DiagnosticReport", "Observation", "Specimen"].contains($0.type)
+        }
+        return written.flatMap(\.names)
+            + (merged.isEmpty && changes.visits.isEmpty ? [] : patientNames)
+    }
+}
+
+extension Draft {
+    var names: [String] { identifierValues.map { FeedMessage.name(type, $0) } }
+    var mayCreate: Bool { [.merge, .replace, .create].contains(mode) }
+
+    fileprivate var referred: Draft {
+        var draft = self
+        draft.mode = .refer
+        return draft
+    }
+}
+
+extension Source {
+    /// The header names the sender, so that it stays the same on another channel and in a file.
+    init(_ message: HL7Message, _ zone: SenderZone, channel: String? = nil) {
+        var time = message.rangeMs(of: message.header[7], zone: zone.offsetMinutes).map {
+            SourceTime($0)
+        }
+        // An interface engine may stamp MSH-7 anew. EVN-2 stays, and counts if it is precise.
+        if message.type == "ADT", let event = message["EVN"],
+            let recorded = message.rangeMs(of: event[2], zone: zone.offsetMinutes),
+            recorded.count <= Duration.minutes(1).wholeMilliseconds
+        {
+            time = time ?? SourceTime(recorded)
+            time?.revisedMs = recorded.lowerBound
+        }
+        self.init(sender: message.sender ?? "^\(channel ?? "")", time: time)
+    }
+
+    /// The same for a report, whose OBR-22 counts before MSH-7.
+    func issuing(_ report: JSONValue) -> Source {
+        var time = time
+        time.revisedMs = report["issued"]?.string.flatMap(Instant.parse)
+        return Source(sender: sender, time: time)
+    }
+}
+
+extension JSONValue {
+    var identifiers: [JSONValue] { self["identifier"]?.items ?? [] }
+    var status: String { self["status"]?.string ?? "" }
+    /// Of an Identifier: whether a mapping table composed it.
+    var isKey: Bool { self["system"]?.string == Draft.keySystem }
+    /// A resource's keys, the most exact first.
+    var keys: [String] { identifiers.filter(\.isKey).compactMap { $0["value"]?.string } }
+    /// The identifiers by which its sender knows it.
+    var numbers: [JSONValue] {
+        let all = identifiers.filter { !$0.isKey }
+        let lasting = all.filter { $0.studyNumberKind == nil }
+        return lasting.isEmpty ? all : lasting
+    }
+    var numberValues: [String] { numbers.compactMap { $0["value"]?.string } }
+
+    /// What an element refers to.
+    func references(_ name: String) -> [String] {
+        guard let element = self[name] else { return [] }
+        return (element.items + [element]).compactMap { $0["reference"]?.string }
+    }
+
+    /// Whether two Identifiers have one system and value.
+    func isSameNumber(as other: JSONValue) -> Bool {
+        self["system"] == other["system"] && self["value"] == other["value"]
+    }
+}

@@ -1,0 +1,215 @@
+import AccessPolicy
+import FHIR
+import HL7v2Parser
+import Intake
+import LedgerCore
+import PatientIdentity
+import RecordStore
+import SearchIndex
+
+/// Decides which stored records a message is about.
+struct RecordFinder {
+    /// A record as a message describes it.
+    struct Wanted {
+        let type: String
+        let content: JSONValue
+        let sender: String?
+        var mode = Draft.Mode.merge
+        /// Whether an order with another code is another one.
+        var isNewOrder = false
+    }
+
+    let step: Reconciliation
+    let zone: SenderZone
+    var moved = MovedCandidates()
+
+    /// The event of an order that its sender placed, and did not merely change.
+    static let placed = "placed"
+    /// Of one patient and type that share an identifier value: the tests of one order.
+    private static let candidatesMax = 100
+    /// Of one order and test. Further samples are found by their time alone.
+    private static let samplesMax = 8
+    /// The latest messages about a record that are read to date it.
+    private static let originalsMax = 16
+    /// The authority of the numbers that outgoing messages make of FHIR ids.
+    private static let ownAuthority = ":CAIRN"
+
+    /// The records that fit, the best first.
+    ///
+    /// - Parameter new: records of this transaction, which the index lacks.
+    func all(_ wanted: Wanted, or new: [ReconciledRecord] = []) async throws -> [ReconciledRecord] {
+        if wanted.type == "DiagnosticReport", !wanted.content.keys.isEmpty {
+            return try await reports(wanted)
+        }
+        let key = wanted.content.keys.first
+        let ids = wanted.content.numbers.filter {
+            $0["system"]?.string?.hasSuffix(Self.ownAuthority) == true
+        }
+        .compactMap { $0["value"]?.string }
+        let own =
+            ids.isEmpty || key != nil ? [] : try await step.find(wanted.type, [.fhirId(anyOf: ids)])
+        guard own.isEmpty else { return own }
+        let found = try await candidates(
+            wanted.type, key.map { [$0] } ?? wanted.content.numberValues)
+        let code = wanted.content.orderCode
+        let fitting = (found + new).filter { record in
+            let stored = moved.content(of: record)
+            guard key.map(stored.keys.contains) ?? wanted.content.hasNumber(of: stored),
+                !wanted.isNewOrder || [nil, code].contains(stored.orderCode)
+            else { return false }
+            return [nil, "", wanted.sender].contains(record.sender)
+                || isShared(record, stored, wanted)
+        }
+        func rank(_ record: ReconciledRecord) -> Int {
+            (code != nil && record.content.orderCode == code ? 0 : 2)
+                + (record.sender == wanted.sender ? 0 : 1)
+        }
+        return fitting.sorted { rank($0) < rank($1) }
+    }
+
+    /// Whether another sender means the same record by the same number.
+    private func isShared(_ record: ReconciledRecord, _ stored: JSONValue, _ wanted: Wanted) -> Bool
+    {
+        let hasAuthority = wanted.content.numbers.contains {
+            $0["system"] != nil && stored.numbers.contains(where: $0.isSameNumber)
+        }
+        let facilities = [record.sender, wanted.sender].map { $0?.drop { $0 != "^" } }
+        let isNear = facilities[0] == facilities[1]
+        switch wanted.type {
+        case "Encounter", "Specimen": return true
+        case "AllergyIntolerance", "Condition", "Coverage", "Observation": return false
+        case "Immunization", "Procedure": return hasAuthority || wanted.content.numbers.isEmpty
+        case "Appointment": return hasAuthority || isNear
+        case "MedicationRequest", "ServiceRequest":
+            // A placer and a filler both send messages about one order, but only one places it.
+            let codes = [stored, wanted.content].compactMap(\.orderCode)
+            let isPlacedTwice =
+                wanted.isNewOrder && wanted.mode == .merge && record[latest: Self.placed] != nil
+            let isSame = codes.count == 2 && codes[0] == codes[1]
+            return hasAuthority || wanted.mode == .refer || !isPlacedTwice && (isNear || isSame)
+        default: return hasAuthority || isNear && wanted.mode != .merge
+        }
+    }
+
+    /// A report is one sender's, about one order, test and specimen time.
+    private func reports(_ wanted: Wanted) async throws -> [ReconciledRecord] {
+        let (content, time) = (wanted.content, wanted.content.specimenMs)
+        var all = try await samples(like: content, from: wanted.sender)
+        if let key = content.sampleKey, !all.contains(where: { $0.content.specimenMs == time }) {
+            all += try await candidates(wanted.type, [key]).filter { $0.sender == wanted.sender }
+        }
+        let same = all.filter { $0.content.specimenMs == time }
+        return same.isEmpty ? all.filter { time == nil || $0.content.specimenMs == nil } : same
+    }
+
+    /// A sender's first reports for the same order and test.
+    func samples(like report: JSONValue, from sender: String?) async throws -> [ReconciledRecord] {
+        let keys = [report.keys.first, report.testKey].compactMap { $0 }
+        return try await candidates("DiagnosticReport", Array(Set(keys)), atMost: Self.samplesMax)
+            .filter { [nil, "", sender].contains($0.sender) }
+    }
+
+    private func candidates(_ type: String, _ values: [String], atMost limit: Int = candidatesMax)
+        async throws -> [ReconciledRecord]
+    {
+        var found = try await step.find(type, identifiers: values, atMost: limit)
+        for record in moved.all(of: type, withAnyOf: values) where !found.has(record) {
+            found.append(record)
+        }
+        return try await dated(found)
+    }
+
+    /// Gives records of Cairn 0.5.0 the sender and the time of the messages that they came from.
+    @discardableResult
+    func dated(_ all: [ReconciledRecord]) async throws -> [ReconciledRecord] {
+        let records = step.reader.records
+        for record in all where record.isUndated {
+            guard let row = record.row else { continue }
+            var sources: [Source] = []
+            let notes = try records.provenances("target", row).map(\.row).filter(\.isImportNote)
+            for note in notes.sorted(by: { $0.lastUpdatedMs < $1.lastUpdatedMs }).suffix(
+                Self.originalsMax)
+            {
+                guard let message = try await original(of: note) else { continue }
+                if message.type == "ADT" || !["Encounter", "Patient"].contains(row.type) {
+                    sources.append(Source(message, zone))
+                }
+            }
+            guard let first = sources.first else { continue }
+            let source = Source(
+                sender: sources.allSatisfy { $0.sender == first.sender } ? first.sender : "",
+                time: sources.reduce(first.time) { $1.time.latest($0) })
+            record.backdate(
+                to: row.type == "DiagnosticReport" ? source.issuing(record.content) : source)
+        }
+        return all
+    }
+
+    private func original(of provenance: VersionRow) async throws -> HL7Message? {
+        let records = step.reader.records
+        for id in try records.index.files(namedBy: provenance.record)
+        where try records.index.current(type: "Binary", fhirID: id)?.deleted == false {
+            let file = try await records.file(id: id)
+            guard file.sidecar.mediaType == HL7Importer.mediaType || !file.sidecar.form.isFile
+            else { continue }
+            return try? HL7Message(parsing: try await step.reader.content(of: file))
+        }
+        return nil
+    }
+}
+
+extension RecordFinder {
+    /// For a step after the commit: among a Patient's records, and those merged into them.
+    init(_ patient: VersionRow, _ reader: RecordReader, _ zone: SenderZone) throws {
+        self.init(
+            step: Reconciliation(reader, subjects: try reader.subjects(mergedInto: patient)),
+            zone: zone)
+    }
+
+    /// Stores what such a step has changed.
+    func commit() async throws {
+        let entries = try step.entries(namesUnchanged: false)
+        if !entries.isEmpty { _ = try await step.reader.commit(entries) }
+    }
+}
+
+extension [ReconciledRecord] {
+    func has(_ record: ReconciledRecord) -> Bool { contains { $0 === record } }
+}
+
+extension JSONValue {
+    var orderCode: String? { (self["medicationCodeableConcept"] ?? self["code"])?.firstCode }
+
+    var specimenMs: Int64? {
+        (self["effectiveDateTime"] ?? self["effectivePeriod"]?["start"])?.string.flatMap(
+            FHIRTime.range)?.lowMs
+    }
+
+    /// A report's key without the count that tells it from others in its message.
+    var testKey: String? {
+        guard let key = keys.first, let mark = key.lastIndex(of: "#"),
+            Int(key[mark...].dropFirst()) != nil
+        else { return keys.first }
+        return String(key[..<mark])
+    }
+
+    /// The key of a report's test and specimen time.
+    var sampleKey: String? {
+        testKey.flatMap { key in specimenMs.map { "\(key)@\(Instant.format($0))" } }
+    }
+
+    /// Whether two resources share a number, and differ in no other kind of number: orders that
+    /// repeat share a placer number, and differ in their filler numbers.
+    func hasNumber(of stored: JSONValue) -> Bool {
+        let agreements = numbers.compactMap { one -> Bool? in
+            let same = stored.identifiers.filter { !$0.isKey }.compactMap { other -> Bool? in
+                let kinds = [one, other].compactMap { $0["type"]?.firstCode }
+                let systems = Set([one, other].compactMap { $0["system"]?.string })
+                guard Set(kinds).count < 2, systems.count < 2 else { return nil }
+                return one["value"] == other["value"] ? true : kinds.count == 2 ? false : nil
+            }
+            return same.isEmpty ? nil : same.contains(true)
+        }
+        return agreements.contains(true) && !agreements.contains(false)
+    }
+}
