@@ -28,6 +28,7 @@ class Receiver:
     def __init__(self, encoding: str = "utf-8") -> None:
         self.accepted: queue.Queue[str] = queue.Queue()
         self.refusals: dict[str, str | None] = {}
+        self.hung_up = threading.Event()
         start = hl7.mllp.start_hl7_server(self.serve, "127.0.0.1", 0, encoding=encoding)
         self.server = asyncio.run_coroutine_threadsafe(start, LOOP).result()
         self.address = f"127.0.0.1:{self.server.sockets[0].getsockname()[1]}"
@@ -42,6 +43,8 @@ class Receiver:
                 error = "\rERR|||204|E||||No patient Okafor" if code != "AA" else ""
                 writer.writemessage(hl7.parse(str(message.create_ack(code)).strip() + error))
                 await writer.drain()
+            else:
+                self.hung_up.set()
         except asyncio.IncompleteReadError:
             pass
         writer.close()
@@ -89,8 +92,10 @@ def order(name: str, **more: Any) -> None:
     put(f"ServiceRequest/{name}", **usual | more)
 
 
-def send(source: str, kind: str, *segments: str, mode: str = "P", port: int = PORT) -> str:
-    header = f"MSH|^~\\&|APP|SITE|||20260701120000||{kind}|{time.time_ns()}|{mode}|2.5.1"
+def send(source: str, kind: str, *segments: str, mode: str = "P", port: int = PORT,
+         is_now: bool = False) -> str:
+    now = time.strftime("%Y%m%d%H%M%S", time.gmtime()) + "+0000" if is_now else "20260701120000"
+    header = f"MSH|^~\\&|APP|SITE|||{now}||{kind}|{time.time_ns()}|{mode}|2.5.1"
     with socket.create_connection(("127.0.0.1", port), PATIENCE, (source, 0)) as peer:
         try:
             peer.sendall(b"\x0b" + "\r".join([header, *segments]).encode("iso8859-2") + b"\r\x1c\r")
@@ -250,6 +255,21 @@ def refusals_are_parked() -> None:
     assert "charset" in parked(1)[0]["event"]["reason"]
 
 
+def answers_find_their_order() -> None:
+    pid = "PID|1||8^^^&1.2.3&ISO||Okafor"
+    lab.refusals = {"crossed": None}
+    order("crossed")
+    status("lab", lambda channel: channel.get("failure"))
+    assert "MSA|AA" in send("127.0.0.5", "ORM^O01", pid, "ORC|OC|crossed^CAIRN", is_now=True)
+    lab.hung_up.clear()
+    assert lab.hung_up.wait(PATIENCE)
+    lab.refusals = {}
+    lab.gets("ORC|NW|crossed")
+    lab.gets("ORC|CA|crossed")
+    assert "MSA|AA" in send("127.0.0.5", "ORU^R01", pid, "OBR|1|fifth^CAIRN|F5|^fifth", "OBX|1|NM|K||4")
+    assert "ServiceRequest/fifth" in node.call("/fhir/DiagnosticReport?identifier=F5")
+
+
 def merges_go_out() -> None:
     for action in ["merge", "unlink"]:
         node.call("/api/v1/patient-links", {"action": action, "patient": "ben", "other": "ada"})
@@ -270,10 +290,12 @@ polish = {"listen": f"127.0.0.1:{PORT}", "authority": "HIS", "timezone": "Europe
 }}))
 try:
     node.start()
+    senders_have_their_settings()
     patients_and_visits_go_out()
     orders_go_out()
     corrections_go_out()
     refusals_are_parked()
+    answers_find_their_order()
     merges_go_out()
 finally:
     node.process.kill()

@@ -112,7 +112,9 @@ extension HTML {
                 html.time(of: failure)
                 html.text(": \(failure.reason ?? ""). Messages wait, and the node keeps trying.")
             }
-            if caller.holds(.administrator) { button("Skip the next message", .skip, "", channel) }
+            if caller.holds(.administrator) {
+                element("div") { $0.button("Skip the next message", .skip, "", channel) }
+            }
         }
         element("dl", [("class", "facts")]) { html in
             func fact(_ name: String, _ value: String) {
@@ -122,7 +124,7 @@ extension HTML {
             func traffic(_ name: String, _ last: ChannelEvent?, _ outcomes: ChannelEvent.Outcome...)
             {
                 let counts = outcomes.map { "\(channel.counts[$0.rawValue] ?? 0) \($0.words)" }
-                fact(name, counts.joined(separator: " · "))
+                fact("\(name) so far", counts.joined(separator: " · "))
                 html.element("dt", "Last \(name.lowercased())")
                 html.element("dd") { html in
                     guard let last else { return html.text("Nothing yet") }

@@ -98,7 +98,8 @@ struct MessageReceiver: Sendable {
         } else if warnings.contains(where: { $0.hasPrefix(HL7Message.documentOnly) }) {
             channel.count(.documentOnly, type, problem: "its content is not mapped to resources")
         } else {
-            channel.count(.stored, type)
+            let isPartial = warnings.contains { $0.hasPrefix(HL7Message.unmappedSegments) }
+            channel.count(.stored, type, problem: isPartial ? "some segments are not mapped" : nil)
         }
         return reasons.isEmpty
             ? Acknowledgement(.accepted, warnings) : Acknowledgement(.held, reasons)

@@ -20,6 +20,9 @@ package struct ChannelSender: Service {
     private let retries: RetryQueue<String>
     /// A report whose results change together is sent once.
     private var lastDelivered: String?
+    /// The newest version of each record of which an older one went out. All up to it follow, even
+    /// the receiver's own, or the receiver would be left with the older state.
+    private var overtaken: [Identifier: UInt32] = [:]
 
     private static let pause = Duration.milliseconds(250)
     /// Blocks without a message that a restart may have to read again.
@@ -103,12 +106,14 @@ package struct ChannelSender: Service {
                     try channel.parked(channel.id(of: row.record))
                     ?? ParkedMessage(row, known: isResult ? row.version : row.version - 1)
                 item.version = row.version
-                if try await feed.isExcluded(change, of: row) {
+                let isOwed = row.version <= overtaken[row.record] ?? 0
+                if !isOwed, try await feed.isExcluded(change, of: row) {
                     // A resend must not take the receiver back behind its own change.
                     if item.event != nil { try channel.park(item) }
                 } else if try await deliver(item) {
                     isSent = true
                 }
+                if overtaken[row.record] == row.version { overtaken[row.record] = nil }
             }
             guard isSent else { continue }
             cursor.position = change.position
@@ -129,15 +134,16 @@ package struct ChannelSender: Service {
     /// - Returns: `false` if there was nothing to send.
     private mutating func deliver(_ item: ParkedMessage) async throws -> Bool {
         var refusal: Refusal?
+        let newest = try node.records.index.found(record: item.record)?.row.version ?? 0
         do {
             let due = try await item.messages(composer(nil))
             guard !due.isEmpty, due.map(\.controlID) != [lastDelivered] else {
                 guard item.event != nil else { return false }
-                let newest = try node.records.index.found(record: item.record)?.row.version ?? 0
                 try newest > item.version
                     ? channel.park(item) : channel.unpark(channel.id(of: item.record))
                 return false
             }
+            if newest > item.version { overtaken[item.record] = newest }
             for attempt in 1...Self.attemptsMax {
                 refusal = try await transmit(item)
                 guard refusal?.mayPass == true, attempt < Self.attemptsMax else { break }
