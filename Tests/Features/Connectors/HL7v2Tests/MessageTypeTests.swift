@@ -95,6 +95,7 @@ import Testing
                 try await ward.medicate(Self.dose)
                 try await ward.withdraw()
                 try await ward.keepDocuments()
+                try await ward.restrict()
             }
         }
     }
@@ -172,6 +173,18 @@ private struct Ward {
             "OMI^O23; ORC|NW|I2; OBR|1|||NECK; IPC|A1|2|1.2.4",
             "OMI^O23; ORC|CA|I2")
         #expect(try await values("ServiceRequest?identifier=A1") == ["active", "revoked"])
+    }
+
+    /// The second message changes no record, and its original is restricted all the same.
+    mutating func restrict() async throws {
+        #expect(try await send("VXU^V04; PD1 @12=Y; RXA|0|1|2026||140").contains("consent rule"))
+        #expect(try await label("Patient") == ["r"])
+        for id in ["a", "b"] {
+            let text = Shorthand.text("ADT^A31; PID|1||8^^^HIS||Vik^Siv; ARV|1|A|DEM", id: id)
+            let reply = try await doctor.send("POST", "/api/v1/imports", body: Array(text.utf8))
+            let provenance = try #require(try reply.json.at("items.provenance"))
+            #expect(try await label(provenance.replacing("/", with: "?_id=")) == ["r"])
+        }
     }
 
     mutating func keepDocuments() async throws {
