@@ -1,6 +1,7 @@
 import CLIKit
 import CairnClient
 import FHIR
+import FHIRXML
 import Identity
 import LedgerCore
 
@@ -64,7 +65,7 @@ struct FileImports: Sendable {
         return found
     }
 
-    /// The bytes sent for format detection. Of FHIR JSON, only a document Bundle is sent, as an
+    /// The bytes sent for format detection. Of FHIR files, only a document Bundle is sent, as an
     /// outline, because its members come in any order and a narrative may be long.
     private static func head(of file: LoadPlan.File) throws -> [UInt8]? {
         guard file.kind == .document || file.kind == .bundle else { return nil }
@@ -74,16 +75,22 @@ struct FileImports: Sendable {
         func has(_ word: String) -> Bool { words.contains(Array(word.utf8)[...]) }
         // Most other Bundles say so early, and are not read twice.
         if has("collection") || has("searchset"), !has("document") { return nil }
-        let whole = try OpenFile(file.path).readAll(max: Loader.jsonBytesMax)
+        let whole = try file.json()
         let bundle = try JSONDocument(input: whole).root
         guard bundle["type"]?.string == "document",
             let first = bundle.items("entry").first?["resource"]
         else { return nil }
-        let outline = JSONObject([
-            "first": first["resourceType"], "type": first["type"], "meta": first["meta"],
-            "bundle": bundle["meta"],
+        let composition = JSONObject([
+            "resourceType": first["resourceType"], "type": first["type"], "meta": first["meta"],
         ])
-        return Array(outline.bytes.prefix(headBytes))
+        let outline = JSONObject([
+            "resourceType": "Bundle", "type": "document",
+            "entry": [JSONObject(["resource": composition])], "meta": bundle["meta"],
+        ])
+        let text =
+            file.xml == nil
+            ? outline.bytes : try FHIRXML.xml(fromJSON: JSONDocument(parsing: outline.bytes).root)
+        return Array(text.prefix(headBytes))
     }
 
     /// Sends the files in order: a message may need the one before it.

@@ -26,7 +26,17 @@ struct ImportOptions: ParsableArguments {
     @Option(help: "The URI of the system of a CSV file's patient numbers.")
     var identifierSystem: String?
 
+    @Option(
+        name: .customLong("option"),
+        help: ArgumentHelp(
+            "A setting for each imported file. HL7 v2 has authority, timezone, charset, snapshot "
+                + "and processing. May be repeated.", valueName: "name=value"))
+    var settings: [String] = []
+
     func validate() throws {
+        guard settings.allSatisfy({ $0.dropFirst().dropLast().contains("=") }) else {
+            throw ValidationError("--option must be NAME=VALUE, such as timezone=+01:00")
+        }
         guard columns.allSatisfy({ $0.dropFirst().dropLast().contains("=") }) else {
             throw ValidationError("--column must be HEADER=FIELD, such as 'Geb.=birth-date'")
         }
@@ -41,6 +51,7 @@ struct ImportOptions: ParsableArguments {
     /// The query of `POST /api/v1/imports`.
     func query(format: String, patient: String?) -> String {
         var pairs = [("format", format), ("patient", patient), ("dry_run", dryRun ? "true" : nil)]
+        pairs += settings.map { ("option", $0) }
         if format == Self.csv {
             let settings = [
                 ("date-format", dateFormat), ("decimal", decimal), ("time-zone", timeZone),

@@ -3,6 +3,7 @@ import ArgumentParser
 import CLIKit
 import CairnClient
 import FHIR
+import FHIRXML
 import Identity
 import LedgerCore
 
@@ -12,7 +13,7 @@ struct LoadCommand: AsyncParsableCommand {
         commandName: "load",
         abstract: "Load FHIR, HL7 v2, DICOM, EDF, CSV and documents from files and folders.",
         discussion: """
-            Reads FHIR JSON: bundles, single resources, arrays of resources and NDJSON, in any \
+            Reads FHIR JSON and XML: bundles, single resources, arrays and NDJSON, in any \
             order. Transaction and batch bundles are sent as they are, once: a later run counts \
             them as already there, even if their records have changed. Other resources are stored \
             under their id, or under a new one if they have none. A .json file that is not FHIR \
@@ -27,6 +28,7 @@ struct LoadCommand: AsyncParsableCommand {
               cairn load patients/
               cairn load --patient 7f3a scan.dcm report.pdf
               cairn load --dry-run --date-format dmy register.csv
+              cairn load --option timezone=+01:00 results.hl7
               cairn load --json export.ndjson
               cairn load --as-document --patient 7f3a readings.json
             """)
@@ -61,7 +63,7 @@ struct LoadCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let plan = LoadPlan(paths: paths, asDocuments: asDocument)
+        let plan = LoadPlan(paths: paths, asDocuments: asDocument, xml: FHIRXML.self)
         guard plan.fileCount > 0 || plan.unreadable.isEmpty else {
             let first = plan.unreadable.first.map { CommandFailure($0.error) }
             throw first ?? .usage("there is nothing to load", hint: "name files or folders")
@@ -111,6 +113,7 @@ struct LoadCommand: AsyncParsableCommand {
         guard importing.dryRun || !imported.isEmpty else { return plan }
         let files = importing.dryRun ? [] : plan.phases.values.joined().map(\.path)
         return LoadPlan(
-            paths: files.filter { !imported.contains($0) } + plan.unreadable.map(\.path))
+            paths: files.filter { !imported.contains($0) } + plan.unreadable.map(\.path),
+            xml: FHIRXML.self)
     }
 }

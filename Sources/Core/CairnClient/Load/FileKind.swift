@@ -29,11 +29,33 @@ package enum FileKind: Hashable, Sendable {
         if isNDJSON, !firstLine.elementsEqual("{".utf8) { return .lines }
         var peek = JSONPeek(head)
         let found = peek.members(["resourceType", "type"])
+        guard isJSON || found["resourceType"] != nil else { return .document }
+        if try hasSeveralObjects(path) { return .lines }
         if let kind = kind(resourceType: found["resourceType"], type: found["type"]) {
             return kind
         }
-        guard isJSON || found["resourceType"] != nil else { return .document }
-        let whole = try OpenFile(path).readAll(max: Loader.jsonBytesMax)
+        return of(json: try OpenFile(path).readAll(max: Loader.jsonBytesMax))
+    }
+
+    /// Whether the first line ends with `}` and the next begins with `{`, as in no JSON text.
+    private static func hasSeveralObjects(_ path: String) throws(ClientError) -> Bool {
+        let file = try OpenFile(path)
+        var (last, hasLineEnded) = (UInt8?.none, false)
+        for start in stride(from: 0, to: min(file.sizeBytes, Loader.jsonBytesMax), by: peekBytes) {
+            for byte in try file.read(at: start, max: peekBytes) {
+                if JSONPeek.isSpace(byte) {
+                    if last != nil, byte == 0x0a || byte == 0x0d { hasLineEnded = true }
+                } else if hasLineEnded {
+                    return last == UInt8(ascii: "}") && byte == UInt8(ascii: "{")
+                } else {
+                    last = byte
+                }
+            }
+        }
+        return false
+    }
+
+    static func of(json whole: [UInt8]) -> FileKind {
         guard let root = try? JSONDocument(input: whole).root else { return .resource }
         return kind(resourceType: root["resourceType"]?.string, type: root["type"]?.string ?? "")
             ?? .resource

@@ -11,10 +11,19 @@ package struct LoadPlan: Sendable {
         case batches, transactions, resources, documents
     }
 
-    package struct File: Hashable, Sendable {
+    package struct File: Sendable {
         package let path: String
-        package let kind: FileKind
+        package fileprivate(set) var kind: FileKind
         package let sizeBytes: Int
+        /// Set for a file in FHIR XML.
+        package var xml: (any XMLConverter.Type)?
+
+        /// The whole of a FHIR file, as JSON.
+        package func json(max: Int = Loader.jsonBytesMax) throws(ClientError) -> [UInt8] {
+            let bytes = try OpenFile(path).readAll(max: max)
+            guard let xml else { return bytes }
+            return try xml.json(bytes, of: path)
+        }
     }
 
     /// A file that could not be read.
@@ -27,6 +36,7 @@ package struct LoadPlan: Sendable {
     package private(set) var unreadable: [Unreadable] = []
     package private(set) var sizeBytes = 0
     private let asDocuments: Bool
+    private let xml: (any XMLConverter.Type)?
 
     package var fileCount: Int { phases.values.reduce(0) { $0 + $1.count } }
 
@@ -34,8 +44,8 @@ package struct LoadPlan: Sendable {
     /// to folders.
     ///
     /// - Parameter asDocuments: treats every file as a document, whatever it contains.
-    package init(paths: [String], asDocuments: Bool = false) {
-        self.asDocuments = asDocuments
+    package init(paths: [String], asDocuments: Bool = false, xml: (any XMLConverter.Type)? = nil) {
+        (self.asDocuments, self.xml) = (asDocuments, xml)
         for path in paths { add(path, isNamed: true) }
         for phase in Phase.allCases {
             phases[phase]?.sort { LoadPlan.precedes($0, $1) }
@@ -71,7 +81,13 @@ package struct LoadPlan: Sendable {
             guard kind != .document || !SecretFile.hasKeys(path) else {
                 throw ClientError.file(path: path, cause: "contains secret keys and was not loaded")
             }
-            let file = File(path: path, kind: kind, sizeBytes: size)
+            var file = File(path: path, kind: kind, sizeBytes: size)
+            if kind == .document, !asDocuments, let xml,
+                xml.recognises(try OpenFile(path).read(max: xml.headBytes))
+            {
+                file.xml = xml
+                file.kind = .of(json: try file.json())
+            }
             phases[LoadPlan.phase(of: file), default: []].append(file)
             sizeBytes += size
         } catch {

@@ -39,7 +39,7 @@ struct LoadWorkReader {
                 switch file.kind {
                 case .batch, .transaction: return .file(file)
                 case .resource:
-                    let bytes = try OpenFile(file.path).readAll(max: Loader.jsonBytesMax)
+                    let bytes = try file.json()
                     return .entry(
                         LoadPlace(file.path), file: Digest.sha256(bytes),
                         content: ByteOrderMark.dropped(bytes), source: nil)
@@ -56,7 +56,7 @@ struct LoadWorkReader {
 
     /// The resources of an array, or of a bundle that is not a request.
     private static func split(_ file: LoadPlan.File) throws(ClientError) -> [LoadWork] {
-        let bytes = try OpenFile(file.path).readAll(max: JSONLimits.sizeBytesMax)
+        let bytes = try file.json(max: JSONLimits.sizeBytesMax)
         let digest = Digest.sha256(bytes)
         let root: JSONView
         do throws(JSONError) {

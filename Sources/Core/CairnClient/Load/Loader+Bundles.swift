@@ -11,7 +11,7 @@ extension Loader {
         let place = LoadPlace(file.path)
         var root: JSONView?
         do {
-            let bytes = try OpenFile(file.path).readAll(max: Loader.jsonBytesMax)
+            let bytes = try file.json()
             let digest = Digest.sha256(bytes)
             let text = ByteOrderMark.dropped(bytes)
             let parsed = try JSONDocument(parsing: text).root

@@ -39,7 +39,7 @@ package struct Loader: Sendable {
     package func run(
         _ plan: LoadPlan, report: @Sendable (LoadProgress) -> Void
     ) async throws -> LoadSummary {
-        var run = Run(totalBytes: plan.sizeBytes)
+        var run = Run(plan)
         for problem in plan.unreadable {
             var result = LoadResult()
             result.fail(LoadPlace(problem.path), problem.error)
@@ -132,8 +132,13 @@ package struct Loader: Sendable {
         private let totalBytes: Int
         private var doneBytes = 0
         private let start = ContinuousClock.now
+        /// The XML files, whose lines are not those of the JSON that is sent.
+        private let converted: Set<String>
 
-        init(totalBytes: Int) { self.totalBytes = totalBytes }
+        init(_ plan: LoadPlan) {
+            totalBytes = plan.sizeBytes
+            converted = Set(plan.phases.values.joined().filter { $0.xml != nil }.map(\.path))
+        }
 
         var stored: Int { summary.created + summary.updated + summary.existing }
 
@@ -142,7 +147,9 @@ package struct Loader: Sendable {
         mutating func add(_ result: LoadResult) -> LoadProgress {
             var result = result
             for index in result.failures.indices {
-                if summary.failed + index < LoadSummary.failuresLocatedMax {
+                if summary.failed + index < LoadSummary.failuresLocatedMax,
+                    !converted.contains(result.failures[index].place.path)
+                {
                     result.failures[index].locate()
                 }
                 result.failures[index].source = nil

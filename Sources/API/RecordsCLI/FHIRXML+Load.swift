@@ -1,0 +1,8 @@
+import CairnClient
+package import FHIRXML
+
+extension FHIRXML: XMLConverter {
+    package static func recognises(_ head: [UInt8]) -> Bool { resourceType(ofXML: head) != nil }
+
+    package static func json(_ xml: [UInt8]) throws -> [UInt8] { try json(fromXML: xml) }
+}
