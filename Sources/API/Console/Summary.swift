@@ -121,7 +121,7 @@ struct Summary {
             let risk = resource["criticality"]?.string
             let isGrave = risk == "high" && ended == nil
             var more = [ended, risk == "high" || risk == "low" ? risk.map { "\($0) risk" } : nil]
-            more += resource.items("reaction").map { $0["manifestation"]?.concept }
+            more += resource.items("reaction").map { reading.name(of: $0["manifestation"]) }
             let line = record.line(
                 more.compactMap(\.self).joined(separator: ", "), isGrave: isGrave)
             comparison.add(line, resource, from: record.sidecar)

@@ -30,7 +30,7 @@ package struct Reading {
         let type = resource.resourceType ?? "Record"
         // In a patient's record, a relative is listed by relationship.
         if type == "RelatedPerson", let kind = resource["relationship"]?.concept { return kind }
-        return resource.displayName ?? Reading.words(type)
+        return name ?? Reading.words(type)
     }
 
     /// When it happened, as written; its end, where it has one.
@@ -42,16 +42,16 @@ package struct Reading {
 
     /// What it found, in words; `nil` where there is nothing beyond the title.
     package var finding: String? {
-        if let value = Reading.value(of: resource) { return value }
+        if let value = self.value(of: resource) { return value }
         if let components = resource["component"] {
             let parts = components.elements.compactMap { part in
-                Reading.value(of: part).map { value in
-                    "\(part["code"]?.concept ?? "?") \(value)"
+                self.value(of: part).map { value in
+                    "\(name(of: part["code"]) ?? "?") \(value)"
                 }
             }
             if !parts.isEmpty { return parts.joined(separator: ", ") }
         }
-        return resource["conclusion"]?.filled ?? resource["reasonCode"]?.concept
+        return resource["conclusion"]?.filled ?? name(of: resource["reasonCode"])
     }
 
     /// "entered in error" or "refuted" if the resource is void; otherwise `nil`.
@@ -68,7 +68,7 @@ package struct Reading {
     /// Its status, such as active, completed or final.
     package var state: String? { resource["clinicalStatus"]?.code ?? resource["status"]?.filled }
 
-    private static func value(of part: JSONView) -> String? {
+    private func value(of part: JSONView) -> String? {
         if let quantity = part["valueQuantity"] {
             guard let number = quantity["value"]?.decimal(places: 2) else { return nil }
             let sign = quantity["comparator"]?.string ?? ""
@@ -76,7 +76,7 @@ package struct Reading {
                 .joined(separator: " ")
         }
         if let value = part["valueBoolean"]?.bool { return value ? "yes" : "no" }
-        return part["valueCodeableConcept"]?.concept ?? part["valueString"]?.filled
+        return name(of: part["valueCodeableConcept"]) ?? part["valueString"]?.filled
             ?? part["valueInteger"]?.numberText ?? part["valueDateTime"]?.filled.map(FHIRTime.words)
     }
 

@@ -1,4 +1,5 @@
 import AccessPolicy
+import ConsoleKit
 import FHIR
 import HTTPKit
 import Identity
@@ -57,7 +58,10 @@ extension PrescriptionHandler {
                     $0
                 }
             }
-            guard let name = concepts.compactMap(\.concept).first ?? names.first else { continue }
+            guard
+                let name = concepts.compactMap(Reading(resource: json).name(of:)).first
+                    ?? names.first
+            else { continue }
             findings.append(
                 Finding(
                     kind: isAllergy ? .allergy : .duplicateTherapy, name: name,

@@ -61,6 +61,7 @@ extension OperationHandler {
         var rows = sections.map { _ in [VersionRow]() }
         var latest = sections.map { _ in LatestByCode() }
         var allergies = AllergyComparison<VersionRow>()
+        var used: Set<String?> = []
         for type in Set(sections.flatMap(\.types)).sorted() {
             try await reader.scan(try reader.list(type, of: person)) { stored in
                 let record = try Record(stored)
@@ -68,6 +69,9 @@ extension OperationHandler {
                     allergies.add(record.row, record.resource, from: stored.sidecar)
                 }
                 guard !SummarySection.isVoid(record.resource) else { return true }
+                if type == "DeviceUseStatement" {
+                    used.insert(record.resource.reference("device")?.literal)
+                }
                 for (index, section) in sections.enumerated()
                 where section.types.contains(type) && section.includes(record.resource) {
                     if section.isLatestOnly {
@@ -79,6 +83,8 @@ extension OperationHandler {
                 return true
             }
         }
+        // A device with a statement of its use is listed once.
+        rows = rows.map { $0.filter { !used.contains($0.reference) } }
         // A refuted or resolved allergy is listed where it contradicts a current one.
         let conflicts = allergies.conflicts
         for index in sections.indices where sections[index].types == ["AllergyIntolerance"] {

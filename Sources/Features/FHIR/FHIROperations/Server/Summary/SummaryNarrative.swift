@@ -1,3 +1,4 @@
+import ConsoleKit
 import FHIR
 
 /// The XHTML of a summary's sections, for readers who see nothing else of a document.
@@ -58,7 +59,9 @@ enum SummaryNarrative {
         let elements = [
             "code", "medicationCodeableConcept", "vaccineCode", "type", "title", "deviceName",
         ]
-        let names = elements.compactMap { words(resource.items($0).first) }
+        let names = elements.compactMap {
+            Reading(resource: resource).name(of: resource[$0]) ?? words(resource.items($0).first)
+        }
         let isPlan = resource.resourceType == "CarePlan"
         return names.first ?? (isPlan ? words(resource.items("category").last) : nil)
     }
