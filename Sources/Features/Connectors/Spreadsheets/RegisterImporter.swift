@@ -32,16 +32,26 @@ struct RegisterImporter: Importer {
         settings.reading = register.options
         var seen: [String: Int] = [:]
         let today = today
-        return register.rows.map { row in
+        let parts = register.rows.map { row -> (status: ResultStatus, input: ImportInput) in
+            var status = ResultStatus.final
             (settings.row, settings.repeats) = (row.number, 0)
             if let entry = try? register.entry(row, today: today) {
+                status = entry.status
                 let key = key(of: entry, settings, file)
                 settings.repeats = seen[key, default: 0]
                 seen[key] = settings.repeats + 1
             }
-            return ImportInput(
+            var input = ImportInput(
                 register.header.text + [0x0a] + row.text + [0x0a], source: file.source,
                 place: "row \(row.number)", patient: file.patient, options: settings.options)
+            input.waitsForEarlier = status > .final
+            return (status, input)
+        }
+        // A correction is stored after the rows that it may be about.
+        return ResultStatus.allCases.flatMap { status in
+            var inputs = parts.filter { $0.status == status }.map(\.input)
+            if !inputs.isEmpty { inputs[0].waitsForEarlier = true }
+            return inputs
         }
     }
 
@@ -87,9 +97,9 @@ struct RegisterImporter: Importer {
         var item = ImportItem(
             patient: resources.patient.bytes,
             title: register.hasObservations ? "observations" : "patient"
-        ) { context in
-            resources.observations(of: context.patient).map { .creating("Observation", $0) }
-        }
+        ) { try await resources.entries($0) }
+        // Final rows do not affect each other, and are stored at once.
+        if entry.status != .final { item.isSerial = true }
         item.key = key(of: entry, settings, input)
         let hasName = [.name, .family].contains { entry.patient[$0] != nil }
         let isKnownEnough = !register.hasObservations || entry.patient[.birthDate] != nil
@@ -114,7 +124,8 @@ struct RegisterImporter: Importer {
         let about = entry.patient.isEmpty ? input.patient ?? input.source : ""
         let content = JSONObject([
             "patient": resources.patient, "results": resources.observations(of: about),
-            "repeats": entry.results.isEmpty ? 0 : settings.repeats,
+            "repeats": entry.results.isEmpty ? 0 : settings.repeats, "issued": resources.issued,
+            "sender": entry.status == .final ? nil : settings.sender,
         ])
         return String(decoding: content.bytes, as: UTF8.self)
     }

@@ -7,6 +7,8 @@ struct RegisterSettings: Sendable {
     private(set) var identifierSystem: String?
     /// `Z` or `±hh:mm`.
     private(set) var zone: String?
+    /// Whose register it is. A row changes only results of the same sender.
+    private(set) var sender: String?
     /// The row's number in its file.
     var row: Int?
     /// How many equal rows stand above it. Two equal measurements are two.
@@ -38,6 +40,7 @@ struct RegisterSettings: Sendable {
             case "identifier-system":
                 let isURI = value.contains(":") && !value.contains(where: \.isWhitespace)
                 identifierSystem = try require(isURI ? value : nil, "a URI, such as urn:oid:1.2.3")
+            case "sender": sender = value
             case "row": row = try require(Int(value), "a number")
             case "repeats": repeats = try require(Int(value), "a number")
             case _ where name.hasPrefix(Self.column):
@@ -55,7 +58,7 @@ struct RegisterSettings: Sendable {
             "date-format": reading.dateOrder?.rawValue, "decimal": reading.decimalMark.map(name),
             "separator": reading.separator.map(name), "time-zone": zone,
             "identifier-system": identifierSystem, "row": row.map { "\($0)" },
-            "repeats": "\(repeats)",
+            "sender": sender, "repeats": "\(repeats)",
         ].compactMapValues { $0 }
         for (header, field) in reading.columns { options[Self.column + header] = field }
         return options

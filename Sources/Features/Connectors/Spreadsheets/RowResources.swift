@@ -1,6 +1,7 @@
 import FHIR
 import FHIRPath
 import Glibc
+import Intake
 import SpreadsheetsParser
 
 /// The FHIR resources of one row.
@@ -69,7 +70,10 @@ struct RowResources: Sendable {
         return entry.results.map { result in
             let coding = result.code.map { [JSONObject(["system": result.system, "code": $0])] }
             return JSONObject([
-                "status": "final",
+                "meta": entry.isRestricted
+                    ? JSONObject(["security": JSONObject.labels(["r"])]) : nil,
+                "identifier": entry.order.map { [JSONObject(["value": $0])] },
+                "status": entry.status.rawValue,
                 "category": result.isVitalSign
                     ? [JSONObject.concept(categories, "vital-signs")] : [],
                 "code": JSONObject(["coding": coding, "text": result.name]),
@@ -97,8 +101,11 @@ struct RowResources: Sendable {
         ])
     }
 
-    private var effective: String? {
-        guard let date = entry.date, let time = entry.time else { return entry.date }
+    private var effective: String? { dateTime(entry.date, entry.time) }
+    var issued: String? { dateTime(entry.issuedDate, entry.issuedTime) }
+
+    private func dateTime(_ date: String?, _ time: ClockTime?) -> String? {
+        guard let date, let time else { return date }
         return "\(date)T\(time.text)\(time.zone ?? settings.zone ?? Self.localZone(date, time))"
     }
 

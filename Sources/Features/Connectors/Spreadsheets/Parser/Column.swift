@@ -4,7 +4,7 @@ package enum RegisterField: String, CaseIterable, Sendable {
     case birthDate = "birth-date"
     case deathDate = "death-date"
     case postalCode = "postal-code"
-    case date, time, code, test, value, unit, note
+    case date, time, code, test, value, unit, note, status, order, issued, restricted
     case codeSystem = "code-system"
 
     /// Headers that need no mapping, folded, the surest first. Its own name always counts.
@@ -37,6 +37,11 @@ package enum RegisterField: String, CaseIterable, Sendable {
         case .value: "result resultvalue wert messwert ergebnis"
         case .unit: "units uom einheit"
         case .note: "notes comment comments remark remarks bemerkung"
+        case .status: "resultstatus observationstatus teststatus reportstatus befundstatus"
+        case .order:
+            "specimenid sampleid accession accessionnumber orderid ordernumber orderno"
+        case .issued: "reported reportedat updated updatedat lastupdated modified"
+        case .restricted: "confidential confidentiality vertraulich"
         case .codeSystem: "codingsystem"
         }
     }
@@ -100,8 +105,8 @@ struct Columns: Sendable {
     let headers: [String]
     private(set) var fields: [RegisterField: Int] = [:]
     private(set) var measures: [(column: Int, measure: Measure)] = []
-    /// Headers that nothing reads, and that the mapping does not mention.
-    private(set) var unread: [String] = []
+    /// Columns that nothing reads, and that the mapping does not mention.
+    private(set) var unread: [Int] = []
     /// Two columns that are equally likely to be one field.
     private(set) var clash: RegisterError?
 
@@ -151,10 +156,15 @@ struct Columns: Sendable {
             fields[.identifier] = nil
         }
         if !hasResults { [.code, .codeSystem, .test, .value, .unit].forEach { fields[$0] = nil } }
-        if !hasObservations { [.date, .time, .note].forEach { fields[$0] = nil } }
+        if !hasObservations {
+            [.date, .time, .note, .status, .order, .issued, .restricted].forEach {
+                fields[$0] = nil
+            }
+        }
         let read = Set(fields.values).union(measures.map(\.column))
-        unread = headers.indices.filter { !read.contains($0) && !isMapped[$0] }.map { headers[$0] }
-            .filter { !$0.isEmpty }
+        unread = headers.indices.filter { !read.contains($0) && !isMapped[$0] }.filter {
+            !headers[$0].isEmpty
+        }
     }
 
     /// A header without its unit, and the unit: "Weight (kg)", "weight_kg".
@@ -195,5 +205,9 @@ struct Columns: Sendable {
     var hasObservations: Bool { hasResults || !measures.isEmpty }
     var listsPatients: Bool { hasName && has(.birthDate, .sex) }
     var count: Int { fields.count + measures.count }
-    var lastRead: Int { (fields.values + measures.map(\.column)).max() ?? 0 }
+    var lastRead: Int {
+        let optional: [RegisterField] = [.status, .order, .issued, .restricted]
+        return (fields.filter { !optional.contains($0.key) }.values + measures.map(\.column)).max()
+            ?? 0
+    }
 }

@@ -62,7 +62,7 @@ package struct Register: Sendable {
     /// Whether rows have measurements or results.
     package var hasObservations: Bool { columns.hasObservations }
     /// The headers of the columns that nothing reads.
-    package var unreadColumns: [String] { columns.unread }
+    package var unreadColumns: [String] { columns.unread.map { columns.headers[$0] } }
 
     private typealias Found = (separator: UInt8, reader: CSVReader, header: Row, columns: Columns)
 

@@ -6,6 +6,13 @@ package struct RegisterEntry: Sendable, Equatable {
     package var date: String?
     package var time: ClockTime?
     package var note: String?
+    package var status = ResultStatus.final
+    /// The number of the order or the specimen.
+    package var order: String?
+    /// When a preliminary or corrected result was reported.
+    package var issuedDate: String?
+    package var issuedTime: ClockTime?
+    package var isRestricted = false
     package var results: [Result] = []
 
     /// One observation.
@@ -14,7 +21,7 @@ package struct RegisterEntry: Sendable, Equatable {
         package var code: String?
         package var name: String?
         package var isVitalSign = false
-        /// A JSON number if `isNumber`, else text.
+        /// A JSON number if `isNumber`, else text. Empty if a cancelled row has none.
         package var value = ""
         package var isNumber = false
         package var comparator: String?
@@ -112,7 +119,14 @@ private struct RowReader {
             }
         }
         entry.note = cell(.note)
-        if let column = columns.fields[.value] { entry.results = [try result(in: column)] }
+        try readModifiers(into: &entry)
+        if let column = columns.fields[.value] {
+            var result = try result(in: column)
+            do { try readValue(in: column, into: &result) } catch {
+                guard entry.status >= .cancelled else { throw error }
+            }
+            entry.results = [result]
+        }
         for (column, measure) in columns.measures where !SheetText.isMissing(row.cells[column]) {
             var result = RegisterEntry.Result(
                 system: Self.loinc, code: measure.loinc, name: measure.name,
@@ -120,11 +134,46 @@ private struct RowReader {
             try readValue(in: column, into: &result)
             entry.results.append(result)
         }
+        if entry.results.isEmpty, entry.status > .final {
+            throw problem(columns.fields[.status], "is the status of no result")
+        }
         return entry
     }
 
+    private func readModifiers(into entry: inout RegisterEntry) throws(RegisterError) {
+        let remedy = "change it, or load the file with --column HEADER=ignore"
+        if let text = cell(.status) {
+            guard let status = ResultStatus(cell: text) else {
+                throw problem(
+                    columns.fields[.status],
+                    "is not preliminary, final, corrected, cancelled or entered-in-error; \(remedy)"
+                )
+            }
+            entry.status = status
+        }
+        entry.order = cell(.order)
+        if [.preliminary, .corrected].contains(entry.status), let (day, time) = try date(.issued) {
+            (entry.issuedDate, entry.issuedTime) = (day, time)
+        }
+        entry.isRestricted =
+            cell(.restricted).map {
+                !ModifierColumn.denials.split(separator: " ").contains(SheetText.folded($0)[...])
+            } ?? false
+        // A result stays true after its patient's death.
+        let hasDeath = entry.patient[.deathDate] != nil || columns.hasObservations
+        for column in columns.unread
+        where column < row.cells.count
+            && ModifierColumn.matters(
+                columns.headers[column], row.cells[column], hasDeath: hasDeath)
+        {
+            throw problem(column, "changes what the row means, and cannot be stored; \(remedy)")
+        }
+    }
+
     private func cell(_ field: RegisterField) -> String? {
-        columns.fields[field].map { row.cells[$0] }.flatMap { SheetText.isMissing($0) ? nil : $0 }
+        columns.fields[field].flatMap { row.cells.dropFirst($0).first }.flatMap {
+            SheetText.isMissing($0) ? nil : $0
+        }
     }
 
     private func problem(_ column: Int?, _ words: String) -> RegisterError {
@@ -149,6 +198,9 @@ private struct RowReader {
         guard let text = cell(field) else { return nil }
         let (column, order) = (columns.fields[field], register.options.dateOrder)
         guard let date = SheetDate(text) else { throw problem(column, "is not a date") }
+        if field == .issued, order == nil, date.isAmbiguous {
+            throw problem(column, "needs --date-format")
+        }
         guard var day = date.day(in: order) else {
             throw problem(column, "is not a date in the file's order, \(order?.rawValue ?? "dmy")")
         }
@@ -184,7 +236,6 @@ private struct RowReader {
             (result.name, result.isVitalSign) = (result.name ?? measure.name, true)
         }
         result.unit = cell(.unit) ?? Columns.split(columns.headers[column]).unit
-        try readValue(in: column, into: &result)
         return result
     }
 

@@ -1,0 +1,156 @@
+import AccessPolicy
+import FHIR
+import Intake
+import RecordStore
+import SearchIndex
+import SpreadsheetsParser
+
+/// Finds the stored result that a row completes, corrects or cancels.
+extension RowResources {
+    private static let ambiguous = Unmappable(
+        "The row may or may not be about a stored result of the same test and date. Add a time or "
+            + "an order number, or correct the record by hand.")
+
+    private var source: Source {
+        Source(
+            sender: "register" + (settings.sender.map { " " + $0 } ?? ""), time: SourceTime(issued))
+    }
+
+    func entries(_ context: ImportContext) async throws -> [JSONObject] {
+        let step = try Reconciliation(context)
+        var older: [JSONObject] = []
+        for members in observations(of: context.patient) {
+            var new = JSONValue(copying: try JSONDocument(parsing: members.bytes).root)
+            guard let known = try match(new, among: try await candidates(for: new, step)) else {
+                try step.create("Observation").state(new, by: source, isWhole: true)
+                continue
+            }
+            guard known.content.status <= entry.status else {
+                step.warn("some rows are older than the stored result, and changed nothing")
+                // Its label counts all the same.
+                if entry.isRestricted { known.assume(["meta": new["meta"]], at: source.time) }
+                older.append(.unchanged(known.reference))
+                continue
+            }
+            new["subject"] = nil
+            if new.instantMs == nil { new["effectiveDateTime"] = nil }
+            // A further status is the newer one, whatever its time.
+            let time =
+                known.content.status < entry.status
+                ? source.time.latest(known.statedAt) : source.time
+            try known.state(new, by: Source(sender: source.sender, time: time))
+        }
+        return try step.entries() + older
+    }
+
+    /// The sender's results of the same test and order, whose times do not differ.
+    private func candidates(for new: JSONValue, _ step: Reconciliation) async throws
+        -> [ReconciledRecord]
+    {
+        func test(_ resource: JSONValue) -> String? {
+            resource["code"]?.firstCode ?? resource["code"]?["text"]?.string.map(IndexText.fold)
+        }
+        var clauses: [IndexClause] = []
+        if let day = entry.date.flatMap(FHIRTime.range) {
+            let match = DateMatch(
+                .approximately, lowMs: day.lowMs, highMs: day.highMs, isWallClock: true)
+            clauses.append(.date(parameter: "date", anyOf: [match]))
+        } else if entry.status <= .final {
+            clauses.append(.missing(parameter: "date", true))
+        }
+        if let code = new["code"]?.firstCode {
+            clauses.append(.token(parameter: "code", anyOf: [.anySystem(code: code)]))
+        }
+        if entry.status == .final, !hasNewColumns {
+            clauses.append(
+                .token(parameter: "status", anyOf: [.anySystem(code: "final")], negated: true))
+        }
+        var found: [ReconciledRecord] = []
+        for record in try await step.find("Observation", clauses)
+        where test(record.content) == test(new) {
+            let old = record.content
+            guard old.order == nil || new.order == nil || old.order == new.order,
+                old.instantMs == nil || new.instantMs == nil || old.instantMs == new.instantMs,
+                try await isOwn(record, step.reader.records)
+            else { continue }
+            found.append(record)
+        }
+        return found
+    }
+
+    /// Whether the row has cells that 0.5.0 did not read, and so another key than it had there.
+    private var hasNewColumns: Bool { entry.order != nil || entry.isRestricted }
+
+    /// 0.5.0 noted no sender.
+    private func isOwn(_ record: ReconciledRecord, _ records: Records) async throws -> Bool {
+        guard record.sender == nil, let row = record.row else {
+            return record.sender == source.sender
+        }
+        guard let note = try records.provenances("target", row).first(where: \.row.isImportNote)
+        else { return false }
+        return try await records.open(note.row).parsed()["activity"]?.code == "csv"
+    }
+
+    /// `nil` if the row is a result of its own.
+    private func match(_ new: JSONValue, among candidates: [ReconciledRecord]) throws
+        -> ReconciledRecord?
+    {
+        let related = candidates.filter { record in
+            let old = record.content
+            if old.status == .final, new.status == .final {
+                let adds =
+                    old.order == nil && new.order != nil
+                    || entry.isRestricted && old["meta"]?["security"] == nil
+                return adds && old.result == new.result
+            }
+            // A cancelled value says nothing about another, such as that of the repeated test.
+            return max(old.status, new.status) < .cancelled || old.result == nil
+                || new.result == nil
+                || old.result == new.result
+        }
+        let equal = related.filter { $0.content.result == new.result }
+        if let same = equal.first(where: { $0.content.status != new.status }) ?? equal.first {
+            return same
+        }
+        guard let known = related.first else { return nil }
+        let old = known.content
+        let isSameSample =
+            old.order != nil && new.order != nil || old.instantMs != nil && new.instantMs != nil
+        if !isSameSample, related.allSatisfy({ max($0.content.status, new.status) == .preliminary })
+        {
+            return nil
+        }
+        // By the date alone, only a new value can be tied to the one that was to be replaced.
+        let isReplacement =
+            new.status < .cancelled
+            && (old.status < new.status || old.status == .corrected && new.status == .corrected)
+        guard related.count == 1, isSameSample || isReplacement && entry.date != nil else {
+            throw Self.ambiguous
+        }
+        return known
+    }
+}
+
+/// Of an Observation.
+extension JSONValue {
+    fileprivate var status: ResultStatus {
+        self["status"]?.string.flatMap { $0 == "amended" ? .corrected : ResultStatus(rawValue: $0) }
+            ?? .preliminary
+    }
+
+    fileprivate var order: String? { self["identifier"]?.items.first?["value"]?.string }
+
+    fileprivate var instantMs: Int64? {
+        self["effectiveDateTime"]?.string.flatMap {
+            $0.contains("T") ? FHIRTime.range($0)?.lowMs : nil
+        }
+    }
+
+    /// The value, however many zeros it ends with.
+    fileprivate var result: String? {
+        guard case .number(let digits)? = self["valueQuantity"]?["value"] else {
+            return self["valueString"]?.string
+        }
+        return "\(self["valueQuantity"]?["comparator"]?.string ?? "")\(Double(digits) ?? 0)"
+    }
+}
