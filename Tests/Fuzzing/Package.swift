@@ -84,7 +84,7 @@ let package = Package(
             name: "CLibXML2", path: sources + "System/CLibXML2", pkgConfig: "libxml-2.0"),
         shared("FHIRXML", ["CLibXML2", "FHIR"]),
         shared(
-            "ClinicalDocumentsParser", ["FHIR", "FHIRXML"],
+            "ClinicalDocumentsParser", ["FHIR", "FHIRXML", "LedgerCore"],
             path: "Features/Connectors/ClinicalDocuments/Parser"),
         shared("DevicesParser", ["CivilTime", "FHIR"], path: "Features/Connectors/Devices/Parser"),
         shared(

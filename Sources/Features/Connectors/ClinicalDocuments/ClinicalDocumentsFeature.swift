@@ -6,6 +6,7 @@ import NodeSupport
 /// DocumentReference names the original, and the resources that were taken from it.
 package enum ClinicalDocumentsFeature: NodeFeature {
     package static func open(_ context: NodeContext) {
+        context.services.add(MovedDocuments(access: context.access))
         for kind in ClinicalDocument.Format.allCases {
             context.services.add(DocumentImporter(kind: kind))
         }

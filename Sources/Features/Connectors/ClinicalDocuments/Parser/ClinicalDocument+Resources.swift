@@ -35,15 +35,7 @@ extension ClinicalDocument {
     ) -> [Resource] {
         let resources = existing.isEmpty ? resources : []
         let labelled = resources.map(labelled)
-        var names = resources.map(\.type)
-        for _ in 0..<Self.referenceDepth {
-            names = labelled.map {
-                var content = Self.linked($0, patient, names)
-                // A generated narrative says nothing more, and each sender words it differently.
-                if content["text"]?["status"]?.string == "generated" { content.set("text", nil) }
-                return "\($0.type)/\(digest(content.sorted.bytes))"
-            }
-        }
+        let names = Self.names(labelled, patient, digest)
         var seen: Set<String> = []
         var stored = zip(names, labelled).filter { seen.insert($0.0).inserted }.map {
             ($0, Self.linked($1, patient, names))
@@ -55,7 +47,8 @@ extension ClinicalDocument {
         stored.append(
             (
                 "DocumentReference/\(digest(Array(patient.utf8) + fingerprint))",
-                documentReference(patient, file, related: existing + stored.map(\.0))
+                documentReference(
+                    patient, file, lineage(names), related: existing + stored.map(\.0))
             ))
         return stored.map { reference, json in
             var json = json
@@ -65,13 +58,44 @@ extension ClinicalDocument {
         }
     }
 
-    private func documentReference(_ patient: String, _ file: JSONValue, related: [String])
+    /// `Type/id` of each resource.
+    private static func names(
+        _ labelled: [JSONValue], _ patient: String, _ digest: ([UInt8]) -> String
+    ) -> [String] {
+        var names = labelled.map(\.type)
+        for _ in 0..<Self.referenceDepth {
+            names = labelled.map {
+                var content = Self.linked($0, patient, names)
+                // A generated narrative says nothing more, and each sender words it differently.
+                if content["text"]?["status"]?.string == "generated" { content.set("text", nil) }
+                return "\($0.type)/\(digest(content.sorted.bytes))"
+            }
+        }
+        return names
+    }
+
+    /// The lineage, with the ids that `resources` gives.
+    package func lineage(patient: String, digest: ([UInt8]) -> String) -> Lineage {
+        problemPlaces.isEmpty
+            ? lineage : lineage(Self.names(resources.map(labelled), patient, digest))
+    }
+
+    private func lineage(_ names: [String]) -> Lineage {
+        var lineage = lineage
+        lineage.problems = problemPlaces.filter(names.indices.contains).map { names[$0] }
+        return lineage
+    }
+
+    private func documentReference(
+        _ patient: String, _ file: JSONValue, _ lineage: Lineage, related: [String]
+    )
         -> JSONValue
     {
         var resource = header
         var context = header["context"] ?? JSONValue.element([:])
         context.set("related", related.map { JSONValue.element(["reference": $0]) })
         resource.set("resourceType", "DocumentReference")
+        resource.set("extension", [lineage.asExtension])
         resource.set("status", "current")
         resource.set("subject", JSONValue.element(["reference": patient]))
         resource.set("date", date?.contains("T") == true ? date : nil)
@@ -87,7 +111,7 @@ extension ClinicalDocument {
     /// What a restricted document says about the patient is restricted too.
     private func labelled(_ resource: JSONValue) -> JSONValue {
         guard confidentiality == "R" || confidentiality == "V",
-            resource["subject"] != nil || resource["patient"] != nil
+            resource.subject != nil
         else { return resource }
         let label = JSONValue.element([
             "system": CodeSystems.hl7 + "v3-Confidentiality", "code": confidentiality,

@@ -38,6 +38,8 @@ package struct ClinicalDocument: Sendable {
     package private(set) var omittedCount = 0
     /// Sentences about what is mapped only in part.
     package private(set) var remarks: [String] = []
+    /// The first negation or status that could not be honoured. A person must look at it.
+    package private(set) var doubt: String?
     /// A Patient without an id or references.
     package internal(set) var patient = JSONValue.element([:])
     /// The content without its encoding and layout: equal for a document that is saved again.
@@ -46,6 +48,17 @@ package struct ClinicalDocument: Sendable {
     /// That is the first.
     package internal(set) var ownReferences: [String] = []
 
+    /// Without `Lineage.problems`, which depend on the patient.
+    package internal(set) var lineage = Lineage()
+    /// The Identifiers of the documents that it replaces.
+    package internal(set) var parents: [JSONValue] = []
+    /// Whether an allergy, a problem or a policy is left out.
+    package internal(set) var hasUnreadEntries = false
+
+    /// By resource type, whether its sections have the sender's whole list.
+    var wholeLists: [String: Bool] = [:]
+    /// The places of the problem section's resources.
+    var problemPlaces: [Int] = []
     /// They refer to each other by `link(to:)`, and to the patient by `patientLink`.
     var resources: [JSONValue] = []
     /// The members of the DocumentReference that depend on the format.
@@ -64,6 +77,11 @@ package struct ClinicalDocument: Sendable {
             ? try CDAReader(XMLTree(document: bytes)).read()
             : try IPSReader.read(bytes, isXML: format == .ipsXML)
         patient = patient.sorted
+        lineage.date = date
+        lineage.parents += parents.compactMap(Lineage.name)
+        if header["docStatus"]?.string != "preliminary" {
+            lineage.lists = wholeLists.filter(\.value).keys.sorted()
+        }
     }
 
     /// The omissions and the remarks, for whoever sent the document.
@@ -79,7 +97,13 @@ package struct ClinicalDocument: Sendable {
         remarks.append(isFull ? "There are more notes than these." : sentence)
     }
 
-    mutating func omit(_ name: String?, _ sentence: String) {
+    mutating func review(_ sentence: String) {
+        doubt = doubt ?? sentence
+        note(sentence)
+    }
+
+    mutating func omit(_ name: String?, _ sentence: String, needsReview: Bool = false) {
+        if needsReview { doubt = doubt ?? sentence }
         omittedCount += 1
         guard omissions.count < DocumentLimits.omissionsMax else { return }
         let short = name.map { String($0.unicodeScalars.prefix(DocumentLimits.nameMax)) }
@@ -87,8 +111,13 @@ package struct ClinicalDocument: Sendable {
     }
 
     /// Keeps the strictest confidentiality of the document and its parts.
+    /// Any code above normal restricts, such as the older `PSY` and `ETH`.
     mutating func restrict(to code: String?) {
-        if code == "V" || code == "R" && confidentiality != "V" { confidentiality = code }
+        guard let code = code?.uppercased(), confidentiality != "V" else { return }
+        let isOrdinary = ["U", "L", "M", "N", "NORMAL", "17621005"].contains(code)
+        confidentiality =
+            isOrdinary
+            ? confidentiality ?? (code.count == 1 ? code : "N") : code == "V" ? code : "R"
     }
 
     static let tooManyEntries = DocumentError(

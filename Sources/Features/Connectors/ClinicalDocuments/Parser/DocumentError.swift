@@ -5,6 +5,8 @@ package struct DocumentError: Error, Equatable, CustomStringConvertible {
     /// Whether the document is well-formed, and a person can decide or correct it.
     package let needsReview: Bool
 
+    static let unknownStatus = DocumentError("its status is not understood", needsReview: true)
+
     init(_ description: String, needsReview: Bool = false) {
         (self.description, self.needsReview) = (description, needsReview)
     }

@@ -10,6 +10,22 @@ extension JSONValue {
 
     var type: String { self["resourceType"]?.string ?? "" }
 
+    /// The reference to whom a resource is about.
+    var subject: JSONValue? { self["subject"] ?? self["patient"] ?? self["beneficiary"] }
+
+    /// The name of an element, at any depth, that changes the meaning in a way that pages ignore.
+    var modifier: String? {
+        guard case .object(let object) = self else {
+            guard case .array(let items) = self else { return nil }
+            return items.compactMap(\.modifier).first
+        }
+        if type == "MedicationRequest", self["doNotPerform"] == .boolean(true) {
+            return "doNotPerform"
+        }
+        return ["modifierExtension", "implicitRules"].first { self[$0] != nil }
+            ?? object.members.compactMap(\.value.modifier).first
+    }
+
     /// The codes of a CodeableConcept.
     var codes: [String] { self["coding"]?.items.compactMap { $0["code"]?.string } ?? [] }
 

@@ -7,6 +7,11 @@ extension ClinicalDocument {
     /// 128 bits of a hash, as a FHIR id.
     static func id(_ bytes: [UInt8]) -> String { "doc-" + "\(Digest.sha256(bytes))".prefix(32) }
 
+    /// - Parameter patient: `Patient/id`.
+    package func lineage(of patient: String) -> Lineage {
+        lineage(patient: patient, digest: Self.id)
+    }
+
     /// The resources of its entries that were never stored. They have the ids of an import, so an
     /// entry is stored once whichever way it comes.
     ///

@@ -12,7 +12,7 @@ struct DocumentImporter: Importer {
     let kind: ClinicalDocument.Format
 
     /// The types in a summary whose labels a resource that refers to them does not inherit.
-    private static let surroundings: Set = ["Device", "Encounter", "RelatedPerson"]
+    private static let surroundings: Set = ["Coverage", "Device", "Encounter", "RelatedPerson"]
 
     var format: ImportFormat {
         ImportFormat(
@@ -46,6 +46,8 @@ struct DocumentImporter: Importer {
         }
         item.key = ClinicalDocument.id(document.fingerprint)
         item.warnings = document.notes
+        item.isSerial = true
+        item.finish = { try await DocumentHistory.reconcile($0, after: document, $1) }
         return item
     }
 

@@ -65,7 +65,8 @@ extension ClinicalDocumentsFeature: PageContributor {
             let stored = try await reader.opened(found.row)
             let reading = Reading(resource: try stored.parsed())
             let facts = [
-                reading.mistake, reading.resource.reference("custodian")?.display,
+                reading.mistake, reading.state == "superseded" ? "replaced" : nil,
+                reading.resource.reference("custodian")?.display,
                 reading.resource.attachment?["creation"]?.string.map {
                     FHIRTime.words(String($0.prefix(10)))
                 },

@@ -23,14 +23,35 @@ extension Submission {
     func importClinicalEntries(_ outcomes: [Outcome]) async -> [RegistryError] {
         var warnings: [RegistryError] = []
         for place in entries.indices {
-            guard let bytes = contents[place] ?? fhirDocument(of: place) else { continue }
-            let head = Array(bytes.prefix(Self.headBytes))
-            guard let format = ClinicalDocument.Format(recognising: head) else { continue }
+            let bytes = contents[place] ?? fhirDocument(of: place) ?? []
+            let format = ClinicalDocument.Format(recognising: Array(bytes.prefix(Self.headBytes)))
+            let replaces =
+                entries[place].type == Registry.document
+                && entries[place].resource?.items("relatesTo").contains {
+                    $0["code"]?.string == "replaces"
+                } == true
+            guard format != nil || replaces else { continue }
             do {
                 guard let stored = try await registry.open(outcomes[place].row?.reference) else {
+                    if format == nil { continue }
                     throw NodeError(.forbidden, "you may not read the document")
                 }
-                try await importEntries(of: try ClinicalDocument(bytes, format: format), stored)
+                guard let patient = stored.subject?.without("Patient/") else { continue }
+                var document: ClinicalDocument?
+                do {
+                    document = try format.map { try ClinicalDocument(bytes, format: $0) }
+                    if let document { try await importEntries(of: document, stored) }
+                } catch {
+                    // It has superseded another document all the same.
+                    if replaces { try await DocumentHistory.reconcile(patient, after: nil, reader) }
+                    throw error
+                }
+                try await DocumentHistory.reconcile(patient, after: document, reader)
+            } catch let error as Unmappable {
+                warnings.append(
+                    RegistryError(
+                        .repository, error.reason, at: entries[place].resource?.uniqueID,
+                        isWarning: true))
             } catch {
                 let reason = (error as? NodeError)?.message ?? "\(error)"
                 warnings.append(
@@ -66,10 +87,13 @@ extension Submission {
             targets.append(resource.reference)
         }
         let needsLink =
-            try !repeated.isEmpty && mayWrite(.create, "Provenance")
+            try (!repeated.isEmpty || document.lineage.endsOthers)
+            && mayWrite(.create, "Provenance")
             && reader.records.provenances("entity", stored.row).isEmpty
         guard !writes.isEmpty || needsLink else { return }
-        writes.append(provenance(of: targets, from: [stored.row.reference], labels: labels))
+        var link = provenance(of: targets, from: [stored.row.reference], labels: labels)
+        link["resource"]?["extension"] = [document.lineage(of: patient).asExtension]
+        writes.append(link)
         _ = try await reader.commit(writes)
     }
 
@@ -88,7 +112,9 @@ extension Submission {
 
     /// What the metadata restricts stays restricted, even if the document itself does not say so.
     private static func adding(_ labels: [JSONView], to resource: JSONView) -> JSONObject {
-        guard !labels.isEmpty, resource["subject"] ?? resource["patient"] != nil else {
+        guard !labels.isEmpty,
+            resource["subject"] ?? resource["patient"] ?? resource["beneficiary"] != nil
+        else {
             return JSONObject(copying: resource)
         }
         let security = (resource["meta"]?.items("security") ?? []) + labels

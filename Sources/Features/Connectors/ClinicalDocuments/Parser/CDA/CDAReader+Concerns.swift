@@ -5,10 +5,14 @@ import FHIRXML
 extension CDAReader {
     private static let clinicalStatuses = [
         "55561003": "active", "73425007": "inactive", "413322009": "resolved",
+        "392521001": "inactive",
     ]
-    private static let problemStatuses = [
+    private static let problemStatuses = clinicalStatuses.merging([
         "277022003": "remission", "246455001": "recurrence", "263855007": "relapse",
-    ]
+        "255227004": "recurrence", "90734009": "active", "7087005": "active", suspected: "active",
+        ruledOut: "inactive",
+    ]) { first, _ in first }
+    private static let (suspected, ruledOut) = ("415684004", "410516002")
     /// Problem, disease and clinical finding: negated, they say that none is known.
     private static let anyProblem: Set<String> = ["55607006", "64572001", "404684003"]
     private static let problemList = "11450-4"
@@ -29,7 +33,8 @@ extension CDAReader {
             if let usual = qualifier["name"]?.code.flatMap({ Self.contexts[$0] }),
                 qualifier["value"]?.code != usual
             {
-                throw DocumentError("a qualifier changes whether the patient has the problem")
+                throw DocumentError(
+                    "a qualifier changes whether the patient has the problem", needsReview: true)
             }
         }
     }
@@ -48,13 +53,13 @@ extension CDAReader {
             code = .concept(CodeSystems.snomed, "160245001", "No known problems") ?? code
             isRefuted = false
         }
-        let stated = node.related(.status).first?["value"]?.code.flatMap {
-            Self.clinicalStatuses[$0] ?? Self.problemStatuses[$0]
-        }
+        let stated = statedStatus(node, Self.problemStatuses)
+        let certainty = node.related(.status).first?["value"]?.code
+        if certainty == Self.ruledOut { isRefuted = true }
         let end = try time(node.at("effectiveTime/high"))
         // C-CDA writes UNK for a problem that was resolved at an unknown time.
         let isOver = end != nil || node.at("effectiveTime/high")?.nullFlavor == "UNK"
-        var status = stated ?? (isOver ? "resolved" : concernStatus(context))
+        var status = stated ?? (isOver ? "resolved" : concernStatus(node, context))
         // FHIR allows an end only for a problem that is over (con-4).
         if end != nil, !["inactive", "resolved", "remission"].contains(status) {
             status = "resolved"
@@ -68,7 +73,9 @@ extension CDAReader {
             "resourceType": "Condition",
             "clinicalStatus": JSONValue.term(
                 "condition-clinical", verification == nil ? status : nil),
-            "verificationStatus": JSONValue.term("condition-ver-status", verification),
+            "verificationStatus": JSONValue.term(
+                "condition-ver-status",
+                verification ?? (certainty == Self.suspected ? "provisional" : nil)),
             "category": [JSONValue.term("condition-category", category)], "code": code,
             "bodySite": node.all("targetSiteCode").map { concept($0) },
             "onsetDateTime": onset(node),
@@ -84,24 +91,38 @@ extension CDAReader {
 
     /// Senders also end an allergy when a reaction ends, so an active concern decides.
     private func allergyStatus(_ node: XMLTree, _ context: Context) -> String? {
-        let (end, concern) = (node.at("effectiveTime/high"), concernStatus(context))
+        let (end, concern) = (node.at("effectiveTime/high"), concernStatus(node, context))
         let isOver = end?.attribute("value") != nil || concern != nil && end?.nullFlavor == "UNK"
         return isOver && concern != "active" ? "resolved" : concern
     }
 
-    private func concernStatus(_ context: Context) -> String? {
-        guard let concern = context.concern,
-            [Template.problemConcern, .allergyConcern, .healthConcern].contains(where: concern.has)
+    /// What an entry's status observation says.
+    func statedStatus(_ node: XMLTree, _ known: [String: String]) -> String? {
+        guard let value = (node.related(.allergyStatus) + node.related(.status)).first?["value"],
+            let code = value.code
         else { return nil }
+        if known[code] == nil {
+            document.review(
+                "The \(node.place) is stored, but its status observation is not understood.")
+        }
+        return known[code]
+    }
+
+    private func concernStatus(_ node: XMLTree, _ context: Context) -> String? {
+        if ["aborted", "suspended", "held"].contains(node.status) { return "inactive" }
+        guard let concern = context.concern, Template.concerns.contains(where: concern.has) else {
+            return nil
+        }
         switch concern.status {
         case "active": return "active"
-        case "completed", "suspended", "aborted": return "inactive"
+        case "completed", "suspended", "aborted", "held": return "inactive"
         default: return nil
         }
     }
 
     private func verification(_ node: XMLTree, _ context: Context, isRefuted: Bool) -> String? {
-        [node.status, context.concern?.status].contains("nullified")
+        let void: Set<String?> = ["nullified", "cancelled"]
+        return void.contains(node.status) || void.contains(context.concern?.status)
             ? "entered-in-error" : isRefuted ? "refuted" : nil
     }
 
@@ -140,7 +161,10 @@ extension CDAReader {
     func allergy(_ node: XMLTree, _ context: Context) throws -> JSONValue {
         let agent = node.all("participant").compactMap { $0.at("participantRole/playingEntity") }
         guard agent.count <= 1 else { throw DocumentError("it names several substances") }
-        let substance = concept(agent.first?["code"], text: agent.first?["name"].flatMap(text))
+        let substance =
+            concept(agent.first?["code"], text: agent.first?["name"].flatMap(text))
+            ?? (agent.first?["code"]?.nullFlavor == "OTH"
+                ? concept(nil, text: freeText(node["text"])) : nil)
         let kind = node["value"]?.code.flatMap { Self.allergyKinds[$0] }
         let denial = try denial(node, agent.first?["code"], substance)
         // A value outside the list of kinds names the allergy itself, such as "allergy to eggs".
@@ -148,10 +172,9 @@ extension CDAReader {
             throw DocumentError("it names no substance")
         }
         let verification = verification(node, context, isRefuted: node.isNegated && denial == nil)
-        let stated = node.related(.allergyStatus).first?["value"]?.code
         // FHIR requires a status (ait-1), and nothing says that this allergy is over.
         let status =
-            stated.flatMap { Self.clinicalStatuses[$0] } ?? allergyStatus(node, context)
+            statedStatus(node, Self.clinicalStatuses) ?? allergyStatus(node, context)
             ?? "active"
         var resource = JSONValue.element([
             "resourceType": "AllergyIntolerance", "code": code,

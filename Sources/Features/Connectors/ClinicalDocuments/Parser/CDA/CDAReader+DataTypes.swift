@@ -20,6 +20,23 @@ extension CDAReader {
             ? cut(words, to: DocumentLimits.shortTextMax) : words
     }
 
+    /// The text of an entry that has no code, unless it says only that there is nothing.
+    func freeText(_ node: XMLTree?) -> String? {
+        guard let text = text(node) else { return nil }
+        let words = text.lowercased().split { !$0.isLetter && $0 != "-" && $0 != "/" }
+        let denials: Set<Substring> = [
+            "no", "none", "not", "unknown", "n/a", "denies", "unavailable",
+        ]
+        let fillers = Set(
+            """
+            active any are at available current currently data documented drug drugs entered \
+            file for history of \
+            has home information is known listed medication medications medicines meds on patient \
+            prescriptions recorded reported section takes taking the there this time allergies
+            """.split(separator: " "))
+        return words.allSatisfy(denials.union(fillers).contains) || words.first == "no" ? nil : text
+    }
+
     private func cut(_ words: String, to count: Int) -> String {
         let kept = words.unicodeScalars.prefix(count)
         guard kept.endIndex < words.unicodeScalars.endIndex else { return words }
@@ -54,8 +71,8 @@ extension CDAReader {
     }
 
     /// II, of each `id` of an element.
-    func identifiers(_ node: XMLTree?) -> [JSONValue] {
-        (node?.all("id") ?? []).compactMap { id in
+    func identifiers(_ node: XMLTree?, _ name: String = "id") -> [JSONValue] {
+        (node?.all(name) ?? []).compactMap { id in
             guard id.nullFlavor == nil else { return nil }
             let root = id.attribute("root")
             if let value = id.attribute("extension") {
@@ -67,7 +84,7 @@ extension CDAReader {
         }
     }
 
-    /// TS. FHIR has no time of day without an offset, so such a time is left out.
+    /// TS. FHIR has no time of day without an offset, so a local time gets the header's.
     func time(_ node: XMLTree?, dateOnly: Bool = false) throws -> String? {
         guard let node, node.nullFlavor == nil, let value = node.attribute("value") else {
             return nil
@@ -88,6 +105,10 @@ extension CDAReader {
         var result = String(digits.prefix(4))
         for start in [4, 6] where digits.count > start { result += "-" + pair(digits, start) }
         if digits.count > 8, !dateOnly {
+            if zone.isEmpty, !self.zone.isEmpty {
+                document.note("Times without a UTC offset are read with the header's offset.")
+            }
+            let zone = zone.isEmpty ? self.zone : zone
             if zone.isEmpty {
                 document.note("Times without a UTC offset are stored as dates.")
             } else {

@@ -17,6 +17,16 @@ extension CDAReader {
         guard root.all("recordTarget").count == 1 else {
             throw DocumentError("the document is about several patients", needsReview: true)
         }
+        guard [nil, "completed", "active", "new"].contains(root.status) else {
+            throw DocumentError("its statusCode withdraws the document", needsReview: true)
+        }
+        let written = [root["effectiveTime"], root.at("author/time")].filter {
+            (try? time($0, dateOnly: true)) != nil
+        }
+        zone =
+            written.compactMap { $0?.attribute("value")?.drop { $0 != "+" && $0 != "-" } }.first {
+                !$0.isEmpty
+            } ?? ""
         let type = concept(root["code"])
         let visit =
             root.at("componentOf/encompassingEncounter/effectiveTime")
@@ -31,15 +41,35 @@ extension CDAReader {
         }
         document.header = JSONValue.element([
             "masterIdentifier": identifiers(root).first, "type": type, "context": context,
+            "docStatus": ["active", "new"].contains(root.status) ? "preliminary" : nil,
         ])
         document.title = root["title"]?.words ?? type?.label ?? "Clinical document"
         document.authors = root.all("author").compactMap { name(ofAssigned: $0["assignedAuthor"]) }
         document.custodian =
             root.at("custodian/assignedCustodian/representedCustodianOrganization/name")?.words
-        document.confidentiality = root["confidentialityCode"]?.code
-        if root.all("relatedDocument").contains(where: { $0.attribute("typeCode") == "RPLC" }) {
-            document.note("It replaces an earlier document, whose entries are not withdrawn.")
+        document.restrict(to: root["confidentialityCode"]?.code)
+        readLineage()
+    }
+
+    private func readLineage() {
+        let author = root.at("author/assignedAuthor")
+        let parties = [
+            root.at("custodian/assignedCustodian/representedCustodianOrganization"),
+            author?["representedOrganization"], author,
+        ]
+        for party in parties {
+            let name = party?["name"] ?? party?.at("assignedPerson/name")
+            document.lineage.identifySender(identifiers(party), name: name?.words)
         }
+        // Failing these, whoever numbers the documents.
+        if let id = root["id"], id.attribute("extension") != nil {
+            document.lineage.identifySender([], name: id.attribute("root"))
+        }
+        document.lineage.ids = identifiers(root).compactMap(Lineage.name)
+        document.lineage.set = Lineage.name(identifiers(root, "setId").first)
+        document.lineage.version = root["versionNumber"]?.attribute("value").flatMap { Int($0) }
+        document.parents = root.all("relatedDocument").filter { $0.attribute("typeCode") == "RPLC" }
+            .flatMap { identifiers($0["parentDocument"]) }
     }
 
     private func patient(_ role: XMLTree) throws -> JSONValue {
@@ -65,7 +95,7 @@ extension CDAReader {
     }
 
     /// Senders fill in "unknown" or an SSN such as 999-99-9999, which would join twins.
-    private static func isPlaceholder(_ identifier: JSONValue) -> Bool {
+    static func isPlaceholder(_ identifier: JSONValue) -> Bool {
         let value = (identifier["value"]?.string ?? "").lowercased().filter { $0 != "-" }
         let isSSN = identifier["system"]?.string == "http://hl7.org/fhir/sid/us-ssn"
         return ["unk", "unknown", "ni", "na", "n/a", "none", "null"].contains(value)

@@ -4,7 +4,7 @@ import FHIRXML
 /// Results, vital signs and social history.
 extension CDAReader {
     private static let resultStatuses = [
-        "completed": "final", "active": "registered", "held": "registered",
+        "completed": "final", "active": "registered", "held": "registered", "new": "registered",
         "suspended": "registered", "aborted": "cancelled", "cancelled": "cancelled",
         "nullified": "entered-in-error",
     ]
@@ -22,7 +22,7 @@ extension CDAReader {
     func addReport(_ node: XMLTree, _ context: Context) throws {
         var results: [JSONValue] = []
         let organizer = node.inherited
-        for part in node.statements(in: "component") {
+        for part in try contents(of: node, context) {
             reporting(part, context) {
                 results.append(
                     try add(try observation(part, category: nil, in: organizer), part, context))
@@ -43,7 +43,7 @@ extension CDAReader {
     func addVitalSigns(_ node: XMLTree, _ context: Context) throws {
         var signs: [(node: XMLTree, resource: JSONValue)] = []
         let organizer = node.inherited
-        for part in node.statements(in: "component") {
+        for part in try contents(of: node, context) {
             reporting(part, context) {
                 signs.append((part, try observation(part, category: "vital-signs", in: organizer)))
             }
@@ -79,18 +79,24 @@ extension CDAReader {
     }
 
     /// - Parameter category: `nil` for a result.
-    func observation(_ node: XMLTree, category: String?, in organizer: XMLTree? = nil) throws
+    func observation(
+        _ node: XMLTree, category: String?, in organizer: XMLTree? = nil, code: JSONValue? = nil
+    ) throws
         -> JSONValue
     {
         guard node.name == "observation" else {
             throw DocumentError("entries of this kind are not imported")
         }
-        guard !node.isNegated else { throw DocumentError("FHIR has no negated observation") }
+        guard !node.isNegated else {
+            throw DocumentError("FHIR has no negated observation", needsReview: true)
+        }
         guard node.all("value").count <= 1 else { throw DocumentError("it has several values") }
-        guard let code = concept(node["code"]) else { throw DocumentError("it names no test") }
+        guard let code = code ?? concept(node["code"]) else {
+            throw DocumentError("it names no test")
+        }
         var resource = JSONValue.element([
             "resourceType": "Observation", "code": code,
-            "status": organizer?.status == "nullified" ? "entered-in-error" : resultStatus(node),
+            "status": resultStatus(node),
             "interpretation": node.all("interpretationCode").map { concept($0) },
             "bodySite": concept(node["targetSiteCode"]), "method": concept(node["methodCode"]),
             "performer": performers(node),
@@ -103,17 +109,26 @@ extension CDAReader {
         let hasTime = try start(node["effectiveTime"]) != nil
         let time = hasTime ? node["effectiveTime"] : organizer?["effectiveTime"]
         try setTime("effective", time ?? node["effectiveTime"], in: &resource)
-        if let (name, value) = try value(node["value"]) {
-            resource.set("value" + name, value)
-        } else {
-            let reason = node["value"]?.nullFlavor.flatMap { Self.absentReasons[$0] } ?? "unknown"
-            resource.set("dataAbsentReason", JSONValue.term("data-absent-reason", reason))
+        // Where the document has no offset at all, this keeps the results of one day apart.
+        if zone.isEmpty, let local = (time?["low"] ?? time)?.attribute("value"), local.count >= 12,
+            resource["effectiveDateTime"]?.string?.count == 10, local.prefix(12).isDigits
+        {
+            let clock = "\(local.dropFirst(8).prefix(2)):\(local.dropFirst(10).prefix(2))"
+            resource.set("note", [JSONValue.element(["text": "At \(clock) local time"])])
         }
+        try setValue(node["value"], in: &resource)
         let stated = concept(node["category"] ?? organizer?["category"])
         let isImaging = [node, organizer].contains { $0?["code"].map(Self.isRadiology) == true }
         let known = category ?? (stated != nil ? nil : isImaging ? "imaging" : "laboratory")
         resource.set("category", [JSONValue.term("observation-category", known), stated])
         return resource
+    }
+
+    /// Of an Observation or one of its components.
+    func setValue(_ node: XMLTree?, in element: inout JSONValue) throws {
+        if let (name, value) = try value(node) { return element.set("value" + name, value) }
+        let reason = node?.nullFlavor.flatMap { Self.absentReasons[$0] } ?? "unknown"
+        element.set("dataAbsentReason", JSONValue.term("data-absent-reason", reason))
     }
 
     /// CPT's radiology codes are 70000 to 79999.
@@ -131,6 +146,9 @@ extension CDAReader {
         switch node.dataType {
         case "PQ", "REAL": found = ("Quantity", try quantity(node))
         case "INT": found = ("Integer", try number(node))
+        case "CO" where node.code == nil && node.attribute("value") != nil:
+            found = ("Quantity", try quantity(node))
+        case "BL" where node.nullFlavor != nil: return nil
         case "CD", "CE", "CV", "CO", "CS": found = ("CodeableConcept", concept(node))
         case "ED" where node.attribute("representation") == "B64":
             throw DocumentError("its value is an embedded file")

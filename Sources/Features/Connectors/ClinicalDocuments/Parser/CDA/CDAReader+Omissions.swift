@@ -4,34 +4,46 @@ import FHIRXML
 extension CDAReader {
     /// The nested statements that become a part of a resource, by its type.
     private static let parts: [String: [Template]] = [
-        "AllergyIntolerance": [.allergyStatus, .criticality, .severity, .reaction],
+        "AllergyIntolerance": [.allergyStatus, .status, .criticality, .severity, .reaction],
         "Condition": [.status], "Immunization": [.indication, .refusalReason],
         "MedicationRequest": [.indication, .freeTextSig, .instruction, .status],
         "MedicationStatement": [.indication, .freeTextSig, .instruction, .status],
-        "Procedure": [.indication],
+        "Procedure": [.indication, .udiOrganizer], "Device": [.udiOrganizer],
     ]
     /// Where a statement says what it is about.
     private static let namePaths = [
         "code", "value", "consumable/manufacturedProduct/manufacturedMaterial/code",
-        "participant/participantRole/playingEntity/code",
+        "participant/participantRole/playingEntity/code", "playingDevice/code",
     ]
 
-    func omit(_ node: XMLTree, _ context: Context, _ reason: String) {
+    func omit(_ node: XMLTree, _ context: Context, _ reason: String, needsReview: Bool = false) {
         let isListed = document.omissions.count < DocumentLimits.omissionsMax
         document.omit(
             isListed ? name(ofStatement: node) : nil,
-            "\(context.place): the \(node.place) is not mapped: \(reason).")
+            "\(context.place): the \(node.place) is not mapped: \(reason).",
+            needsReview: needsReview)
     }
 
     /// Lists the statements in a mapped one for which its resource has no element.
     func omitNested(in node: XMLTree, of type: String, _ context: Context) {
-        let parts = (Self.parts[type] ?? []) + [.comment, .entryReference]
+        var parts = (Self.parts[type] ?? []) + [.comment, .entryReference]
+        if node.has(.pregnancy) { parts.append(.deliveryDate) }
+        if node.has(.assessment) { parts.append(.assessmentItem) }
+        lazy var outer = node.inherited
         for relationship in node.all("entryRelationship") {
             for inner in relationship.statements {
                 if !parts.contains(where: inner.has) {
-                    omit(inner, context, "it is nested in another entry")
-                } else if relationship.isNegated || inner.isNegated {
-                    omit(inner, context, "it is a negated detail of another entry")
+                    if Self.independent.contains(where: inner.has), !relationship.isNegated {
+                        var context = context
+                        context.comments = []
+                        map(inner.within(outer), context)
+                    } else {
+                        omit(inner, context, "it is nested in another entry")
+                    }
+                } else if relationship.isNegated || !inner.isAsserted {
+                    omit(
+                        inner, context, "it is a negated or withdrawn detail of another entry",
+                        needsReview: inner.has(.status) || inner.has(.allergyStatus))
                 } else {
                     omitNested(in: inner, of: type, context)
                 }

@@ -10,7 +10,7 @@ extension CDAReader {
     /// The values of a status observation: active, on hold, no longer active, and prior history.
     private static let statedStatuses = [
         "55561003": "active", "421139008": "on-hold", "73425007": "stopped",
-        "392521001": "completed",
+        "392521001": "completed", "413322009": "completed",
     ]
     /// Pharmaceutical product, and drug or medicament: negated, they say that none is known.
     private static let anyMedicine: Set<String> = ["373873005", "410942007"]
@@ -20,7 +20,10 @@ extension CDAReader {
     private func product(_ node: XMLTree) -> JSONValue? {
         let product = node.at("consumable/manufacturedProduct")
         let material = product?["manufacturedMaterial"] ?? product?["manufacturedLabeledDrug"]
-        return concept(material?["code"], text: material?["name"]?.words)
+        return concept(material?["code"], text: text(material?["name"]))
+            ?? concept(
+                nil,
+                text: freeText(node["text"]) ?? freeText(node.related(.freeTextSig).first?["text"]))
     }
 
     private func reasons(_ node: XMLTree) -> [JSONValue] {
@@ -31,7 +34,9 @@ extension CDAReader {
     func medication(_ node: XMLTree, _ context: Context) throws -> JSONValue {
         let isRequest = node.attribute("moodCode") == "INT"
         // An active request would be listed as current medication, even with `doNotPerform`.
-        if isRequest, node.isNegated { throw DocumentError("it says not to give a medicine") }
+        if isRequest, node.isNegated {
+            throw DocumentError("it says not to give a medicine", needsReview: true)
+        }
         let product = product(node)
         if node.isNegated, product?.codes.contains(where: Self.anyMedicine.contains) ?? true {
             // Such as "none given during the operation".
@@ -73,11 +78,13 @@ extension CDAReader {
         let status = node.status.flatMap { Self.statuses[$0] } ?? "unknown"
         if node.isNegated, status != "entered-in-error" { return "not-taken" }
         if node.status == "cancelled" { return isRequest ? "cancelled" : "not-taken" }
+        if node.status == "new" { return isRequest ? "draft" : "intended" }
         // Some senders mean by "completed" that the prescription has been written. They give the
         // status in an observation, or only an end that lies ahead.
-        guard ["completed", "unknown"].contains(status) else { return status }
-        let stated = node.related(.status).first?["value"]?.code.flatMap { Self.statedStatuses[$0] }
+        guard ["active", "completed", "unknown"].contains(status) else { return status }
+        let stated = statedStatus(node, Self.statedStatuses)
         if let stated, stated != "active" { return stated }
+        guard status != "active" else { return status }
         guard let today = document.date?.prefix(10), today.count == 10,
             let last = try time(end)?.prefix(10)
         else { return end?.attribute("value") == nil ? stated ?? status : status }
@@ -177,7 +184,10 @@ extension CDAReader {
             case _ where node.isNegated: "not-done"
             case "aborted", "cancelled": "not-done"
             case "completed": "completed"
-            default: throw DocumentError("its status does not say whether the vaccine was given")
+            default:
+                throw DocumentError(
+                    "its status does not say whether the vaccine was given",
+                    needsReview: node.status != nil)
             }
         let product = node.at("consumable/manufacturedProduct")
         let date = try start(node["effectiveTime"])
@@ -202,6 +212,7 @@ extension CDAReader {
             case "nullified": "entered-in-error"
             case _ where node.isNegated: "not-done"
             case "cancelled": "not-done"
+            case "new": "preparation"
             case "active": "in-progress"
             default: node.status.flatMap { Self.statuses[$0] } ?? "unknown"
             }

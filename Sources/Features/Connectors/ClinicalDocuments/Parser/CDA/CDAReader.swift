@@ -21,14 +21,34 @@ final class CDAReader {
     private(set) var narrative: [String: XMLTree] = [:]
     var texts: [String: String?] = [:]
     var copiedBytes = 0
+    /// How many items of lists were left out.
+    var unreadCount = 0
+    /// The UTC offset of the header, such as `-0500`.
+    var zone: Substring = ""
 
     private static let namespace = "urn:hl7-org:v3"
     private static let familyHistory = "10157-6"
+    /// Summaries of care, discharge and transfer, and referrals. Other notes may list only
+    /// what mattered that day.
+    private static let summaries: Set<String?> = [
+        "34133-9", "60591-5", "18842-5", "18761-7", "57133-1",
+    ]
     /// Acts whose related statements are facts about the patient, unlike those of a risk.
     private static let containers: [Template] = [
         .problemConcern, .allergyConcern, .healthConcern, .dischargeDiagnosis, .admissionDiagnosis,
         .preoperativeDiagnosis, .postprocedureDiagnosis, .encounterDiagnosis, .dischargeMedication,
-        .admissionMedication, .intervention,
+        .admissionMedication, .intervention, .coverage, .equipmentOrganizer, .functionalOrganizer,
+        .mentalOrganizer,
+    ]
+    /// Facts of their own, wherever they are nested.
+    static let independent: [Template] = [.assessment, .deliveryDate]
+    private static let actStatuses: Set<String?> = [
+        nil, "normal", "new", "active", "completed", "held", "suspended", "aborted", "cancelled",
+        "nullified",
+    ]
+    private static let patientElements = [
+        "AllergyIntolerance": "patient", "Coverage": "beneficiary", "Device": "patient",
+        "Immunization": "patient",
     ]
 
     init(_ root: XMLTree) { self.root = root }
@@ -49,6 +69,11 @@ final class CDAReader {
 
     private func index(_ node: XMLTree) {
         if let id = node.attribute("ID"), narrative[id] == nil { narrative[id] = node }
+        if node.name == "confidentialityCode" { document.restrict(to: node.code) }
+        // The security observation of Data Segmentation for Privacy.
+        if node.name == "observation", node["code"]?.code == "SECCLASSOBS" {
+            document.restrict(to: node["value"]?.code)
+        }
         node.children.forEach(index)
     }
 
@@ -69,72 +94,118 @@ final class CDAReader {
                 .init(
                     title: title, depth: depth,
                     narrative: section["text"].map(NarrativeNode.content) ?? []))
-            document.restrict(to: section["confidentialityCode"]?.code)
             var context = Context(
                 sectionCode: code?.code,
                 isAboutOther: isAboutOther || section["subject"] != nil
                     || code?.code == Self.familyHistory)
             let name = String(title.unicodeScalars.prefix(DocumentLimits.nameMax))
+            let listType = context.isAboutOther ? nil : code?.code.flatMap { Lineage.listTypes[$0] }
+            let before = (count: document.resources.count, unread: unreadCount)
+            var isWhole = section.nullFlavor == nil && Self.summaries.contains(root["code"]?.code)
             for (number, entry) in zip(1..., section.all("entry")) {
                 context.place = "\(name), entry \(number)"
                 let statements = entry.statements
                 if statements.isEmpty { omit(entry, context, "it has no clinical statement") }
+                let start = document.resources.count
                 for statement in statements { map(statement, context) }
+                if document.resources.count == start,
+                    !statements.contains(where: { $0.has(.comment) || $0.has(.healthStatus) })
+                {
+                    isWhole = false
+                }
                 guard document.resources.count <= DocumentLimits.resourcesMax else {
                     throw ClinicalDocument.tooManyEntries
                 }
             }
             try readSections(in: section, depth: depth + 1, isAboutOther: context.isAboutOther)
+            guard let listType else { continue }
+            let places = document.resources.indices.dropFirst(before.count).filter {
+                document.resources[$0].type == listType
+            }
+            document.list(
+                listType, places,
+                isWhole: isWhole && !places.isEmpty && unreadCount == before.unread)
         }
     }
 
-    private func map(_ node: XMLTree, _ context: Context) {
+    func map(_ node: XMLTree, _ context: Context) {
         guard !node.has(.entryReference) else { return }
         reporting(node, context) {
-            if let resource = try resource(node, context) {
+            if (Template.procedures + [.supply]).contains(where: node.has),
+                addDevices(of: node, context), node.has(.supply) || concept(node["code"]) == nil
+            {
+                omitNested(in: node, of: "Device", context)
+            } else if let resource = try resource(node, context) {
                 try add(resource, node, context)
             } else if node.has(.resultOrganizer) {
                 try addReport(node, context)
             } else if node.has(.vitalSignsOrganizer) {
                 try addVitalSigns(node, context)
             } else if Self.containers.contains(where: node.has) {
-                var inner = node.statements(in: "entryRelationship")
-                guard !node.isNegated else { throw DocumentError("it is negated as a whole") }
-                guard !inner.isEmpty else { throw DocumentError("it has no statements") }
-                var context = context
-                context.concern = node.inherited
-                let (comments, others) = (
-                    node.related(.comment), inner.filter { !$0.has(.comment) }
-                )
-                context.comments = []
-                if others.count == 1, others[0].name != "organizer",
-                    inner.count == comments.count + 1
-                {
-                    (inner, context.comments) = (others, comments)
-                }
-                for statement in inner { map(statement, context) }
+                try mapContents(of: node, context)
             } else {
                 if node.has(.encounter) {
-                    for diagnosis in node.related(.encounterDiagnosis) { map(diagnosis, context) }
+                    let nested = [Template.encounterDiagnosis] + Self.independent
+                    for inner in try contents(of: node, context)
+                    where nested.contains(where: inner.has) {
+                        map(inner, context)
+                    }
                 }
                 throw DocumentError("entries of this kind are not imported")
             }
         }
     }
 
+    private func mapContents(of node: XMLTree, _ context: Context) throws {
+        var inner = try contents(of: node, context)
+        guard !inner.isEmpty else { throw DocumentError("it has no statements") }
+        var context = context
+        (context.concern, context.comments) = (node.inherited, [])
+        let (comments, others) = (node.related(.comment), inner.filter { !$0.has(.comment) })
+        if others.count == 1, others[0].name != "organizer", inner.count == comments.count + 1 {
+            (inner, context.comments) = (others, comments)
+        }
+        for statement in inner { map(statement, context) }
+    }
+
+    /// The statements in an act or an organizer, which end with it.
+    func contents(of node: XMLTree, _ context: Context) throws -> [XMLTree] {
+        guard !node.isNegated else {
+            throw DocumentError("it is negated as a whole", needsReview: true)
+        }
+        guard Self.actStatuses.contains(node.status) else { throw DocumentError.unknownStatus }
+        let outer = node.inherited
+        return node.all(node.name == "organizer" ? "component" : "entryRelationship").flatMap {
+            link -> [XMLTree] in
+            guard link.isNegated || link.isUncertain else {
+                return link.statements.map { $0.within(outer) }
+            }
+            for inner in link.statements {
+                omit(inner, context, "its relationship is negated", needsReview: true)
+            }
+            return []
+        }
+    }
+
     /// The resource of a statement that maps to exactly one.
     private func resource(_ node: XMLTree, _ context: Context) throws -> JSONValue? {
-        for template in node.templates {
+        // The later templates specialise the earlier ones.
+        let special = [Template.pregnancy, .assessment].filter(node.has)
+        for template in special + node.templates {
             switch template {
             case .problem: return try condition(node, context)
             case .allergy: return try allergy(node, context)
-            case .medication: return try medication(node, context)
+            case .medication, .freeTextSig: return try medication(node, context)
             case .immunization: return try immunization(node)
             case .procedure, .procedureAct, .procedureObservation: return try procedure(node)
             case .result: return try observation(node, category: nil)
             case .vitalSign: return try observation(node, category: "vital-signs")
-            case .smokingStatus, .tobaccoUse, .socialHistory:
+            case .smokingStatus, .tobaccoUse, .socialHistory, .deliveryDate:
                 return try observation(node, category: "social-history")
+            case .pregnancy: return try pregnancy(node)
+            case .assessment: return try assessment(node)
+            case .functionalStatus, .mentalStatus: return try observation(node, category: "survey")
+            case .policy: return try coverage(node)
             default: continue
             }
         }
@@ -149,12 +220,23 @@ final class CDAReader {
             }
             guard node.nullFlavor == nil else { throw DocumentError("it has no information") }
             let mood = node.attribute("moodCode") ?? "EVN"
-            guard mood == "EVN" || mood == "INT" && node.has(.medication) else {
+            guard
+                mood == "EVN" || mood == "INT" && (node.has(.medication) || node.has(.freeTextSig))
+            else {
                 throw DocumentError("it is a plan or a goal")
+            }
+            guard !node.isUncertain else {
+                throw DocumentError(
+                    "it does not say for certain whether it holds", needsReview: true)
             }
             try step()
         } catch {
-            omit(node, context, "\(error)")
+            let isItem = [Template.allergy, .problem, .policy].contains(where: node.has)
+            if isItem || context.concern != nil && node["templateId"] == nil { unreadCount += 1 }
+            if isItem, !context.isAboutOther { document.hasUnreadEntries = true }
+            omit(
+                node, context, "\(error)",
+                needsReview: (error as? DocumentError)?.needsReview == true)
         }
     }
 
@@ -181,25 +263,33 @@ final class CDAReader {
             throw ClinicalDocument.tooManyEntries
         }
         var resource = resource
-        let subject = ["AllergyIntolerance", "Immunization"].contains(resource.type)
+        if !Self.actStatuses.contains(node.status) {
+            guard resource["status"]?.string == "unknown" else { throw DocumentError.unknownStatus }
+            document.review(
+                "\(context.place): the \(node.place) is stored, but \(DocumentError.unknownStatus)."
+            )
+        }
         resource.set("identifier", identifiers(node))
         resource.set(
-            subject ? "patient" : "subject",
+            Self.patientElements[resource.type] ?? "subject",
             JSONValue.element(["reference": ClinicalDocument.patientLink]))
-        if resource.type != "DiagnosticReport" {
+        if !["Coverage", "Device", "DiagnosticReport"].contains(resource.type) {
             let comments = node.related(.comment) + context.comments
-            resource.set("note", comments.map { JSONValue.element(["text": text($0["text"])]) })
+            let notes = comments.map { JSONValue.element(["text": text($0["text"])]) }
+            resource.set("note", (resource["note"]?.items ?? []) + notes)
         }
-        // A report's results are valid already.
+        // A report's results and a statement's device are valid already.
         var checked = resource
         checked.set("result", nil)
+        checked["device"]?.set("reference", nil)
         if let problem = ClinicalDocument.linked(checked, "Patient/p", []).problem {
             throw DocumentError(problem)
         }
+        let link = ClinicalDocument.link(to: document.resources.count)
         document.resources.append(resource)
         omitNested(in: node, of: resource.type, context)
         return JSONValue.element([
-            "reference": ClinicalDocument.link(to: document.resources.count - 1),
+            "reference": link,
             "display": resource["code"]?.label,
         ])
     }

@@ -40,6 +40,19 @@ struct IPSEntry {
         return content
     }
 
+    /// A name for a Medication, with its code's display if the two have no word in common.
+    func coded(_ name: String) -> String {
+        func words(_ text: String) -> Set<Substring> {
+            Set(text.lowercased().split { !$0.isLetter }.filter { $0.count > 3 })
+                .subtracting(["oral", "tablet", "tablets", "capsule", "solution"])
+        }
+        let displays = resource["code"]?["coding"]?.items.compactMap { $0["display"]?.string } ?? []
+        guard resource.type == "Medication", let display = displays.first,
+            displays.allSatisfy({ $0 != name && words($0).isDisjoint(with: words(name)) })
+        else { return name }
+        return "\(display) (text: \(name))"
+    }
+
     /// What it is called.
     var label: String? {
         if let name = resource["name"]?.items.first {

@@ -3,21 +3,28 @@ import FHIRXML
 
 /// Takes the resources out of an International Patient Summary (https://hl7.org/fhir/uv/ips/).
 struct IPSReader {
-    private let entries: [IPSEntry]
-    private let index: BundleIndex
+    let entries: [IPSEntry]
+    let index: BundleIndex
     private let patient: Int
-    private var document = ClinicalDocument()
+    var document = ClinicalDocument()
 
     /// What a summary's sections hold, and what that refers to.
     private static let types = Set(
         """
-        AllergyIntolerance Binary CarePlan ClinicalImpression Composition Condition Consent Device \
+        AllergyIntolerance Binary CarePlan ClinicalImpression Composition Condition Consent \
+        Coverage Device \
         DeviceUseStatement DiagnosticReport DocumentReference Encounter FamilyMemberHistory Flag \
         Goal ImagingStudy Immunization ImmunizationRecommendation Location Media Medication \
         MedicationAdministration MedicationDispense MedicationRequest MedicationStatement \
         Observation Organization Practitioner PractitionerRole Procedure RelatedPerson Specimen \
         Substance
         """.split(separator: " ").map(String.init))
+
+    /// Security labels that restrict. Others say such things as how reliable a document is.
+    private static let restrictions: Set<String?> = [
+        "R", "V", "BH", "ETH", "ETHUD", "GDIS", "HIV", "MH", "OPIOIDUD", "PSY", "PSYTHPN", "SDV",
+        "SEX", "STD", "SUD",
+    ]
 
     static func read(_ bytes: [UInt8], isXML: Bool) throws -> ClinicalDocument {
         let root: JSONView
@@ -35,10 +42,12 @@ struct IPSReader {
         let bundle = JSONValue(copying: root)
         reader.readComposition(identifier: bundle["identifier"])
         for meta in [bundle["meta"], reader.entries[0].resource["meta"]] {
-            for label in meta?["security"]?.items ?? [] {
+            for label in meta?["security"]?.items ?? []
+            where restrictions.contains(label["code"]?.string) {
                 reader.document.restrict(to: label["code"]?.string)
             }
         }
+        reader.readLineage(identifier: bundle["identifier"])
         reader.readResources()
         reader.document.fingerprint = bundle.sorted.bytes
         if reader.entries[0].ownReference != nil {
@@ -53,6 +62,9 @@ struct IPSReader {
         }
         guard composition["status"]?.string != "entered-in-error" else {
             throw DocumentError("Composition.status is entered-in-error", needsReview: true)
+        }
+        if let modifier = composition.modifier {
+            throw DocumentError("the Composition has \(modifier)", needsReview: true)
         }
         (self.entries, index) = (entries, BundleIndex(entries))
         guard let subject = composition["subject"]?["reference"]?.string,
@@ -70,7 +82,7 @@ struct IPSReader {
         document.date = composition["date"]?.string
         document.authors = composition["author"]?.items.compactMap { name($0, from: 0) } ?? []
         document.custodian = composition["custodian"].flatMap { name($0, from: 0) }
-        document.confidentiality = composition["confidentiality"]?.string
+        document.restrict(to: composition["confidentiality"]?.string)
         document.header = JSONValue.element([
             "masterIdentifier": JSONValue.element([
                 "system": identifier?["system"], "value": identifier?["value"],
@@ -118,6 +130,9 @@ struct IPSReader {
                 return ClinicalDocument.linked(draft, "", names).problem
             }
             var reason = place == patient ? nil : objection(to: entry)
+            let modifier = reason == nil ? resource.modifier : nil
+            if let modifier { reason = "it has \(modifier), which changes its meaning" }
+            if let modifier, place == patient { document.review("The Patient has \(modifier).") }
             if reason == nil, problem() != nil {
                 resource.set("text", nil)
                 reason = problem()
@@ -126,7 +141,9 @@ struct IPSReader {
                 }
             }
             if let reason, place != patient {
-                document.omit(entry.label, "\(title(place)) is not stored: \(reason).")
+                document.omit(
+                    entry.label, "\(title(place)) is not stored: \(reason).",
+                    needsReview: modifier != nil)
             } else {
                 usable[place] = resource
             }
@@ -146,6 +163,7 @@ struct IPSReader {
             }
             if isCut { document.note("\(title(place)) refers to something outside the document.") }
         }
+        readLists(positions)
         // Whether it is merged or active here is not the sender's to say.
         document.patient = rewritten(usable[patient] ?? JSONValue.element([:]), from: patient) {
             _ in nil
@@ -168,7 +186,7 @@ struct IPSReader {
         {
             return "a consent that was given elsewhere does not decide access here"
         }
-        guard let subject = resource["subject"] ?? resource["patient"] else {
+        guard let subject = resource.subject else {
             let isClinical = ["Observation", "DiagnosticReport", "DocumentReference", "Media"]
             return isClinical.contains(resource.type) ? "it has no subject" : nil
         }
@@ -190,7 +208,9 @@ struct IPSReader {
             result.set("reference", target)
             // Lists of medication show this.
             if target == nil || found.map({ entries[$0].resource.type }) == "Medication" {
-                result.set("display", name(value, from: source) ?? (target == nil ? url : nil))
+                let name = name(value, from: source) ?? (target == nil ? url : nil)
+                result.set(
+                    "display", name.map { name in found.map { entries[$0].coded(name) } ?? name })
             }
         }
         if let url = value["url"]?.string, entry.urls.contains(url) {

@@ -1,0 +1,72 @@
+import CivilTime
+import ClinicalDocumentsParser
+import FHIR
+import Intake
+import NodeSupport
+import RecordStore
+
+/// A document whose entries are in the record.
+struct StoredDocument {
+    let row: VersionRow
+    let status: String?
+    let isRestricted: Bool
+    let lineage: Lineage
+    /// Whether the lineage was read from the original, so that its entries may have other ids.
+    let isReread: Bool
+    /// `Type/id`.
+    let entries: Set<String>
+    let arrivalMs: Int64
+    /// Sorts documents from the oldest to the newest.
+    let order: (Int64, Int, Int64)
+
+    /// `nil` for a DocumentReference of another kind.
+    init?(_ row: VersionRow, _ records: Records) async throws {
+        let isImported = row.fhirID.hasPrefix(Records.entryPrefix)
+        // A submitted document has its entries and its lineage in a Provenance.
+        let notes = isImported ? [] : try records.provenances("entity", row)
+        guard isImported || !notes.isEmpty else { return nil }
+        let json = try await records.open(row).parsed()
+        var stored = Lineage(in: json)
+        var entries =
+            isImported ? json["context"]?.references("related").compactMap(\.literal) ?? [] : []
+        for note in notes where !note.row.deleted {
+            let provenance = try await records.open(note.row).parsed()
+            stored = stored ?? Lineage(in: provenance)
+            entries += provenance.references("target").compactMap(\.literal)
+                .filter { $0.contains("/" + Records.entryPrefix) }
+        }
+        guard stored != nil || !entries.isEmpty else { return nil }
+        isReread = stored == nil
+        if isReread { stored = try await Self.reread(json, records) }
+        (self.row, self.entries, status) = (row, Set(entries), json["status"]?.string)
+        isRestricted = json["securityLabel"]?.hasCode(["R", "V"]) == true
+        lineage = stored ?? Lineage()
+        arrivalMs = (try records.index.version(record: row.record, 1) ?? row).lastUpdatedMs
+        // A date in the future would outrank every later document.
+        let latestMs = arrivalMs + Duration.days(1).signedMs
+        let writtenMs = lineage.date.flatMap(FHIRTime.range).flatMap {
+            $0.lowMs > latestMs ? nil : $0.lowMs
+        }
+        order = (writtenMs ?? arrivalMs, lineage.version ?? 0, arrivalMs)
+    }
+
+    /// 0.5.0 stored no lineage.
+    private static func reread(_ json: JSONView, _ records: Records) async throws -> Lineage? {
+        let url = json["content"]?.first?["attachment"]?["url"]?.filled
+        guard let id = url.flatMap(Attachments.file(at:))?.id, let patient = json.patient,
+            try records.index.current(type: "Binary", fhirID: id)?.deleted == false
+        else { return nil }
+        let file = try await records.file(id: id)
+        guard file.sizeBytes <= IntakeService.fileBytesMax else { return nil }
+        let stored = try await records.head(of: file, bytes: file.sizeBytes)
+        let bytes = file.sidecar.form.isFile ? stored : try BinaryJSON.content(stored).bytes
+        return ClinicalDocument.Format(recognising: bytes)
+            .flatMap { try? ClinicalDocument(bytes, format: $0) }?.lineage(of: patient)
+    }
+
+    /// Whether an entry is in its list of allergies, problems or payers.
+    func lists(_ entry: ReconciledRecord) -> Bool {
+        entry.type != "Condition" || lineage.problems.contains(entry.reference)
+            || isReread && entry.content["category"]?.items.first?.firstCode == "problem-list-item"
+    }
+}
