@@ -14,6 +14,7 @@ from typing import Any
 from lxml import etree
 
 import ihe_queue
+import ihe_replacement
 from ihe_client import (A, HAS_MEMBER, NS, QUERY, RELATION, RIM, STATUS, Client, Reply,
                         association, bundle, entry, new_id)
 
@@ -380,6 +381,7 @@ refuse_other_patients()
 keep_to_limits()
 accept_variants()
 ihe_queue.check(clinician, application)
+ihe_replacement.check(clinician)
 if sys.argv[6]:
     provide_ccda(pathlib.Path(sys.argv[6]))
 print("checked")
