@@ -202,6 +202,9 @@ let features = [
     Feature(
         .research, "Trials", uses: ["Cohorts", "Studies"], [.assets, .tests], settings: unoptimised),
     Feature(.connectors, "ClinicalDocuments", [.parser, .assets, .tests]),
+    Feature(
+        .connectors, "DICOMNetwork", uses: ["CDCMTK", "Imaging", "Orders"], [.tests],
+        settings: unoptimised),
     Feature(.connectors, "Devices", [.parser, .assets, .tests]),
     Feature(
         .connectors, "DocumentExchange",
@@ -242,6 +245,9 @@ let system: [Target] = [
         name: "CSealedVFS", path: "Sources/System/CSealedVFS",
         linkerSettings: [.linkedLibrary("sqlite3")]),
     .target(name: "CPKCS11", path: "Sources/System/CPKCS11"),
+    .target(
+        name: "CDCMTK", path: "Sources/System/CDCMTK",
+        linkerSettings: ["dcmnet", "dcmdata", "oflog", "ofstd"].map { .linkedLibrary($0) }),
 ]
 
 let core: [Target] = [

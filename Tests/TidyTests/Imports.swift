@@ -67,10 +67,12 @@ enum Imports {
         ],
         "NIOPosix": [
             "Threads", "ChildProcess", "Vault", "S3Backend", "Etcd", "CairnClient", "API", "HL7v2",
-            "Devices", "App",
+            "Devices", "DICOMNetwork", "App",
         ],
         "NIOHTTP1": ["S3Backend", "Etcd", "CairnClient", "API"],
-        "NIOSSL": ["Identity", "Etcd", "CairnClient", "PeerAPI", "HL7v2", "Devices"],
+        "NIOSSL": [
+            "Identity", "Etcd", "CairnClient", "PeerAPI", "HL7v2", "Devices", "DICOMNetwork",
+        ],
         "ArgumentParser": ["CLIKit", "RecordsCLI", "AdminCLI", "Features", "App"],
         // HTTP code never touches the index.
         "SearchIndex": ["FHIRSearch", "Services", "Features", "App"],

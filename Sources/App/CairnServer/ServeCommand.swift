@@ -87,7 +87,8 @@ package struct ServeCommand: AsyncParsableCommand {
             witnessLogs, timestampAuthority, timestampCertificates, timestampRequired, \
             timestampIntervalSeconds, timestampWindowSeconds, partners, sealByX25519, \
             emergencyJournal, noticeHosts, mailServer, mailStartTLS, mailFrom, mailUser, \
-            mailPassword, mailCertificates, etcd, etcdCA, etcdCert, etcdKey, quorum, channels.
+            mailPassword, mailCertificates, etcd, etcdCA, etcdCert, etcdKey, quorum, channels, \
+            dicom.
             """)
     var config: String?
 
@@ -101,6 +102,7 @@ package struct ServeCommand: AsyncParsableCommand {
     @OptionGroup package var hosting: HostingOptions
     @OptionGroup package var etcd: EtcdOptions
     @OptionGroup package var mllp: MLLPOptions
+    @OptionGroup package var dicom: DICOMOptions
 
     package init() {}
 
@@ -130,6 +132,7 @@ package struct ServeCommand: AsyncParsableCommand {
         let urls = try partners.urls(settings)
         let notices = try self.outside.notices(settings)
         let (mail, hl7) = (try settings.mail(), try mllp.settings(settings.file))
+        let imaging = try dicom.plan(settings.file)
         let base = try await nodeConfiguration(settings, directory)
         if link != nil, member == nil, settings.member == nil,
             !FileSystem.exists(DataDirectory(data).membership)
@@ -143,6 +146,7 @@ package struct ServeCommand: AsyncParsableCommand {
         try await ServeCommand.requireFree(address, option: "--listen")
         try await ServeCommand.requireFree(peers.listen, option: "--peer-listen")
         try await mllp.requireFree(hl7)
+        try await ServeCommand.requireFree(imaging?.address, option: "--dicom-listen")
         do {
             let joining = joinRun(settings, peers, directory)
             if let leader { try joining.move(to: leader) }
@@ -173,7 +177,8 @@ package struct ServeCommand: AsyncParsableCommand {
         let service = NodeService(
             node: node, client: client, partners: partners,
             peers: try PeerClients(node, listening: peers), outside: outside, logger: logger)
-        let connectors = try await mllp.services(hl7, node, logger)
+        let connectors =
+            try await dicom.services(imaging, node, logger) + mllp.services(hl7, node, logger)
         try await serve(service, connectors + [gateway, ready], listener)
         await keepers.shutdown()
     }

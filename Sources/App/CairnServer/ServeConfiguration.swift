@@ -86,7 +86,7 @@ struct ServeConfiguration: Sendable {
 
     /// The file, if it has one of the `sections` that connectors read for themselves.
     var file: ConfigSection?
-    private static let sections = ["channels"]
+    private static let sections = ["channels", "dicom"]
     private var hasSections = false
 
     /// Largest file.

@@ -7,6 +7,7 @@ import ClinicalDocuments
 import Cohorts
 import Consent
 import Corrections
+import DICOMNetwork
 import Devices
 import Directory
 import DocumentExchange
@@ -88,6 +89,7 @@ package enum StandardFeatures {
         SpreadsheetsFeature.self,
         HL7v2Feature.self,
         ImagingFeature.self,
+        DICOMNetworkFeature.self,
         ClinicalDocumentsFeature.self,
         DocumentExchangeFeature.self,
         SignalsFeature.self,

@@ -8,6 +8,7 @@ import Cohorts
 import Consent
 import Console
 import Corrections
+import DICOMNetwork
 import Devices
 import Directory
 import DocumentExchange
@@ -193,6 +194,8 @@ struct Participant: Sendable {
         .init(withoutPatientData: BackupFeature.self),
         .init(withoutPatientData: ReplicasFeature.self),
         .init(withoutPatientData: ReindexingFeature.self),
+        // It has no routes. DICOMNetworkTests hides and erases what it serves.
+        .init(withoutPatientData: DICOMNetworkFeature.self),
         // Emergency sets need a fourth member. KeyEscrowTests reads and erases them.
         .init(withoutPatientData: KeyEscrowFeature.self),
 

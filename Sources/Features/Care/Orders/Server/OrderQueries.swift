@@ -24,6 +24,21 @@ extension IndexClause {
         .anyOf(types.map { .reverseChain(IndexLink(parameter: "based-on", type: $0), condition) })
     }
 
+    /// Orders that are in force and have no final report.
+    static var waiting: [IndexClause] {
+        let reported = hasResult(.status(ResultPart.finalStatuses), types: ["DiagnosticReport"])
+        return [.status(["active"]), .not(reported)]
+    }
+
+    /// Each shows that an order is for one of these departments.
+    static func marks(of departments: [Department]) -> [IndexClause] {
+        let categories = departments.flatMap {
+            [$0.category.code, $0.section, $0.observationCategory]
+        }
+        let codes = Catalogue.entries.filter { departments.contains($0.department) }.map(\.code)
+        return [.codes("category", categories), .codes("code", codes)]
+    }
+
     /// Results that are more than announced.
     static var isReported: IndexClause {
         .token(parameter: "status", anyOf: [.anySystem(code: "registered")], negated: true)

@@ -91,23 +91,15 @@ extension OrderHandler {
     private func candidates(
         _ departments: [Department], _ clauses: [IndexClause], sort: IndexSort = .creation
     ) throws -> [FoundRecord] {
-        let categories = departments.flatMap {
-            [$0.category.code, $0.section, $0.observationCategory]
-        }
-        let codes = Catalogue.entries.filter { departments.contains($0.department) }.map(\.code)
-        let theirs = IndexClause.any([
-            .codes("category", categories), .codes("code", codes),
-            .missing(parameter: "category", true),
-        ])
+        let theirs = IndexClause.any(
+            IndexClause.marks(of: departments) + [.missing(parameter: "category", true)])
         return try reader.find(
             "ServiceRequest", clauses + [theirs], sort: sort, limit: OrderHandler.candidatesMax
         ).filter { try $0.data.share == nil || reader.isAddressedHere(copy: $0) }
     }
 
     private func waiting(_ department: Department) async throws -> [WorkItem] {
-        let reported = IndexClause.hasResult(
-            .status(ResultPart.finalStatuses), types: ["DiagnosticReport"])
-        let open: [IndexClause] = [.status(["active"]), .not(reported)]
+        let open = IndexClause.waiting
         let pressing = Priority.allCases.dropLast().map {
             IndexClause.codes("priority", [$0.rawValue])
         }

@@ -36,24 +36,32 @@ package struct DICOMWriter: Sendable {
 
     /// The file of an instance with these attributes.
     package func file(sopClass: String, instance: String) -> [UInt8] {
-        var (length, meta, body) = (DICOMWriter(), DICOMWriter(), self)
+        var body = self
+        body.set(.sopClass, .ui, sopClass)
+        body.set(.sopInstance, .ui, instance)
+        return Self.header(sopClass: sopClass, instance: instance, syntax) + body.bytes
+    }
+
+    /// The preamble and the meta information, which precede a file's data set.
+    package static func header(sopClass: String, instance: String, _ syntax: TransferSyntax)
+        -> [UInt8]
+    {
+        var (length, meta) = (DICOMWriter(), DICOMWriter())
         meta.set(0x0002_0001, .ob, bytes: [0, 1])
         meta.set(0x0002_0002, .ui, sopClass)
         meta.set(0x0002_0003, .ui, instance)
         meta.set(.transferSyntax, .ui, syntax.uid)
         meta.set(0x0002_0012, .ui, Self.implementation)
         length.set(0x0002_0000, .ul, bytes: meta.word(meta.bytes.count, 4))
-        body.set(.sopClass, .ui, sopClass)
-        body.set(.sopInstance, .ui, instance)
         let prefix = [UInt8](repeating: 0, count: 128) + "DICM".utf8
-        return prefix + length.bytes + meta.bytes + body.bytes
+        return prefix + length.bytes + meta.bytes
     }
 
-    private var bytes: [UInt8] {
+    var bytes: [UInt8] {
         elements.sorted { $0.key < $1.key }.reduce(into: []) { $0 += $1.value }
     }
 
-    private func word(_ value: Int, _ size: Int) -> [UInt8] {
+    func word(_ value: Int, _ size: Int) -> [UInt8] {
         let little = (0..<size).map { UInt8(truncatingIfNeeded: value >> (8 * $0)) }
         return syntax == .explicitBigEndian ? little.reversed() : little
     }

@@ -60,7 +60,7 @@ struct DICOMImporter: Importer {
         let study = try await study(instance.study, for: instance, context, isChosen: isChosen)
         let isRejected = study?.rejected.contains(uid: instance.uid) == true
         if isRejected { context.warn(RejectedInstances.warning) }
-        guard let update = StudyUpdate(study, adding: [(instance, context.original)]) else {
+        guard var update = StudyUpdate(study, adding: [(instance, context.original)]) else {
             guard let study else { return [] }
             return [.unchanged(study.row.reference)]
                 + (isRejected
@@ -73,6 +73,10 @@ struct DICOMImporter: Importer {
                 "Another study has an instance with this UID, and perhaps \(Unmappable.contested). "
                     + "Reject or correct that one, or choose the patient to keep both.",
                 awaiting: ["rejection \(other)"])
+        }
+        if study == nil {
+            update.orders = try await reader.orders(
+                of: instance, patient: context.patientID, isChosen: isChosen)
         }
         return try update.entries(patient: context.patient, reader)
     }

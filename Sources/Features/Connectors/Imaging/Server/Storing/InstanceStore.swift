@@ -7,6 +7,7 @@ import ImagingParser
 import Intake
 import NodeSupport
 import RecordStore
+import SearchIndex
 
 /// Stores the instances of a STOW-RS request.
 ///
@@ -85,7 +86,10 @@ struct InstanceStore: Sendable {
     }
 
     private func file(_ instance: IncomingInstance) async throws -> Outcome {
-        let input = ImportInput(instance.bytes, source: source)
+        var input = ImportInput(instance.bytes, source: source)
+        if try reader.records.studies(uid: instance.study, in: .whole).isEmpty {
+            input.patient = try await reader.orderedPatient(of: instance)
+        }
         var item = try await importer.item(instance)
         var outcome = try await intake.take(input, importer, item: item, as: reader)
         if outcome.status == .duplicate, outcome.provenance != nil,

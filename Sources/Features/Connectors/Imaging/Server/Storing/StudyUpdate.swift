@@ -25,6 +25,8 @@ struct StudyUpdate {
     private var copies: [(old: String, new: String, entry: JSONObject)] = []
     /// The references to the Binaries that it adds.
     private(set) var contents: [String] = []
+    /// The references to the ServiceRequests that a new study carries out.
+    var orders: [String] = []
 
     private static let modalities = "http://dicom.nema.org/resources/ontology/DCM"
 
@@ -130,6 +132,7 @@ struct StudyUpdate {
             old,
             defaults: [
                 "resourceType": Study.type, "subject": JSONObject.reference(patient),
+                "basedOn": orders.map { JSONObject.reference($0) },
             ],
             setting: [
                 "meta": try meta, "identifier": identifiers(attributes), "extension": extensions,

@@ -1,0 +1,91 @@
+package import FeatureKit
+import Glibc
+package import Logging
+import NIOSSL
+import NodeSupport
+import RecordStore
+import ServiceLifecycle
+import Synchronization
+
+/// Takes DICOM associations, and answers the requests of each in order.
+package final class DICOMListener: Service {
+    let settings: DICOMSettings
+    let node: CairnNode
+    let logger: Logger
+    let memory = InstanceMemory()
+    private let socket: ListeningSocket
+    private let tls: NIOSSLContext?
+    /// The address of each open connection.
+    private let open = Mutex<[String]>([])
+
+    /// Each has a thread.
+    private static let connectionsMax = 128
+    /// So that one faulty device does not lock out the others.
+    static let connectionsPerAddressMax = 32
+
+    /// The port that it listens on.
+    package var port: Int { socket.port }
+
+    /// Starts to listen. Connections wait until `run` is called, which must follow.
+    package init(_ settings: DICOMSettings, node: CairnNode, logger: Logger) throws {
+        (self.settings, self.node, self.logger) = (settings, node, logger)
+        tls = try settings.serverContext()
+        socket = try ListeningSocket(host: settings.listen.host, port: settings.listen.port)
+    }
+
+    /// Serves until a graceful shutdown or cancellation, which close the open associations.
+    package func run() async throws {
+        logger.notice(
+            "listening for DICOM associations",
+            metadata: ["port": "\(port)", "title": "\(settings.title)"])
+        await cancelWhenGracefulShutdown { [self] in
+            await withDiscardingTaskGroup { group in
+                while let (connection, address) = await socket.next() {
+                    guard admit(address) else {
+                        close(connection)
+                        logger.warning(
+                            "too many DICOM connections", metadata: ["from": "\(address)"])
+                        continue
+                    }
+                    group.addTask { await self.serve(connection, from: address) }
+                }
+                await socket.close()
+            }
+        }
+    }
+
+    private func admit(_ address: String) -> Bool {
+        open.withLock { open in
+            guard open.count < Self.connectionsMax,
+                open.count(where: { $0 == address }) < Self.connectionsPerAddressMax
+            else { return false }
+            open.append(address)
+            return true
+        }
+    }
+
+    private func serve(_ connection: Int32, from address: String) async {
+        defer {
+            open.withLock { open in _ = open.firstIndex(of: address).map { open.remove(at: $0) } }
+        }
+        do {
+            try await Association.with(settings) { association in
+                let requester = try await association.accept(
+                    connection, from: address, tls, nowSeconds: Int(node.records.clock() / 1_000))
+                while let request = try await association.receive() {
+                    // It may cross the last response to its request.
+                    if request.kind == .cancel { continue }
+                    try await Exchange(
+                        listener: self, association: association, requester: requester,
+                        request: request
+                    ).answer()
+                }
+            }
+        } catch {
+            guard !Task.isCancelled else { return }
+            logger.warning(
+                "a DICOM association failed",
+                metadata: ["from": "\(address)", "why": "\(error.loggedReason)"])
+        }
+    }
+}

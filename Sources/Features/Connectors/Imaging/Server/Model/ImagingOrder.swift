@@ -1,0 +1,218 @@
+package import AccessPolicy
+package import FHIR
+package import ImagingParser
+import Intake
+import LedgerCore
+package import RecordStore
+import SearchIndex
+
+/// A ServiceRequest with the numbers that a worklist gives a scanner, and by which its study finds
+/// the order again. Numbers that the order does not state follow from its record's identifier.
+package struct ImagingOrder: Sendable {
+    package let json: JSONView
+    let row: VersionRow
+
+    static let type = "ServiceRequest"
+    /// UIDs that are one number of 128 bits (PS3.5 annex B.2).
+    private static let root = "2.25."
+    /// The length of the type `SH`.
+    fileprivate static let accessionLengthMax = 16
+
+    package init(_ stored: StoredVersion) throws { (json, row) = (try stored.parsed(), stored.row) }
+
+    /// StudyInstanceUID.
+    package var studyUID: String {
+        json.identifiers.compactMap {
+            $0.value(in: Study.uidSystem)?.replacing("urn:oid:", with: "")
+        }
+        .first { DICOMFile.isUID($0.utf8) }
+            ?? Self.root + String(row.record.bytes.reduce(UInt128(0)) { $0 << 8 | UInt128($1) })
+    }
+
+    /// A number that is too long is not cut, since it could then be another order's.
+    package var accession: String {
+        ["ACSN", "FILL"].compactMap(number).first { $0.fits(Self.accessionLengthMax) }
+            ?? Self.accession(of: row.record)
+    }
+
+    /// The identifier with a type of HL7 table 0203, such as `PLAC`.
+    package func number(_ type: String) -> String? {
+        json.identifiers.first { $0.json.codes("type").contains(type) }?.value
+    }
+
+    /// Another hospital may use the same accession number, unless it is a generated one.
+    fileprivate func isUniquelyNamed(in instance: IncomingInstance) -> Bool {
+        studyUID == instance.study
+            || Self.accession(of: row.record) == instance.attributes[.accessionNumber]
+    }
+
+    fileprivate static func accession(of record: Identifier) -> String {
+        "\(record)".suffix(accessionLengthMax).uppercased()
+    }
+
+    fileprivate static func record(behind uid: String) -> Identifier? {
+        guard uid.hasPrefix(root), let number = UInt128(uid.dropFirst(root.count)) else {
+            return nil
+        }
+        return withUnsafeBytes(of: number.bigEndian) { Identifier(raw: $0) }
+    }
+}
+
+/// The patient of an order, after merges.
+package struct OrderedPatient: Sendable {
+    package let found: FoundRecord
+    fileprivate let json: JSONView
+    /// What PatientID may be: the ids and identifiers of this Patient, and of those it replaced.
+    fileprivate let numbers: Set<String>
+
+    /// Identifier types and systems that do not belong on images.
+    private static let personal: Set = [
+        "SS", "DL", "PPN", "http://hl7.org/fhir/sid/us-ssn", Records.personSystem,
+    ]
+
+    /// The patient in DICOM's terms.
+    package var attributes: TextDataSet {
+        let usable = json.identifiers.filter {
+            $0.use != "old" && $0.value?.fits(64) == true
+                && Self.personal.isDisjoint(with: $0.json.codes("type") + [$0.system ?? ""])
+        }
+        let number = usable.first { $0.json.codes("type").contains("MR") } ?? usable.first
+        let issuer = number?.system.map { system in
+            system.wholeMatch(of: /urn:cairn:authority:([\w-]+)/).map { String($0.1) } ?? system
+        }
+        let values = Attributes.values(of: json)
+        var set = TextDataSet()
+        set.set(.patientName, .pn, name)
+        set.set(.patientID, .lo, number?.value ?? found.row.fhirID)
+        set.set(.issuerOfPatientID, .lo, issuer?.fits(64) == true ? issuer : nil)
+        set.set(.birthDate, .da, values[.birthDate])
+        set.set(
+            .sex, .cs, values[.sex])
+        return set
+    }
+
+    private var name: String? {
+        let current = ["official", "usual", nil].flatMap { use in
+            json.names.filter { $0.json["use"]?.string == use }
+        }
+        guard let name = current.first ?? json.names.first else { return nil }
+        let parts = [name.family ?? name.text ?? ""] + name.given.prefix(2)
+        return parts.map { $0.replacing(/[\^=]/, with: " ") }.joined(separator: "^")
+    }
+
+    /// Scanners often drop the issuer, and change letters that they cannot show.
+    ///
+    /// - Parameter isUnique: whether the order is certain. If not, more than the id must agree.
+    fileprivate func isNamed(in instance: IncomingInstance, isUnique: Bool) -> Bool {
+        let hasName = instance.attributes[.patientName]?.lowercased() == name?.lowercased()
+        let births = [attributes[.birthDate], instance.attributes[.birthDate]].compactMap { $0 }
+        return instance.attributes[.patientID].map(numbers.contains) == true
+            && Set(births).count < 2 && (isUnique || hasName || births.count == 2)
+    }
+}
+
+extension RecordReader {
+    /// Merges that are followed, which ends a cycle.
+    private static let mergesMax = 8
+    /// A patient's newest orders, among which an accession number is sought.
+    private static let ordersMax = 1_000
+
+    /// `nil` if the patient is hidden. A caller that shows them MUST `note` the read.
+    package func patient(of order: ImagingOrder) async throws -> OrderedPatient? {
+        var (next, numbers) = (order.json.reference("subject"), Set<String>())
+        for _ in 0..<Self.mergesMax {
+            guard let id = next?.id(ofType: "Patient"),
+                let found = try referenced(type: "Patient", id: id)
+            else { break }
+            let json = try await records.open(found.row, isDecided: true).parsed()
+            numbers.formUnion(json.identifiers.compactMap(\.value) + [id])
+            next = json.items("link").first { $0["type"]?.string == "replaced-by" }?.reference(
+                "other")
+            if next == nil { return OrderedPatient(found: found, json: json, numbers: numbers) }
+        }
+        return nil
+    }
+
+    /// The id of the patient whose order an instance carries out, if it also names that patient.
+    func orderedPatient(of instance: IncomingInstance) async throws -> String? {
+        var ids = Set<String>()
+        for order in try await orders(named: instance) {
+            guard let patient = try await patient(of: order), patient.found.data.share == nil,
+                patient.isNamed(in: instance, isUnique: order.isUniquelyNamed(in: instance))
+            else { continue }
+            ids.insert(patient.found.row.fhirID)
+        }
+        return ids.count == 1 ? ids.first : nil
+    }
+
+    /// References to the orders that a patient's new study carries out.
+    ///
+    /// - Throws: `Unmappable` if its UID is of another patient's order, unless a person chose.
+    func orders(of instance: IncomingInstance, patient id: String, isChosen: Bool) async throws
+        -> [String]
+    {
+        var own: [String] = []
+        for order in try await orders(named: instance) {
+            guard let ordered = try await patient(of: order)?.found.row.fhirID else { continue }
+            guard ordered == id || isChosen || order.studyUID != instance.study else {
+                throw Unmappable("The order with this study UID \(Unmappable.contested).")
+            }
+            if ordered == id { own.append(order.row.reference) }
+        }
+        return own
+    }
+
+    /// By the study's UID, or else by its accession number.
+    private func orders(named instance: IncomingInstance) async throws -> [ImagingOrder] {
+        let byUID = try await orders(study: instance.study)
+        guard byUID.isEmpty, let number = instance.attributes.line(.accessionNumber) else {
+            return byUID
+        }
+        var found = try orders([.token(parameter: "identifier", anyOf: [.anySystem(code: number)])])
+        // A generated number is not in the index.
+        if found.isEmpty, number.count == ImagingOrder.accessionLengthMax,
+            let id = instance.attributes[.patientID]
+        {
+            let subject = IndexLink(parameter: "subject", type: "Patient")
+            let named: [IndexClause] = [
+                .fhirId(anyOf: [id]),
+                .token(parameter: "identifier", anyOf: [.anySystem(code: id)]),
+            ]
+            found = try orders([.chain(subject, .any(named))]).filter {
+                ImagingOrder.accession(of: $0.row.record) == number
+            }
+        }
+        return try await opened(found).filter { $0.accession == number }
+    }
+
+    private func orders(study uid: String) async throws -> [ImagingOrder] {
+        let stated = ["urn:oid:\(uid)", uid].map {
+            TokenMatch.exact(system: Study.uidSystem, code: $0)
+        }
+        var found = try orders([.token(parameter: "identifier", anyOf: stated)])
+        if found.isEmpty, let record = ImagingOrder.record(behind: uid) {
+            found = try orders([.record(anyOf: [record])])
+        }
+        return try await opened(found)
+    }
+
+    /// This member's own. A copy is destroyed when its share ends.
+    private func orders(_ clauses: [IndexClause]) throws -> [FoundRecord] {
+        let query = IndexQuery(
+            type: ImagingOrder.type, clauses: clauses, sort: .lastUpdatedDescending,
+            limit: Self.ordersMax)
+        return try records.index.rows(query, in: scope).filter { $0.data.share == nil }
+    }
+
+    private func opened(_ orders: [FoundRecord]) async throws -> [ImagingOrder] {
+        try await records.open(orders.map(\.row), isDecided: true, room: nil).map(ImagingOrder.init)
+    }
+}
+
+extension String {
+    /// Whether it survives as one DICOM value of this length, in any character set.
+    fileprivate func fits(_ length: Int) -> Bool {
+        (1...length).contains(utf8.count)
+            && utf8.allSatisfy { (0x20...0x7e).contains($0) && $0 != 0x5c }
+    }
+}
