@@ -7,10 +7,8 @@ extension Sample {
 
     static func allergy(_ code: String, _ more: String = "") -> String {
         let agent = "<playingEntity><code code='\(code)'/></playingEntity>"
-        return statement(
-            7,
-            "<value code='419199007'/><participant><participantRole>\(agent)</participantRole></participant>\(more)"
-        )
+        let role = "<participant><participantRole>\(agent)</participantRole></participant>"
+        return statement(7, "<value code='419199007'/>" + role + more)
     }
 
     static func medicine(_ more: String, code: String = "code='11289'", _ attributes: String = "")
