@@ -202,6 +202,7 @@ import Testing
         let nurse = try await scanner.member.enrol(.nurse)
         #expect(try await nurse.get(Self.adas(52).path(1)).status == 404)
         #expect(try await nurse.stow([Self.adas(52).note("113037", slices: [1])]).status == 409)
+        #expect(try await nurse.stow([Self.adas(52, slices: 4).file(4)]).status == 409)
         _ = try await officer.stamp(
             "basis", ConsentContractCommand.policy(WireAccessPolicy()).bytes)
     }

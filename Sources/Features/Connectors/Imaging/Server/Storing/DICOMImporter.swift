@@ -1,4 +1,5 @@
 import AccessPolicy
+import Contracts
 import FHIR
 import ImagingParser
 import Intake
@@ -120,8 +121,9 @@ struct DICOMImporter: Importer {
         let person = try context.existing.map { try context.reader.combined($0.record) }
         guard let study = try await context.reader.ownStudy(uid: uid) else {
             // A second study with this UID would hide nothing, or split the restricted one.
-            if instance.rejection != nil || !instance.classes.isEmpty,
-                let hidden = try records.studies(uid: uid, in: .whole).first,
+            if let hidden = try records.studies(uid: uid, in: .whole).first,
+                instance.rejection != nil || !instance.classes.isEmpty
+                    || !hidden.data.sensitivity.codes.isEmpty,
                 hidden.data.share == nil, let subject = hidden.data.subject,
                 person?.subjects.contains(subject) == true
             {
