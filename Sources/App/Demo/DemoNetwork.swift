@@ -98,7 +98,8 @@ final class DemoNetwork {
             "--member", member.name,
         ]
         arguments += layout.peerAddress(member).map { ["--peer-listen", $0] } ?? []
-        if member == .hospital, layout.connectorPorts != nil {
+        if member == .hospital, let port = layout.connectorPorts?.dicom {
+            arguments += ["--dicom-listen", "127.0.0.1:\(port)"]
             arguments += ["--config", layout.hospitalConfiguration]
         }
         if member == .hospital { return arguments + ["--sample"] + (etcd?.serveArguments ?? []) }

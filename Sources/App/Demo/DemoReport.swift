@@ -29,7 +29,11 @@ struct DemoReport {
         }
         lines += etcd.map { "\(Self.padded($0.name)) \($0.url) (pid \($0.id))" }
         if let ports = layout.connectorPorts {
-            lines += ["", "The hospital takes HL7 v2 (MLLP) at 127.0.0.1:\(ports.mllp)."]
+            lines += [
+                "",
+                "The hospital takes HL7 v2 at 127.0.0.1:\(ports.mllp), "
+                    + "and DICOM at 127.0.0.1:\(ports.dicom) as CAIRN.",
+            ]
         }
         lines += ["", "Open \(layout.url(.hospital)) and choose a person to log in as."]
         if layout.usesEtcd { return lines + failures }
