@@ -129,6 +129,14 @@ private final class Ward {
         try await check([first, second], are: ["1 final", "3 corrected"])
         try await check([first, second], option: "snapshot=true", are: ["3 corrected"])
         #expect(try await load(text(first, minute: -100)).contains("older than what is stored"))
+        let child =
+            Messages.segment("OBR", [3: "F2", 4: "MIC", 26: "A"]) + "\rOBX|1|NM|M||8||||||F"
+        try await check(
+            [Message("ORU^R01", first.body[0], child), second], option: "snapshot=true",
+            are: ["3 corrected"])
+        #expect(
+            try await load(text(.report("X", drawn: "09"), minute: 5)).contains(
+                "No earlier DiagnosticReport"))
         let note = Messages.segment("TXA", [2: "DS", 12: "D1"])
         try await check(
             [Message("MDM^T02", note, "OBX|1|TX|N||Well."), Message("MDM^T11", note)],

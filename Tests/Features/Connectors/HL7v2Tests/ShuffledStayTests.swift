@@ -1,6 +1,7 @@
 import FHIR
 import Foundation
 import HL7v2Parser
+import LedgerCore
 @testable import NodeTestSupport
 import TestSupport
 import Testing
@@ -9,7 +10,8 @@ import Testing
     @Test func aStayEndsTheSameInAnyOrder() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
             let doctor = network.members[0].administrator
-            try await Feed.with(doctor.member.node, doctor.mllp) { feed in
+            let sender = try await doctor.member.enrol(.laboratoryTechnician)
+            try await Feed.with(doctor.member.node, sender.mllp) { feed in
                 func record(_ stay: HospitalStay, _ messages: [String]) async throws -> [String] {
                     _ = try await feed.exchange(messages.map { MLLPFramer.framed(Array($0.utf8)) })
                     return try await stay.record { Data(try await doctor.get($0).text.utf8) }

@@ -101,6 +101,9 @@ struct MessageTransaction {
                     write(draft, to: record)
                     if record.row == nil { try await finder.catchUp(record) }
                 }
+                if record.row == nil, record.isEnded || record.content.status == "corrected" {
+                    step.warn("No earlier \(record.type) was found for this to end or correct")
+                }
             }
         }
         let reports = records.values.joined().filter { $0.type == "DiagnosticReport" }
@@ -124,7 +127,7 @@ struct MessageTransaction {
         }
         // Where the times do not tell, an order was placed before it was ended.
         if draft.type.hasSuffix("Request"), elements.status == "active",
-            ["cancelled", "revoked", "stopped"].contains(record.content.status),
+            record.isEnded,
             record.statedAt?.isOlder(than: source.time) == false,
             !source.time.isOlder(than: record.statedAt)
         {
@@ -160,6 +163,10 @@ struct MessageTransaction {
 }
 
 extension ReconciledRecord {
+    var isEnded: Bool {
+        ["cancelled", "entered-in-error", "revoked", "stopped"].contains(resource.status)
+    }
+
     /// Takes over a draft's statement.
     func state(_ elements: JSONValue, _ defaults: JSONValue, by source: Source, isWhole: Bool) {
         var elements = elements

@@ -67,7 +67,7 @@ extension RecordFinder {
     func settleSamples(like report: ReconciledRecord, among others: [ReconciledRecord] = [])
         async throws
     {
-        var all = try await samples(like: report.content, from: report.sender)
+        var all = try await samples(like: report.content).filter { $0.sender == report.sender }
         let key = report.content.testKey
         for one in others + [report] where one.content.testKey == key && !all.has(one) {
             all.append(one)
@@ -134,10 +134,15 @@ extension RecordFinder {
 
     /// Susceptibilities end with the organism that they are about.
     func withdrawDerived(from results: [ReconciledRecord], at time: SourceTime) async throws {
-        let ended = results.filter {
-            ["cancelled", "entered-in-error"].contains($0.resource.status)
+        for result in results {
+            for parent in try await step.records(result.content.references("derivedFrom"))
+            where parent.isEnded {
+                [result].withdraw(
+                    .retracted, statedBefore: parent[latest: "withdrawn"] ?? parent.statedAt)
+            }
         }
-        .compactMap(\.row).map { ReferenceMatch(type: $0.type, id: $0.fhirID) }
+        let ended = results.filter(\.isEnded)
+            .compactMap(\.row).map { ReferenceMatch(type: $0.type, id: $0.fhirID) }
         guard !ended.isEmpty else { return }
         try await step.find("Observation", [.reference(parameter: "derived-from", anyOf: ended)])
             .filter { $0.withdrawal == nil && $0.sender == results.first?.sender }

@@ -94,19 +94,21 @@ struct RecordFinder {
     /// A report is one sender's, about one order, test and specimen time.
     private func reports(_ wanted: Wanted) async throws -> [ReconciledRecord] {
         let (content, time) = (wanted.content, wanted.content.specimenMs)
-        var all = try await samples(like: content, from: wanted.sender)
-        if let key = content.sampleKey, !all.contains(where: { $0.content.specimenMs == time }) {
+        let first = try await samples(like: content)
+        var all = first.filter { [nil, "", wanted.sender].contains($0.sender) }
+        if first.count >= Self.samplesMax, let key = content.sampleKey,
+            !all.contains(where: { $0.content.specimenMs == time })
+        {
             all += try await candidates(wanted.type, [key]).filter { $0.sender == wanted.sender }
         }
         let same = all.filter { $0.content.specimenMs == time }
         return same.isEmpty ? all.filter { time == nil || $0.content.specimenMs == nil } : same
     }
 
-    /// A sender's first reports for the same order and test.
-    func samples(like report: JSONValue, from sender: String?) async throws -> [ReconciledRecord] {
-        let keys = [report.keys.first, report.testKey].compactMap { $0 }
+    /// The first reports for the same order and test.
+    func samples(like report: JSONValue) async throws -> [ReconciledRecord] {
+        let keys = [report.keys.first, report.testKey, report.sampleKey].compactMap { $0 }
         return try await candidates("DiagnosticReport", Array(Set(keys)), atMost: Self.samplesMax)
-            .filter { [nil, "", sender].contains($0.sender) }
     }
 
     private func candidates(_ type: String, _ values: [String], atMost limit: Int = candidatesMax)
