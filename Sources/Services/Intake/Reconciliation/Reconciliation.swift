@@ -59,7 +59,7 @@ package final class Reconciliation {
     /// Tells the sender what was left out or assumed.
     package func warn(_ text: String) { context?.warn(text) }
 
-    /// A Patient or one of the patient's records, audited; `nil` if it is absent, deleted or hidden.
+    /// A Patient or a record of the patient, audited; `nil` if it is absent, deleted or hidden.
     package func record(_ reference: String) async throws -> ReconciledRecord? {
         if let known = loaded[reference] { return deleted.contains(reference) ? nil : known }
         guard case .relative(let type, let id, _) = ReferenceTarget(reference),

@@ -226,6 +226,9 @@ private final class Ward {
         for status in ["stored", "duplicate"] {
             let answer = try await load(text(Message("ADT^A45", prior + "V1", visit()), minute: 2))
             #expect(answer.contains(#""status":"\#(status)""#))
+            let note = try JSONDocument(parsing: Array(answer.utf8)).root.at("items.provenance")
+            let file = try await doctor.get("/fhir/\(note ?? "")").json.at("entity.what.reference")
+            #expect(try await doctor.get("/fhir/\(file ?? "")").text.contains("withheld"))
         }
         try await load(text(.report("C", "1 K 4.1 C"), minute: 4))
         #expect(try await values("Encounter", "identifier.value status") == ["V1 finished"])

@@ -64,7 +64,9 @@ struct HL7Importer: Importer {
         let tables = tables.with(authority: options["authority"] ?? "")
         let feed: FeedMessage
         do { feed = try FeedMessage(message, tables, zone, options) } catch {
-            let problem = Unmappable("The message cannot be mapped: \(error).")
+            let isMove = ["A43", "A44", "A45"].contains(message.event)
+            let doubt = isMove ? " MRG-1 \(Unmappable.contested)." : ""
+            let problem = Unmappable("The message cannot be mapped: \(error).\(doubt)")
             // As an item it has a patient and a key while it waits.
             guard let patient = MappedMessage.patient(of: message, tables: tables) else {
                 throw problem

@@ -34,7 +34,7 @@ struct MessageTransaction {
         try await transaction.findStored()
         try await transaction.write()
         try await transaction.replaceLists(of: patient, survivor: context.patient)
-        return try step.entries()
+        return try await step.entries() + VisitMove.targets(of: message, context)
     }
 
     /// Looks among the patient's records, and those of the Patients that were merged into them.
@@ -77,8 +77,7 @@ struct MessageTransaction {
         if fitting.isEmpty, draft.type == "Encounter",
             let former = message.changes.visits.first?.former.stated()
         {
-            return try await finder.all(
-                .init(type: draft.type, content: ["identifier": [former]], sender: nil))
+            return try await finder.visits(former)
         }
         // A duplicate keeps its own lists, so that undoing a merge loses no allergy.
         let own = fitting.filter {

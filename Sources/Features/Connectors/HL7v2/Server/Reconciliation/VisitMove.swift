@@ -33,6 +33,24 @@ struct VisitMove {
         )
     }
 
+    /// The visits to move, for the message's Provenance. The message names two patients, and so is
+    /// withheld like every original of a moved record.
+    static func targets(of message: FeedMessage, _ context: ImportContext) async throws
+        -> [JSONObject]
+    {
+        var targets: [JSONObject] = []
+        for visit in message.changes.visits {
+            guard let number = visit.former.stated(),
+                let prior = try context.reader.patient(
+                    withAnyOf: visit.patient.compactMap { $0.stated() }),
+                prior.reference != context.patient
+            else { continue }
+            targets += try await RecordFinder(prior, context.reader, message.zone).visits(number)
+                .map { .unchanged($0.reference) }
+        }
+        return targets
+    }
+
     func run() async throws {
         var left = 0
         for visit in message.changes.visits {
@@ -57,17 +75,10 @@ struct VisitMove {
         try RecordFinder(patient, reader, message.zone)
     }
 
-    private func visits(_ number: JSONValue, _ finder: RecordFinder) async throws
-        -> [ReconciledRecord]
-    {
-        try await finder.all(
-            .init(type: "Encounter", content: ["identifier": [number]], sender: nil))
-    }
-
     /// - Returns: how many records may belong to the visit, but stay.
     private func move(_ number: JSONValue, from prior: VersionRow?) async throws -> Int {
         var left = 0
-        if let prior, let visit = try await visits(number, try finder(prior)).first {
+        if let prior, let visit = try await finder(prior).visits(number).first {
             guard visit[latest: done] == nil else { return 0 }
             left = try await carry(visit, from: prior)
         }
@@ -75,7 +86,7 @@ struct VisitMove {
         finder.moved = try await MovedCandidates(
             of: Set(FHIRDefinitions.shared.resourceTypes), finder.step)
         let source = try prior.map { try self.finder($0).step.subjects } ?? []
-        for visit in try await visits(number, finder) {
+        for visit in try await finder.visits(number) {
             let notes = try visit.row.map { try records.provenances("entity", $0) } ?? []
             let removals = notes.filter { $0.data.subject.map(source.contains) == true }
             guard !removals.isEmpty else { continue }
@@ -156,8 +167,8 @@ struct VisitMove {
 
     private func renumber(_ former: JSONValue, as number: JSONValue) async throws {
         let finder = try finder(patient)
-        let old = try await visits(former, finder).first
-        guard let visit = try await visits(number, finder).first ?? old else { return }
+        let old = try await finder.visits(former).first
+        guard let visit = try await finder.visits(number).first ?? old else { return }
         if let old, old !== visit {
             // Of two merged visits, the surviving one says how things stand.
             if message.event == "A42" {
@@ -176,6 +187,12 @@ struct VisitMove {
         }
         visit.retire([known.first { $0["value"] == former["value"] } ?? former])
         try await finder.commit()
+    }
+}
+
+extension RecordFinder {
+    func visits(_ number: JSONValue) async throws -> [ReconciledRecord] {
+        try await all(Wanted(type: "Encounter", content: ["identifier": [number]], sender: nil))
     }
 }
 
