@@ -80,6 +80,10 @@ def associated(title: str, syntaxes: list[uid.UID]) -> Iterator[Association]:
         ext_neg=[build_role(IMAGE, scu_role=True, scp_role=True)],
         tls_args=(tls(ssl.Purpose.SERVER_AUTH), "127.0.0.1") if title == "SECURE" else None,
     )
+    # Under load, pynetdicom's polling thread can miss its pause and discard a quick response.
+    take = association.dimse.get_msg
+    association.dimse.get_msg = lambda block=False: take(block) if block else (None, None)
+    association.dimse_timeout = association.network_timeout = 120
     try:
         yield association
     finally:
