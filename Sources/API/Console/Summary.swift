@@ -175,7 +175,9 @@ struct Summary {
                 let (resource, reading) = (record.resource, record.reading)
                 guard resource["status"]?.string == "active" else { return }
                 let dosage = resource["dosageInstruction"] ?? resource["dosage"]
-                let how = dosage?.first?["text"]?.filled
+                let how =
+                    reading.ending(nowMs: Int64(clamping: reader.records.clock()))
+                    ?? dosage?.first?["text"]?.filled
                 // Merge renewals: the same named medication with the same dosage.
                 let isSaid = reading.title != Reading.words(type) && (how != nil || dosage == nil)
                 let key = [reading.title, isSaid ? how ?? "" : record.reference]
@@ -214,7 +216,8 @@ struct Summary {
             let when = reading.time.start.map { FHIRTime.words(String($0.prefix(10))) }
             // Drop a final period, because the date follows.
             let finding = reading.finding.map { $0.hasSuffix(".") ? String($0.dropLast()) : $0 }
-            let more = [finding, when].compactMap { $0 }.joined(separator: ", ")
+            let ending = reading.ending(nowMs: Int64(clamping: reader.records.clock()))
+            let more = [ending, finding, when].compactMap { $0 }.joined(separator: ", ")
             lines.append((reading.time.start ?? "", record.line(more)))
         }
         let sorted = lines.sorted { ($0.key, $1.line.what) > ($1.key, $0.line.what) }

@@ -81,7 +81,7 @@ struct Timeline {
         private static let textBytesMax = 256
 
         /// A record without a clinical time is placed at the time it was stored.
-        init(_ row: VersionRow, _ resource: JSONView, custodian: Identifier?) {
+        init(_ row: VersionRow, _ resource: JSONView, custodian: Identifier?, nowMs: Int64) {
             self.custodian = custodian
             let reading = Reading(resource: resource)
             let (start, end) = reading.time
@@ -104,7 +104,8 @@ struct Timeline {
             values = [Point.digits(pair.first), Point.digits(pair.second)]
             text = Point.short(
                 isMeasured
-                    ? pair.first?["comparator"]?.filled ?? "" : Timeline.words(reading, lane: lane))
+                    ? pair.first?["comparator"]?.filled ?? ""
+                    : Timeline.words(reading, lane: lane, nowMs: nowMs))
             flag = Timeline.flag(resource)
         }
 
@@ -233,8 +234,8 @@ struct Timeline {
     }
 
     /// The text beside the title: the status of problems and medication, otherwise the finding.
-    private static func words(_ reading: Reading, lane: Int) -> String {
-        if let mistake = reading.mistake { return mistake }
+    private static func words(_ reading: Reading, lane: Int, nowMs: Int64) -> String {
+        if let end = reading.mistake ?? reading.ending(nowMs: nowMs) { return end }
         let goesOn = lanes[lane].name == "problems" || lanes[lane].name == "medication"
         return (goesOn ? reading.state : reading.finding) ?? reading.state ?? ""
     }
@@ -299,6 +300,7 @@ extension ConsoleHandler {
         _ rows: [VersionRow], _ reader: RecordReader
     ) async throws -> [[Timeline.Point]] {
         let size = 256
+        let nowMs = Int64(clamping: reader.records.clock())
         let start = ContinuousClock.now
         let starts = stride(from: 0, to: rows.count, by: size)
         return try await withThrowingTaskGroup(of: (Int, [Timeline.Point]).self) { group in
@@ -315,7 +317,8 @@ extension ConsoleHandler {
                             let resource = try stored.parsed()
                             if Timeline.isPaperwork(row, resource) { continue }
                             let custodian = stored.sidecar.origin?.custodian
-                            part.append(Timeline.Point(row, resource, custodian: custodian))
+                            part.append(
+                                Timeline.Point(row, resource, custodian: custodian, nowMs: nowMs))
                         } catch let error as NodeError where error.isOfOne(since: start) {
                             let found = try reader.records.index.found(record: row.record)
                             let custodian = found.flatMap(reader.custodian)

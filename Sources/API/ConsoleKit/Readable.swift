@@ -54,7 +54,7 @@ package struct Reading {
         return resource["conclusion"]?.filled ?? name(of: resource["reasonCode"])
     }
 
-    /// "entered in error" or "refuted" if the resource is void; otherwise `nil`.
+    /// "entered in error", "refuted" or, of a result, "cancelled" if the resource is void.
     package var mistake: String? {
         let verification = resource["verificationStatus"]
         if resource["status"]?.string == "entered-in-error"
@@ -62,11 +62,33 @@ package struct Reading {
         {
             return "entered in error"
         }
+        let isResult = ["DiagnosticReport", "Observation"].contains(resource.resourceType)
+        if isResult, state == "cancelled" { return state }
         return verification?.hasCode(["refuted"]) == true ? "refuted" : nil
     }
 
     /// Its status, such as active, completed or final.
     package var state: String? { resource["clinicalStatus"]?.code ?? resource["status"]?.filled }
+
+    /// Why it does not apply, or no longer: "stopped", "not done", "ended 1 January 2020".
+    package func ending(nowMs: Int64) -> String? {
+        if let state, Self.endings.contains(state) { return state.replacing("-", with: " ") }
+        guard state == "active" else { return nil }
+        let periods =
+            resource.resourceType == "Coverage"
+            ? [resource["period"]]
+            : resource.items("dosageInstruction").map { $0["timing"]?["repeat"]?["boundsPeriod"] }
+        let past = periods.compactMap { $0?["end"]?.string }.filter {
+            (FHIRTime.range($0)?.highMs ?? .max) < nowMs
+        }
+        guard past.count == periods.count, let last = past.max() else { return nil }
+        return "ended \(FHIRTime.words(String(last.prefix(10))))"
+    }
+
+    private static let endings: Set = [
+        "cancelled", "inactive", "not-done", "on-hold", "resolved", "revoked", "stopped",
+        "superseded",
+    ]
 
     private func value(of part: JSONView) -> String? {
         if let quantity = part["valueQuantity"] {

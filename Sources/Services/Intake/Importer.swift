@@ -170,7 +170,10 @@ package struct ImportContext: Sendable {
     package let reader: RecordReader
     let warnings = Warnings()
 
-    final class Warnings: Sendable { let texts = Mutex<[String]>([]) }
+    final class Warnings: Sendable {
+        let texts = Mutex<[String]>([])
+        let followUps = Mutex<[String: String]>([:])
+    }
 
     /// Adds to the outcome's warnings.
     package func warn(_ text: String) {
@@ -219,6 +222,6 @@ package struct ImportOutcome: Sendable {
     package var created = 0
     package var updated = 0
     package var warnings: [String] = []
-    /// The id of the queue item, and why it waits.
+    /// The id of the queue item, or of the follow-up of a stored input, and why it waits.
     package var queued: (id: String, reason: String)?
 }

@@ -157,8 +157,9 @@ struct Filing {
                 guard !isDryRun else { return outcome }
                 let files = original.isSeparate && file == nil ? 1 : 0
                 if original.isSeparate { try await keep(original) }
-                let written = try await reader.commit(
-                    transaction.entries, files: [original.reference: input.bytes])
+                var contents = try addFollowUps(context, to: &transaction, &outcome)
+                contents[original.reference] = input.bytes
+                let written = try await reader.commit(transaction.entries, files: contents)
                 outcome.provenance = "Provenance/\(provenance)"
                 outcome.entries = Array(written.prefix(transaction.importedCount))
                 outcome.created = written.count { $0.effect == .created } + files

@@ -49,7 +49,9 @@ package struct Original: Equatable, Sendable {
     /// Under which a transaction with `entry` takes its bytes.
     var fullURL: String { ImportTransaction.fullURL(0) }
 
-    var entry: JSONObject {
+    var entry: JSONObject { entry(at: fullURL) }
+
+    func entry(at fullURL: String) -> JSONObject {
         let members = JSONObject(["contentType": mediaType])
         guard isSeparate else { return .creating("Binary", members, fullURL: fullURL) }
         return .entry(

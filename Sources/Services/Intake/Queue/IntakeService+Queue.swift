@@ -109,7 +109,8 @@ extension IntakeService {
         let turn = await turns.take(["item \(id)"])
         defer { turn.end() }
         let item = try await QueueItem.read(id, reader)
-        guard item.state == .waiting || item.state == .discarded && mayBeDiscarded else {
+        guard !item.isFollowUp, item.state == .waiting || item.state == .discarded && mayBeDiscarded
+        else {
             throw Self.isStored
         }
         guard let importer = importer(named: item.format) else {

@@ -59,6 +59,9 @@ package final class Reconciliation {
     /// Tells the sender what was left out or assumed.
     package func warn(_ text: String) { context?.warn(text) }
 
+    /// Asks staff for what the input cannot do.
+    package func followUp(_ topic: String, _ reason: String) { context?.followUp(topic, reason) }
+
     /// A Patient or a record of the patient, audited; `nil` if it is absent, deleted or hidden.
     package func record(_ reference: String) async throws -> ReconciledRecord? {
         if let known = loaded[reference] { return deleted.contains(reference) ? nil : known }

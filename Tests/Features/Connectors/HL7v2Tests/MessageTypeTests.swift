@@ -177,7 +177,9 @@ private struct Ward {
 
     /// The second message changes no record, and its original is restricted all the same.
     mutating func restrict() async throws {
-        #expect(try await send("VXU^V04; PD1 @12=Y; RXA|0|1|2026||140").contains("consent rule"))
+        #expect(
+            try await send("VXU^V04; PD1 @12=Y; RXA|0|1|2026||140", expecting: "AE").contains(
+                "consent rule"))
         #expect(try await label("Patient") == ["r"])
         for id in ["a", "b"] {
             let text = Shorthand.text("ADT^A31; PID|1||8^^^HIS||Vik^Siv; ARV|1|A|DEM", id: id)

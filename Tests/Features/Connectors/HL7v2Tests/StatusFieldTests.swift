@@ -58,6 +58,8 @@ enum Shorthand {
         ("ADT^A08; AL1|1||NKDA", "AllergyIntolerance code.coding.code=409137002"),
         ("ADT^A08; AL1|1||0^No Known Allergies", "AllergyIntolerance code.coding.code=716186003"),
         ("ADT^A08; DG1|1||I21|||F @21=D", "Condition \(verified)=entered-in-error"),
+        ("ADT^A08; PD1 @12=U; DG1|1||I21|||P", "Condition \(verified)="),
+        ("\(result) @11=Final", "Observation status=final"),
         ("ADT^A08; PR1|1||X @20=d", "Procedure status=entered-in-error"),
         (
             "ADT^A08; IN1|1|P|A @13=20250101 @55=D",
@@ -133,7 +135,8 @@ enum Shorthand {
         ("ADT^A08; PID|1||1 @29=1/2/26 @30=Y", "PID-29"), ("ADT^A08; PID|1||1 @30=Q", "PID-30"),
         ("ADT^A08; PID|1||1 @29=2026 @30=N", "PID-29"), ("ADT^A08; PD1 @12=Q", "PD1-12"),
         ("ADT^A08; ARV|1|A|OO", "ARV-3"), ("ADT^A08; ARV|1|A", "ARV"), ("ADT^A08 @26=Q", "MSH-26"),
-        ("ADT^A29", "MSH-9.2"), ("ADT^A08; IN1|1|P @13=ended", "IN1-13"),
+        ("ORU^R01; ORC|CA|1", "ORC"), ("ADT^A29", "MSH-9.2"),
+        ("ADT^A08; IN1|1|P @13=ended", "IN1-13"),
         ("SIU^S14; SCH|A1 @25=Q", "SCH-25"), ("\(problem) @14=Q", "PRB-14"),
         ("\(problem) @9=2026 @14=A", "PRB-9"), ("REF^I12; RF1|Q", "RF1-1"),
     ]
@@ -146,7 +149,7 @@ enum Shorthand {
 
     @Test func aSiteAddsItsOwnStatusCodes() throws {
         let mapped = try Messages.map(
-            Shorthand.text("ADT^A08; DG1|1||X|||BD"), site: "[codes diagnosis-type]\nBD = -")
+            Shorthand.text("ADT^A08; DG1|1||X|||ZD"), site: "[codes diagnosis-type]\nZD = -")
         #expect(mapped.resources("Condition").map { $0["verificationStatus"] } == [nil])
     }
 }

@@ -10,6 +10,9 @@ struct HL7Importer: Importer {
         name: "hl7v2", title: "HL7 v2 message", mediaType: HL7Importer.mediaType, isText: true)
 
     static let mediaType = "x-application/hl7-v2+er7"
+    private static let settings = [
+        "authority", "charset", "processing", "sender", "snapshot", "timezone",
+    ]
 
     func recognises(_ head: [UInt8]) -> Bool { HL7File.recognises(head) }
 
@@ -61,6 +64,9 @@ struct HL7Importer: Importer {
                 .unprocessable, "the setting `timezone` names no time zone",
                 hint: "give a name such as Europe/Warsaw, or an offset such as +01:00")
         }
+        guard [nil, "true", "false"].contains(options["snapshot"]) else {
+            throw NodeError(.unprocessable, "the setting `snapshot` must be true or false")
+        }
         let tables = tables.with(authority: options["authority"] ?? "")
         let feed: FeedMessage
         do { feed = try FeedMessage(message, tables, zone, options) } catch {
@@ -79,6 +85,9 @@ struct HL7Importer: Importer {
         // Two messages about one new order or visit must not both create it.
         (item.locks, item.isSerial) = (feed.patientNames, true)
         (item.warnings, item.provides) = (feed.warnings, feed.provides)
+        item.warnings += Set(options.keys).subtracting(Self.settings).sorted().map {
+            "The setting `\($0)` has no effect on HL7 v2"
+        }
         if !feed.merged.isEmpty { item.finish = { try await feed.merge(into: $0, as: $1) } }
         if !feed.changes.visits.isEmpty {
             let key = item.key ?? ""

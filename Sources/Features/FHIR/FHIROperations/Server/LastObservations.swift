@@ -22,7 +22,11 @@ extension OperationHandler {
         var groups = LatestByCode()
         try await reader.scan(try await reader.list(matching: search)) { stored in
             let record = try Record(stored)
-            if !hasStatus, record.resource["status"]?.string == "entered-in-error" { return true }
+            if !hasStatus,
+                ["cancelled", "entered-in-error"].contains(record.resource["status"]?.string)
+            {
+                return true
+            }
             let subject = record.resource.reference("subject")?.literal
             groups.add(record, subject: subject.map { personByID[$0] ?? $0 })
             return true

@@ -19,6 +19,11 @@ extension MessageMapper {
         }
         scope.segments["DG1"]?.removeAll(where: \.isDeleted)
         if message.type == "RAS" || message.type == "RDS" { return try fulfil(group, scope) }
+        if ["ORU", "OUL"].contains(message.type),
+            ["CA", "CR", "OC"].contains(control) || group["ORC"]?.code(5) == "CA"
+        {
+            throw HL7Error("ORC cancels a report, and needs its OBR segment")
+        }
         // Prior results and links to a problem are sent along, and order nothing.
         guard Self.orderTypes.contains(message.type), !["PR", "LI", "UN"].contains(control) else {
             return

@@ -8,6 +8,7 @@ struct MessageMapper {
     private(set) var scope: MappingScope
     var drafts: [Draft] = []
     let groups: SegmentGroups
+    private(set) var restriction: String?
     private var keyCounts: [[String]: Int] = [:]
 
     /// Characters of a parent result that each of its results repeats.
@@ -44,9 +45,9 @@ struct MessageMapper {
 
     mutating func mapAll() throws(HL7Error) {
         if try evaluator.draft("Header", wholeScope).elements["meta"] != nil {
-            evaluator.warn(
-                "PD1-12, PV2-22 or ARV restricts the records of this message; the patient's other "
-                    + "records need a consent rule")
+            let isVisit = ["Y", "YES", "TRUE", "1"].contains(message["PV2"]?.code(22))
+            let visit = isVisit ? message["PV1"]?[19].first ?? "" : ""
+            restriction = "\(scope.segments["ARV"]?.count ?? 0) \(visit)"
         }
         guard message.isMapped else { return try keepAsDocument() }
         if message["PV1"] != nil {
@@ -101,7 +102,7 @@ struct MessageMapper {
         // The procedures of a referral are requested, not performed.
         for (index, segment) in segments.enumerated()
         where segment.name != "PR1" || message.type != "REF" {
-            guard let table = Self.resources[segment.name] else { continue }
+            guard let table = Self.resources[segment.name], !segment.isBlankItem else { continue }
             let notes = segments[(index + 1)...].prefix { $0.name == "NTE" }
             try add(table, scope.with([segment] + notes))
         }

@@ -11,7 +11,8 @@ extension StandardTables {
         check = ORC-1 by \(kind)-control unless ORC-1 = DE,UC,UD,UH,UM,UR,UX
         status = ORC-1 by \(kind)-control if ORC-1 = \(endings) unless ORC-5 = CA,CM,DC,ER
         status = ORC-1 by \(kind)-control if ORC-1 = CA,CR,OC,DC,DR,OD
-        status = ORC-5 by \(kind)-status strict
+        status = ORC-5 by \(kind)-status strict unless ORC-1 = OK
+        status = ORC-5 by \(kind)-status strict unless ORC-5 = A,IP,SC
         status = ORC-1 by \(kind)-control strict unless ORC-1 = OK
         # An acceptance may arrive after the order has ended.
         status ?= ORC-1 by \(kind)-control if ORC-1 = OK

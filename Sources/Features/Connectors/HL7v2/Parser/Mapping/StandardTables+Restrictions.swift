@@ -37,7 +37,7 @@ extension StandardTables {
 
         [codes protection]
         Y, Yes, True, 1 = \(restricted)
-        N, No, False, 0 = -
+        N, No, False, 0, U, UNK = -
 
         [codes confidentiality]
         U, N, L, M = -

@@ -3,6 +3,14 @@ extension StandardTables {
     private static let neutralControls =
         "CH, CN, CP, LI, MC, NA, OF, OP, PA, PR, RE, RF, RR, SC, SN, SR, SS, UF, UN, XO, XR, XX"
 
+    /// They follow the standard codes, since an outgoing message takes the first that fits.
+    private static let resultWords = """
+        Final = final
+        Corrected = corrected
+        Preliminary = preliminary
+        Cancelled, Canceled = cancelled
+        """
+
     /// The code maps of statuses and action codes. A code that is missing here stops its message.
     static let statuses = """
         [codes event-status]
@@ -27,6 +35,8 @@ extension StandardTables {
         D = \(terms)condition-ver-status|entered-in-error
 
         [codes diagnosis-type]
+        # Sites also put a diagnosis's rank or role here, which says nothing of its certainty.
+        1, 2, P, S, AD, BD, ED, Primary, Principal, Secondary, Billing, Other = -
         A, W, Admitting, Working = \(terms)condition-ver-status|provisional
         F, Final, Discharge = \(terms)condition-ver-status|confirmed
 
@@ -69,6 +79,7 @@ extension StandardTables {
         I = registered
         O, S, N = registered
         X = cancelled
+        \(resultWords)
 
         [codes observation-status]
         F = final
@@ -82,6 +93,7 @@ extension StandardTables {
         O = registered
         X = cancelled
         N = cancelled
+        \(resultWords)
         W = entered-in-error
         D = entered-in-error
 
@@ -111,8 +123,8 @@ extension StandardTables {
         CA = entered-in-error
 
         [codes document-completion]
-        AU, LA = final
-        DI, DO, IN, IP, PA = preliminary
+        AU, LA, F, Final, Signed = final
+        DI, DO, IN, IP, PA, P, Preliminary, Draft = preliminary
 
         [codes action]
         A, U, X, S = -

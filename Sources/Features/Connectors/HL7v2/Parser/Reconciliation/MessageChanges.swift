@@ -39,11 +39,8 @@ package struct MessageChanges: Sendable {
         }
         for (name, type) in Self.listTypes {
             let segments = message.segments.filter { $0.name == name }
-            // A set id alone says nothing, and an action code (DG1-21) changes single items.
-            let isList = segments.contains { segment in
-                segment[1].isNull
-                    || segment.fields.indices.dropFirst(2).contains { !segment[$0].isEmpty }
-            }
+            // An action code (DG1-21) changes single items.
+            let isList = segments.contains { $0[1].isNull || !$0.isBlankItem && !$0.isUnassessed }
             if isList, name != "DG1" || segments.allSatisfy({ $0[21].isEmpty }) {
                 lists.append(type)
             }
@@ -85,6 +82,22 @@ package struct MessageChanges: Sendable {
             visits.append(Visit(patient: patient, former: former, number: number))
         }
         if visits.isEmpty { throw incomplete }
+    }
+}
+
+extension Segment {
+    private static let itemFields = ["AL1": [3, 5], "DG1": [3, 4, 20], "IN1": [2, 3, 4, 36, 49]]
+    private static let unassessed: Set = [
+        "ASKU", "NASK", "NI", "NOT ASKED", "NOT ASSESSED", "NOT ON FILE", "UNABLE TO ASSESS",
+        "UNABLE TO OBTAIN", "UNK", "UNKNOWN", "NO ALLERGY INFORMATION AVAILABLE",
+    ]
+
+    /// Whether it is a list's segment that names nothing, as a sender's template leaves it.
+    var isBlankItem: Bool { Self.itemFields[name]?.allSatisfy { self[$0].isEmpty } == true }
+
+    /// Whether it says that the sender does not know the list.
+    fileprivate var isUnassessed: Bool {
+        [1, 2].contains { Self.unassessed.contains(self[3][$0].text.uppercased()) }
     }
 }
 

@@ -20,6 +20,19 @@ extension FeedMessage {
     {
         let (step, (elements, defaults)) = (finder.step, patient.statement(links: [:]))
         let duplicate = try await mergedLater(elements, step)
+        if let restriction {
+            step.followUp(
+                "restriction \(restriction)",
+                "PD1-12, PV2-22 or ARV restricts the records of this message; the patient's other "
+                    + "records need a consent rule")
+        }
+        if event == nil, elements.isDeceased, context.existing != nil,
+            try await step.record(context.patient)?.content.isDeceased != true
+        {
+            step.followUp(
+                "death",
+                "PID-29 or PID-30 reports a death outside ADT; confirm it and amend the patient")
+        }
         guard event != nil || duplicate != nil || elements["meta"] != nil && context.existing != nil
         else { return nil }
         if let row = context.existing { try step.reader.require(.read, row) }
@@ -86,6 +99,12 @@ extension FeedMessage {
         }
         try await finder.join(arrived, withTwinsAfter: source.time, of: row.reference)
         try await finder.commit()
+    }
+}
+
+extension JSONValue {
+    fileprivate var isDeceased: Bool {
+        self["deceasedDateTime"]?.string != nil || self["deceasedBoolean"] == .boolean(true)
     }
 }
 

@@ -10,6 +10,7 @@ struct FeedMessage: Sendable {
     /// For each MRG of a merge, the identifiers of the Patient that is replaced.
     let merged: [[JSONValue]]
     let changes: MessageChanges
+    let restriction: String?
     let warnings: [String]
     /// The ADT event; `nil` for other messages, which do not change a Patient.
     let event: String?
@@ -17,6 +18,8 @@ struct FeedMessage: Sendable {
     let zone: SenderZone
     /// Whether the sender repeats all results of a report each time.
     let isSnapshot: Bool
+    /// Whether a filler calls off a test outside a report.
+    let isCancelledByFiller: Bool
 
     init(
         _ message: HL7Message, _ tables: MappingTables, _ zone: SenderZone,
@@ -26,6 +29,7 @@ struct FeedMessage: Sendable {
         changes = try MessageChanges(message, tables: tables)
         merged = mapped.merged.map { $0.withoutPlaceholders.compactMap { $0.stated() } }
         (patient, warnings, self.zone) = (mapped.patient.withoutPlaceholders, mapped.warnings, zone)
+        restriction = mapped.restriction
         event = mapped.isRegistration ? message.event : nil
         // The visit is still the other patient's. A draft that is only looked up keeps its place.
         drafts =
@@ -33,6 +37,11 @@ struct FeedMessage: Sendable {
             ? mapped.drafts.map { $0.type == "Encounter" ? $0.referred : $0 } : mapped.drafts
         source = Source(message, zone, channel: options["sender"])
         isSnapshot = options["snapshot"] == "true"
+        isCancelledByFiller =
+            !mapped.drafts.contains { $0.type == "DiagnosticReport" }
+            && message.segments.contains {
+                $0.name == "ORC" ? $0[1].first == "OC" : $0.name == "OBR" && $0[25].first == "X"
+            }
     }
 
     /// How locks and waiting messages name a number of a patient or a record.

@@ -40,6 +40,13 @@ extension MessageTransaction {
         }
         let known = stored.map { ResultMatch.Result(finder.moved.content(of: $0), at: $0.statedAt) }
         for (number, pair) in ResultMatch(sent, known).pairs {
+            let old = stored[pair.stored]
+            if let new = sent[number], old.resource.status == "corrected", !new.reading.amends,
+                elements.status != "corrected", new.content.findings != old.content.findings,
+                !isReissued, !time.isOlder(than: old.statedAt)
+            {
+                throw Unmappable("This would undo a correction, and OBR-22 gives no later time.")
+            }
             records[places[number]] = [stored[pair.stored]]
             if pair.isGuess { guesses.insert(places[number]) }
         }

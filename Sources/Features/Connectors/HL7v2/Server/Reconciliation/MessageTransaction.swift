@@ -32,7 +32,10 @@ struct MessageTransaction {
             message: message, finder: finder, drafts: message.drafts,
             links: [.patient: patient?.reference ?? context.patient, .original: context.original])
         try await transaction.findStored()
+        let before = transaction.contents
         try await transaction.write()
+        transaction.settleEndings(since: before)
+        try await transaction.reviewCancellations()
         try await transaction.replaceLists(of: patient, survivor: context.patient)
         return try await step.entries() + VisitMove.targets(of: message, context)
     }
@@ -123,6 +126,26 @@ struct MessageTransaction {
         let isTransfer = ["A02", "A12"].contains(message.event)
         if draft.type == "Encounter", elements.status == "in-progress", !isTransfer {
             elements["period"] = ["start": elements["period"]?["start"], "end": .null]
+        }
+        // A transfer or an update is often entered after the visit was ended or called off.
+        if draft.type == "Encounter",
+            isTransfer && record.content.status == "finished"
+                || record.isEnded && (isTransfer || message.event == "A08")
+        {
+            elements["status"] = nil
+        }
+        // A filler's copy of a new order may follow the placer's hold or stop.
+        if draft.isNewOrder, elements.status == "active", record.sender != source.sender,
+            record[latest: RecordFinder.placed]?.isOlder(than: source.time) == true
+        {
+            elements["status"] = nil
+        }
+        // A list brings back what an action code ended.
+        if message.changes.lists.contains(draft.type), record[latest: Self.ended] != nil {
+            for name in Self.statuses {
+                elements[name] =
+                    elements[name] ?? defaults[name] ?? record.content[name].map { _ in .null }
+            }
         }
         // Where the times do not tell, an order was placed before it was ended.
         if draft.type.hasSuffix("Request"), elements.status == "active",

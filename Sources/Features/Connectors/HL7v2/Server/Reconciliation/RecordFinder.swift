@@ -101,6 +101,14 @@ struct RecordFinder {
         {
             all += try await candidates(wanted.type, [key]).filter { $0.sender == wanted.sender }
         }
+        // A cancellation or a correction may give only one of the order's two numbers.
+        if all.isEmpty, ResultStage(content) == .amended {
+            all = try await candidates(wanted.type, content.numberValues).filter {
+                $0.sender == wanted.sender && $0.content.orderCode == content.orderCode
+                    && content.hasNumber(of: $0.content)
+                    && $0.content.numbers.count != content.numbers.count
+            }
+        }
         let same = all.filter { $0.content.specimenMs == time }
         return same.isEmpty ? all.filter { time == nil || $0.content.specimenMs == nil } : same
     }

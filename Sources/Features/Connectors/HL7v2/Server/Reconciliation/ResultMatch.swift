@@ -36,11 +36,6 @@ struct ResultMatch {
             else { return nil }
             (self.content, key, self.reading, self.time) = (content, keys[0], reading, time)
         }
-
-        fileprivate var values: [JSONValue] {
-            guard case .object(let object) = content else { return [] }
-            return object.members.filter { $0.name.hasPrefix("value") }.map(\.value)
-        }
     }
 
     /// By the new result's place: the stored one's, and whether that may be another reading.
@@ -84,7 +79,7 @@ struct ResultMatch {
         case .key: return Array(near.filter { stored[$0].key == new.key }.prefix(1))
         case .renumbered:
             let same = near.filter {
-                stored[$0].values == new.values
+                stored[$0].content.findings == new.content.findings
                     || isSingle
                         && [stored[$0], new].contains {
                             $0.reading.amends || ResultStage($0.content) == .open

@@ -117,7 +117,7 @@ struct ViewerPage: RouteHandler {
         var reports: [(VersionRow, JSONView)] = []
         for found in try records.index.rows(query, in: reader.scope) {
             let report = try await reader.opened(found.row).parsed()
-            guard report["status"]?.string != "entered-in-error",
+            guard !["cancelled", "entered-in-error"].contains(report["status"]?.string),
                 references(report, "imagingStudy").contains(study.row.reference)
                     || !references(report, "basedOn").isDisjoint(
                         with: references(study.json, "basedOn")),

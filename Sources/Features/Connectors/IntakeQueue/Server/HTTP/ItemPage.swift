@@ -16,9 +16,14 @@ extension IntakeHandler {
     func itemPage() async throws -> Response {
         let reader = try reader.forQueue
         let item = try await QueueItem.read(call.argument(0), reader)
-        if let patient = item.patient, item.state == .stored {
+        if let patient = item.patient, item.state == .stored || item.isFollowUp {
+            let task = item.isFollowUp ? introduction(item, nil) : nil
             return await page(title: item.title) { html in
-                html.paragraph("\(item.origin) is stored.", style: "lead")
+                if let task {
+                    task(&html)
+                } else {
+                    html.paragraph("\(item.origin) is stored.", style: "lead")
+                }
                 html.element("p") { html in
                     html.linkButton("Next import", "/intake", isPrimary: true)
                     html.text(" ")
@@ -55,7 +60,9 @@ extension IntakeHandler {
             } catch let error as NodeError where error.isAboutContent {
                 throw FormError(nil, error.sentence)
             }
-            if let queued = outcome.queued { throw FormError(nil, queued.reason) }
+            if outcome.status == .queued, let queued = outcome.queued {
+                throw FormError(nil, queued.reason)
+            }
             return .saved(next: "/intake/\(item.id)")
         }
     }

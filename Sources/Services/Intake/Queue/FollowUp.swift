@@ -1,0 +1,49 @@
+import FHIR
+import RecordStore
+import Synchronization
+
+extension ImportContext {
+    /// Puts what staff must do about a stored input in the queue, once for a patient and a topic.
+    package func followUp(_ topic: String, _ reason: String) {
+        warn(reason)
+        warnings.followUps.withLock { $0[topic] = reason }
+    }
+}
+
+extension QueueItem {
+    fileprivate static let followUpFormat = "follow-up"
+
+    /// Whether its input is stored, so that there is nothing to replay.
+    package var isFollowUp: Bool { format == Self.followUpFormat }
+}
+
+extension Filing {
+    /// Adds an item for each new follow-up. Its file holds only the reason, since all staff read
+    /// the queue and the input may be restricted.
+    ///
+    /// - Returns: the bytes of those files, by their `fullUrl`.
+    func addFollowUps(
+        _ context: ImportContext, to transaction: inout ImportTransaction,
+        _ outcome: inout ImportOutcome
+    ) throws -> [String: [UInt8]] {
+        var files: [String: [UInt8]] = [:]
+        for (topic, reason) in context.warnings.followUps.withLock({ $0 }) {
+            let id = Self.name(Array("\(context.patient) \(topic)".utf8))
+            guard try QueueItem.version(of: id, records) == nil else { continue }
+            let file = Original(name: id, mediaType: "text/plain", sizeBytes: reason.utf8.count)
+            var task = QueueItem(
+                id: id, input, format: QueueItem.followUpFormat, original: file,
+                receivedMs: Int64(clamping: records.clock()))
+            task.title = "Follow-up: \(item?.title ?? importer.format.title)"
+            task.wait(
+                because: "\(reason). The rest is stored; discard this item when done.",
+                patient: context.patientID)
+            transaction.add(task.entry)
+            let url = ImportTransaction.fullURL(transaction.entries.count)
+            transaction.add(file.entry(at: url))
+            files[url] = Array(reason.utf8)
+            outcome.queued = (id, task.reason)
+        }
+        return files
+    }
+}
