@@ -75,7 +75,8 @@ import Testing
                 try await lists(chart, start)
                 try await summaries(chart, start)
             }
-            try await safeguards(chart, network)
+            try await misfiling(chart, network)
+            try await safeguards(chart)
             try await submissions(chart)
             try await names(chart)
             let device = try await chart.doctor.find("Device?patient=\(chart.patient)").first?.at(
@@ -100,6 +101,11 @@ import Testing
             try await chart.expect("Observation", "1 entered-in-error", "2 final", "3 final")
             try await chart.expect("DocumentReference", "current", "current", "superseded")
         }
+        let addendum = versions[1] + replacing.replacing("RPLC", with: "APND")
+        try await start([
+            allergies(1, header: versions[0], "a"), allergies(2, header: addendum, "b"),
+        ])
+        try await chart.expect("AllergyIntolerance", "a active", "b active")
     }
 
     private func lists(_ chart: Chart, _ start: ([String]) async throws -> Void) async throws {
@@ -156,15 +162,41 @@ import Testing
         try await start([
             summary(1, "a"), summary(2, "b"), summary(3, "c", relation),
             summary(4, "no-problem-info"),
+            summary(5, "d", relation.replacing("replaces", with: "appends")),
         ])
         try await chart.expect(
-            "Condition", "a inactive", "b entered-in-error", "c", "no-problem-info")
+            "Condition", "a inactive", "b entered-in-error", "c", "d", "no-problem-info")
     }
 
-    private func safeguards(_ chart: Chart, _ network: TestNetwork) async throws {
-        let (type, other, restricted) = (
-            "AllergyIntolerance", chart.patient, "<confidentialityCode code='R'/>"
-        )
+    private func misfiling(_ chart: Chart, _ network: TestNetwork) async throws {
+        try await chart.start([allergies(1, "s")])
+        let right = chart.patient
+        func active(_ patient: String) async throws -> Set<String?> {
+            let query = "AllergyIntolerance?patient=\(patient)&clinical-status=active"
+            return Set(try await chart.doctor.find(query).map { $0.at("code.coding.code") })
+        }
+        for (action, header) in [("move", ""), ("move", replacing), ("error", replacing)] {
+            try await chart.start([allergies(1, "a", "s"), allergies(2, header: header, "b", "s")])
+            let found = try await chart.doctor.find(
+                "DocumentReference?identifier=A\(chart.number)-2")
+            let body = JSONObject([
+                "action": action, "record": "DocumentReference/\(found.first?.at("id") ?? "")",
+                "version": 1, "patient": action == "move" ? right : nil, "reason": "Mixed up",
+            ])
+            let reply = try await chart.doctor.post(
+                "/api/v1/corrections", json: String(decoding: body.bytes, as: UTF8.self))
+            try #require(reply.status == 201, "\(reply.text)")
+            try await network.eventually("the allergy is restored after \(action)") {
+                try await active(chart.patient) == ["a", "s"]
+            }
+            let current = "DocumentReference?patient=\(chart.patient)&status=current"
+            #expect(try await chart.doctor.find(current).count == 1)
+        }
+        #expect(try await active(right) == ["b", "s"])
+    }
+
+    private func safeguards(_ chart: Chart) async throws {
+        let (type, restricted) = ("AllergyIntolerance", "<confidentialityCode code='R'/>")
         try await chart.start([allergies(1, "a"), allergies(2, "b"), allergies(3, "a")])
         try await chart.expect(type, "a active", "b inactive")
         // Those who cannot read a restricted summary still see the allergy that it repeats.
@@ -177,28 +209,24 @@ import Testing
         #expect(
             try await chart.doctor.find("\(type)?patient=\(chart.patient)&_security=R").count == 2)
 
-        try await chart.start([allergies(1, "a"), allergies(2, "b")])
-        let misfiled =
-            try await chart.doctor.find("DocumentReference?identifier=A\(chart.number)-2").first?
-            .at("id") ?? ""
-        let move = JSONObject([
-            "action": "move", "record": "DocumentReference/\(misfiled)", "version": 1,
-            "patient": other, "reason": "Mixed up",
-        ])
-        let reply = try await chart.doctor.post(
-            "/api/v1/corrections", json: String(decoding: move.bytes, as: UTF8.self))
-        try #require(reply.status == 201, "\(reply.text)")
-        try await network.eventually("the allergy is restored") {
-            try await chart.doctor.find(
-                "\(type)?patient=\(chart.patient)&code=a&clinical-status=active"
-            ).count == 1
-        }
+        try await chart.start([allergies(1, "a")])
         try await chart.load(
             allergies(3, by: "Hillside", header: replacing, "h"), expecting: "queued")
         try await chart.load(
             Sample.cda(Sample.allergy("k"), Sample.allergy("x", Sample.status("gone"))),
             expecting: "queued")
         try await chart.expect(type, "a active", "h active", "k active")
+
+        let unclear = [Sample.allergy("x", Sample.status("gone"))]
+        try await chart.start([
+            allergies(1, "a"), Sample.summary(2, header: restricted, ["": unclear]),
+        ])
+        // The queue gets a note, and not the restricted file.
+        let items = try await chart.doctor.find("Task?patient=\(chart.patient)&status=on-hold")
+        let files = items.flatMap { $0.items("input") }.compactMap {
+            $0.at("valueAttachment.contentType")
+        }
+        #expect(files == ["text/plain"])
 
         let foreign = replacing.replacing("A-1", with: "A\(chart.number)")
         try await chart.start([])
@@ -240,6 +268,18 @@ import Testing
         let target = #"{"reference":"DocumentReference/\#(id ?? "")"}"#
         try await submit(2, "Withdrawn", #","relatesTo":[{"code":"replaces","target":\#(target)}]"#)
         try await chart.expect("AllergyIntolerance", "a active", "b entered-in-error")
+        let unclear = Sample.cda(Sample.allergy("x", Sample.status("gone")))
+        for _ in 1...2 {
+            try await submit(3, unclear)
+            let items = try await chart.doctor.find("Task?patient=\(chart.patient)&status=on-hold")
+            #expect(items.map { $0.at("statusReason.text")?.contains("needs review") } == [true])
+        }
+        let parent = try await chart.doctor.find("DocumentReference?identifier=urn:oid:2.999.2.3")
+            .first?.at("id")
+        let link = #"{"reference":"DocumentReference/\#(parent ?? "")"}"#
+        try await submit(
+            4, allergies(4, "c"), #","relatesTo":[{"code":"appends","target":\#(link)}]"#)
+        try await chart.expect("AllergyIntolerance", "a active", "b entered-in-error", "c active")
     }
 
     private func names(_ chart: Chart) async throws {

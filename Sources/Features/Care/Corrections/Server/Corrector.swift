@@ -140,6 +140,12 @@ struct Corrector {
                 try await follower.refile(stored.row.record, by: reader.request.caller)
             }
         }
+        if correction == .error, stored.row.type == "DocumentReference" {
+            // It leaves the chart as by a move, so what it had ended stands again.
+            for rule in node.services.all((any MoveRule).self) {
+                try await rule.complete(moveOf: stored.row.record) { reader.request.caller }
+            }
+        }
         return written.first?.reference ?? ""
     }
 

@@ -40,6 +40,14 @@ package struct Lineage: Sendable {
         (set, version) = (json["set"]?.string, json["version"]?.integer)
     }
 
+    /// The same for an addendum, which only adds to its parent: none of its lists is whole, and it
+    /// replaces nothing even if it is numbered as the next version.
+    package var asAddendum: Lineage {
+        var lineage = self
+        (lineage.lists, lineage.set) = ([], nil)
+        return lineage
+    }
+
     /// The stored form.
     package var asExtension: JSONValue {
         let json = JSONObject([
@@ -105,6 +113,11 @@ extension ClinicalDocument {
     private static let noInformation: Set = [
         "no-allergy-info", "no-problem-info", "1287211007", "261665006",
     ]
+
+    /// An addendum only adds to its parent, so none of its lists is whole.
+    mutating func markAsAddendum() {
+        for type in Lineage.listTypes.values { wholeLists[type] = false }
+    }
 
     /// Notes a section that is a list.
     ///

@@ -23,6 +23,8 @@ package struct DocumentHistory {
     private var identities: [[String: [EntryIdentity]]] = []
     private var successors: [[Int]] = []
     private var replaced: [Int: Ending] = [:]
+    /// Those whose replacement was moved or retracted.
+    private var restored: [String] = []
 
     /// Well within the limit of a transaction.
     private static let writesMax = 1_000
@@ -36,19 +38,19 @@ package struct DocumentHistory {
     /// - Parameters:
     ///   - patient: a FHIR id.
     ///   - document: the one that was just stored.
-    ///   - isAfterMove: whether a document has left the patient, so that its changes are undone.
+    ///   - moved: of a document that was moved or retracted, so that its changes are undone.
     /// - Throws: `Unmappable` for what a person must look at, after everything else is done.
     package static func reconcile(
         _ patient: String, after document: ClinicalDocument?, _ reader: RecordReader,
-        isAfterMove: Bool = false
+        moved: Lineage? = nil
     ) async throws {
         guard let row = try reader.records.index.current(type: "Patient", fhirID: patient) else {
             return
         }
         for _ in 0..<roundsMax {
             let step = try Reconciliation(reader, patient: row)
-            let history = try await DocumentHistory(step.subjects, reader.records)
-            let isComplete = try await history.apply(in: step, isAfterMove: isAfterMove)
+            let history = try await DocumentHistory(step.subjects, reader.records, moved: moved)
+            let isComplete = try await history.apply(in: step, isAfterMove: moved != nil)
             let writes = try step.entries(namesUnchanged: false)
             if writes.isEmpty {
                 guard isComplete else { break }
@@ -65,7 +67,7 @@ package struct DocumentHistory {
         throw Unmappable("The document is stored, but not reconciled. A doctor can replay it.")
     }
 
-    private init(_ subjects: [Identifier], _ records: Records) async throws {
+    private init(_ subjects: [Identifier], _ records: Records, moved: Lineage?) async throws {
         let query = IndexQuery(
             type: "DocumentReference", clauses: [.subject(anyOf: subjects)], limit: .max)
         for found in subjects.isEmpty ? [] : try records.index.rows(query, in: .whole)
@@ -75,6 +77,10 @@ package struct DocumentHistory {
             }
         }
         documents.sort { $0.order < $1.order }
+        for old in documents where moved?.replaces(old.lineage, isNewer: true) == true {
+            let record = try ReconciledRecord(try await records.open(old.row))
+            if record.withdrawal == .replaced { restored.append(record.reference) }
+        }
         relateDocuments()
         let isSettled = replaced.isEmpty && successors.allSatisfy(\.isEmpty)
         for reference in Set(documents.flatMap(\.entries)) {
@@ -95,12 +101,15 @@ package struct DocumentHistory {
     private mutating func relateDocuments() {
         let valid = documents.indices.filter { documents[$0].status != "entered-in-error" }
         for (place, old) in documents.enumerated() {
+            if old.status == "entered-in-error" { replaced[place] = (.retracted, old) }
             let replacement = valid.first {
                 let new = documents[$0].lineage
                 return $0 != place && new.replaces(old.lineage, isNewer: $0 > place)
                     && new.hasSender(of: old.lineage) != false
             }
-            guard replacement != nil || old.status == "superseded" else { continue }
+            let isSuperseded = old.status == "superseded" && !restored.contains(old.row.reference)
+            guard replacement != nil || isSuperseded else { continue }
+            restored.removeAll { $0 == old.row.reference }
             replaced[place] = (.replaced, documents[replacement ?? place])
         }
         successors = documents.indices.map { place in
@@ -123,7 +132,9 @@ package struct DocumentHistory {
             if similar.contains(where: { $0.restates(identity) }) {
                 return (.replaced, documents[next])
             }
-            if lineage.lists.contains(entry.type), documents[place].lists(entry) {
+            if lineage.lists.contains(entry.type), documents[place].lists(entry),
+                !documents[next].wasMoved
+            {
                 // As an ended one, it would contradict the list's entry for the same thing.
                 return (similar.isEmpty || entry.isOver ? .unlisted : .replaced, documents[next])
             }
@@ -144,6 +155,7 @@ package struct DocumentHistory {
                 && document.row.fhirID.hasPrefix(Records.entryPrefix)
                 ? (document.row.reference, ending) : nil
         }
+        changes += restored.map { ($0, nil) }
         for (reference, entry) in entries {
             // A feed has taken it over, or staff have changed its status since it was ended.
             guard entry.statedAt == nil,

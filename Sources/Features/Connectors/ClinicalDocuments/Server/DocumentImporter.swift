@@ -47,7 +47,21 @@ struct DocumentImporter: Importer {
         item.key = ClinicalDocument.id(document.fingerprint)
         item.warnings = document.notes
         item.isSerial = true
-        item.finish = { try await DocumentHistory.reconcile($0, after: document, $1) }
+        item.finish = { patient, reader in
+            do { try await DocumentHistory.reconcile(patient, after: document, reader) } catch let
+                doubt as Unmappable
+            {
+                // In the queue, the file would be without its labels.
+                let resources = document.resources(
+                    patient: "Patient/\(patient)", attachment: ("", "", 0),
+                    digest: ClinicalDocument.id)
+                guard let row = try resources.last?.stored(in: reader.records),
+                    try reader.records.index.found(record: row.record)?.data.sensitivity.isEmpty
+                        == false
+                else { throw doubt }
+                try await ReviewRequest.queue(row.reference, patient: patient, reader)
+            }
+        }
         return item
     }
 

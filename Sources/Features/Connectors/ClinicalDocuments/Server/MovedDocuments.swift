@@ -26,7 +26,7 @@ struct MovedDocuments: MoveRule {
         let records = access.records
         guard let found = try records.index.found(record: record), !found.row.deleted,
             found.row.type == "DocumentReference",
-            try await StoredDocument(found.row, records) != nil,
+            let document = try await StoredDocument(found.row, records),
             let intake = access.services.all(IntakeService.self).first
         else { return }
         let reader = try intake.reader(for: caller(), workstation: "intake")
@@ -35,7 +35,7 @@ struct MovedDocuments: MoveRule {
         {
             for patient in try records.index.records(ofSubject: subject, type: "Patient") {
                 try await DocumentHistory.reconcile(
-                    patient.fhirID, after: nil, reader, isAfterMove: true)
+                    patient.fhirID, after: nil, reader, moved: document.lineage)
             }
         }
         try await reader.trail.settle(reader.request)

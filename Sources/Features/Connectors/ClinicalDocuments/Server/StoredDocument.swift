@@ -10,6 +10,8 @@ struct StoredDocument {
     let row: VersionRow
     let status: String?
     let isRestricted: Bool
+    /// If so, its lists lack the entries that its former patient's other documents state too.
+    let wasMoved: Bool
     let lineage: Lineage
     /// Whether the lineage was read from the original, so that its entries may have other ids.
     let isReread: Bool
@@ -40,7 +42,9 @@ struct StoredDocument {
         if isReread { stored = try await Self.reread(json, records) }
         (self.row, self.entries, status) = (row, Set(entries), json["status"]?.string)
         isRestricted = json["securityLabel"]?.hasCode(["R", "V"]) == true
-        lineage = stored ?? Lineage()
+        wasMoved = try records.index.found(record: row.record).map(records.wasMoved) == true
+        let isAddendum = json.items("relatesTo").contains { $0["code"]?.string == "appends" }
+        lineage = (isAddendum ? stored?.asAddendum : stored) ?? Lineage()
         arrivalMs = (try records.index.version(record: row.record, 1) ?? row).lastUpdatedMs
         // A date in the future would outrank every later document.
         let latestMs = arrivalMs + Duration.days(1).signedMs

@@ -34,9 +34,7 @@ struct ExchangeHandler: RouteHandler {
             return try await submission.store(as: importer.format, base: call.serverBase)
         }
         var submission = Submission(sent, reader)
-        let mayQueue =
-            try reader.request.only == nil
-            && ["Binary", "Provenance", "Task"].allSatisfy { try submission.mayWrite(.update, $0) }
+        let mayQueue = try submission.mayQueue()
         let outcomes: [Submission.Outcome]
         do {
             outcomes = try await store(&submission)

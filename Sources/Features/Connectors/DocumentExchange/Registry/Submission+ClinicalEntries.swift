@@ -1,3 +1,4 @@
+import AccessAudit
 import AccessPolicy
 import ClinicalDocuments
 import ClinicalDocumentsParser
@@ -46,7 +47,15 @@ extension Submission {
                     if replaces { try await DocumentHistory.reconcile(patient, after: nil, reader) }
                     throw error
                 }
-                try await DocumentHistory.reconcile(patient, after: document, reader)
+                do {
+                    try await DocumentHistory.reconcile(patient, after: document, reader)
+                } catch let doubt as Unmappable {
+                    if try mayQueue() {
+                        try await ReviewRequest.queue(
+                            stored.row.reference, patient: patient, reader)
+                    }
+                    throw doubt
+                }
             } catch let error as Unmappable {
                 warnings.append(
                     RegistryError(
@@ -61,6 +70,12 @@ extension Submission {
             }
         }
         return warnings
+    }
+
+    /// Whether the token's scopes allow an item in the intake queue.
+    func mayQueue() throws -> Bool {
+        try reader.request.only == nil
+            && ["Binary", "Provenance", "Task"].allSatisfy { try mayWrite(.update, $0) }
     }
 
     /// The Bundle that a DocumentReference has in place of a Binary.

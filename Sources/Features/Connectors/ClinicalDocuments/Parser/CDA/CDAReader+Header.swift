@@ -70,6 +70,11 @@ extension CDAReader {
         document.lineage.version = root["versionNumber"]?.attribute("value").flatMap { Int($0) }
         document.parents = root.all("relatedDocument").filter { $0.attribute("typeCode") == "RPLC" }
             .flatMap { identifiers($0["parentDocument"]) }
+        if root.all("relatedDocument").contains(where: { $0.attribute("typeCode") == "APND" }) {
+            document.markAsAddendum()
+            // Some senders number it as its parent's next version.
+            document.lineage.set = nil
+        }
     }
 
     private func patient(_ role: XMLTree) throws -> JSONValue {

@@ -38,8 +38,12 @@ extension IPSReader {
             }
             document.lineage.parents.append(Lineage.digest(parts.joined(separator: "/")))
         }
-        // This identifier is the same in all versions.
-        if composition["status"]?.string == "amended", let own = composition["identifier"] {
+        if composition["relatesTo"]?.items.contains(where: { $0["code"]?.string == "appends" })
+            == true
+        {
+            document.markAsAddendum()
+        } else if composition["status"]?.string == "amended", let own = composition["identifier"] {
+            // This identifier is the same in all versions.
             document.parents.append(own)
         }
     }
