@@ -52,6 +52,12 @@ import Testing
             #expect(try await patients(stage) == ["B2"])
             try stage.object(patient: "bo")
             #expect(try await patients(stage).isEmpty)
+            // The scanner no longer sees its study, and must not start a second one.
+            let answer = try await stage.store(
+                SampleCT("2.25.9", slices: 2, patient: "B2", "Reed^Bo"))
+            #expect(
+                try await doctor.find("ImagingStudy?identifier=urn:oid:2.25.9").count == 1,
+                "\(answer)")
             try await orderByMessage(stage)
         }
     }
@@ -117,7 +123,7 @@ import Testing
             OBR|1|P1|F1|ABD^Abdomen^L
             IPC|ACC9|RP1|1.2.3.4|S1|US
             IPC|ACC9|RP1|1.2.3.4|S2|US
-            IPC|ACC9|RP1|1.2.3.4|S3|CT
+            IPC|ACC10|RP2|1.2.3.5|S3|CT
             """
         }
         let (first, second) = ("C3^^^HIS^MR||Unknown^Woman", "D4^^^HIS^MR||Okafor^Cy||19800203|F")
@@ -137,6 +143,23 @@ import Testing
             let listed = try await patients(
                 stage, "AccessionNumber=ACC9 StudyInstanceUID=1.2.3.4 \(Self.step)Modality=US")
             #expect(listed == expected, "\(type): \(reply.text)")
+            let other = try await patients(stage, "AccessionNumber=ACC10 StudyInstanceUID=1.2.3.5")
+            #expect(other == Array(expected.prefix(1)))
+            guard place == 1 else { continue }
+            let wrong = SampleCT("1.2.3.5", patient: "B2", "Reed^Bo")
+            #expect(try await stage.store(wrong).contains("(Warning"))
+            for (uid, id, name) in [
+                ("1.2.3.4", "C3", "Unknown^Woman"), ("2.25.7", "D4", "Okafor^Cy"),
+            ] {
+                var scan = SampleCT(uid, patient: id, name)
+                scan.attributes.set(.issuerOfPatientID, .lo, "HIS")
+                scan.attributes.set(.birthDate, .da, id == "D4" ? "19800203" : "")
+                #expect(try await !stage.store(scan).contains("(Warning"))
+            }
+        }
+        for (level, count) in [("STUDY", 2), ("PATIENT", 1)] {
+            let keys = "QueryRetrieveLevel=\(level) PatientID=D4"
+            #expect(try await stage.results("findscu -X -P", keys).count == count)
         }
     }
 }

@@ -104,9 +104,11 @@ package struct ImageArchive: Sendable {
         let isCut = try await search(parameters, searched) { attributes, study, _ in
             var kept = attributes.keeping(wanted)
             if level == .patient {
-                guard patients.insert([study.patient, attributes[.patientID]]).inserted else {
-                    return
-                }
+                // After a merge, the studies of two Patients have the same details.
+                let own = [study.patient, attributes[.patientID]]
+                let names = [own, Attributes.ofPatient.map { attributes[$0] }]
+                defer { patients.formUnion(names) }
+                guard patients.isDisjoint(with: names) else { return }
                 kept = kept.keeping(Self.ofPatient)
             }
             matches.found.append(TextDataSet(json: kept.byTag))

@@ -35,18 +35,29 @@ struct WorklistItem {
                 json.codes("orderDetail", in: Self.detailPrefix + $0)
             }
         let (count, start) = (max(details.map(\.count).max() ?? 0, 1), start(nowMs: nowMs))
+        let (accessions, studies) = (order.accessions, order.studyUIDs)
+        var ranks: [String?: Int] = [:]
+        for id in details[3] where ranks[id] == nil { ranks[id] = ranks.count }
         return (0..<count).map { place in
             // Of a list with gaps, nobody knows which step a value belongs to.
             let own = details.map { $0.count == count ? $0[place] : nil }
             var (procedure, step) = (procedure, TextDataSet())
-            procedure.set(0x0040_1001, .sh, own[3] ?? details[3].first ?? order.accession)
+            // There is a number for each step, for each requested procedure, or for all.
+            func number(_ all: [String]) -> String {
+                if all.count == count { return all[place] }
+                return all[all.count == ranks.count ? ranks[own[3]] ?? 0 : 0]
+            }
+            let accession = number(accessions)
+            procedure.set(.accessionNumber, .sh, accession)
+            procedure.set(.study, .ui, number(studies))
+            procedure.set(0x0040_1001, .sh, own[3] ?? details[3].first ?? accession)
             step.attributes[.modality] = .init(.cs, own[0].map { [$0] } ?? namedModalities)
             step.set(.stationTitle, .ae, own[1])
             step.set(.startDate, .da, String(start.prefix(8)))
             step.set(.startTime, .tm, String(start.dropFirst(8)))
             step.set(0x0040_0006, .pn, nil)
             step.set(0x0040_0007, .lo, title ?? "Unnamed order")
-            step.set(0x0040_0009, .sh, own[2] ?? (count == 1 ? order.accession : "\(place + 1)"))
+            step.set(0x0040_0009, .sh, own[2] ?? (count == 1 ? accession : "\(place + 1)"))
             step.set(0x0040_0020, .cs, "SCHEDULED")
             return (procedure, step)
         }
@@ -56,16 +67,14 @@ struct WorklistItem {
         let priorities = ["stat": "STAT", "asap": "HIGH", "urgent": "HIGH", "routine": "ROUTINE"]
         let requester = json.reference("requester")?.display?.replacing(/[\^=]/, with: " ")
         var set = TextDataSet()
-        set.set(.accessionNumber, .sh, order.accession)
-        set.set(.study, .ui, order.studyUID)
         set.set(0x0008_0090, .pn, requester)
         set.set(0x0032_1032, .pn, requester)
         set.set(0x0032_1060, .lo, title ?? "Unnamed order")
         set.attributes[0x0032_1064] = .init(.sq, items: Array(codes.prefix(1)))
         set.set(0x0040_1002, .lo, json.items("reasonCode").first?.concept)
         set.set(0x0040_1003, .sh, priorities[json["priority"]?.string ?? ""])
-        set.set(0x0040_2016, .lo, order.number("PLAC"))
-        set.set(0x0040_2017, .lo, order.number("FILL"))
+        set.set(0x0040_2016, .lo, order.numbers("PLAC").first)
+        set.set(0x0040_2017, .lo, order.numbers("FILL").first)
         return set
     }
 

@@ -20,29 +20,30 @@ package struct ImagingOrder: Sendable {
 
     package init(_ stored: StoredVersion) throws { (json, row) = (try stored.parsed(), stored.row) }
 
-    /// StudyInstanceUID.
-    package var studyUID: String {
-        json.identifiers.compactMap {
+    /// The StudyInstanceUID of each requested procedure; at least one.
+    package var studyUIDs: [String] {
+        let stated = json.identifiers.compactMap {
             $0.value(in: Study.uidSystem)?.replacing("urn:oid:", with: "")
         }
-        .first { DICOMFile.isUID($0.utf8) }
-            ?? Self.root + String(row.record.bytes.reduce(UInt128(0)) { $0 << 8 | UInt128($1) })
+        .filter { DICOMFile.isUID($0.utf8) }
+        guard stated.isEmpty else { return stated }
+        return [Self.root + String(row.record.bytes.reduce(UInt128(0)) { $0 << 8 | UInt128($1) })]
     }
 
-    /// A number that is too long is not cut, since it could then be another order's.
-    package var accession: String {
-        ["ACSN", "FILL"].compactMap(number).first { $0.fits(Self.accessionLengthMax) }
-            ?? Self.accession(of: row.record)
+    /// At least one. A number that is too long is not cut, since it could then be another order's.
+    package var accessions: [String] {
+        ["ACSN", "FILL"].map { numbers($0).filter { $0.fits(Self.accessionLengthMax) } }
+            .first { !$0.isEmpty } ?? [Self.accession(of: row.record)]
     }
 
-    /// The identifier with a type of HL7 table 0203, such as `PLAC`.
-    package func number(_ type: String) -> String? {
-        json.identifiers.first { $0.json.codes("type").contains(type) }?.value
+    /// The identifiers with a type of HL7 table 0203, such as `PLAC`.
+    package func numbers(_ type: String) -> [String] {
+        json.identifiers.filter { $0.json.codes("type").contains(type) }.compactMap(\.value)
     }
 
     /// Another hospital may use the same accession number, unless it is a generated one.
     fileprivate func isUniquelyNamed(in instance: IncomingInstance) -> Bool {
-        studyUID == instance.study
+        studyUIDs.contains(instance.study)
             || Self.accession(of: row.record) == instance.attributes[.accessionNumber]
     }
 
@@ -154,7 +155,7 @@ extension RecordReader {
         var own: [String] = []
         for order in try await orders(named: instance) {
             guard let ordered = try await patient(of: order)?.found.row.fhirID else { continue }
-            guard ordered == id || isChosen || order.studyUID != instance.study else {
+            guard ordered == id || isChosen || !order.studyUIDs.contains(instance.study) else {
                 throw Unmappable("The order with this study UID \(Unmappable.contested).")
             }
             if ordered == id { own.append(order.row.reference) }
@@ -182,7 +183,7 @@ extension RecordReader {
                 ImagingOrder.accession(of: $0.row.record) == number
             }
         }
-        return try await opened(found).filter { $0.accession == number }
+        return try await opened(found).filter { $0.accessions.contains(number) }
     }
 
     private func orders(study uid: String) async throws -> [ImagingOrder] {
