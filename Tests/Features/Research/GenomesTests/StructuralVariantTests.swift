@@ -36,6 +36,7 @@ import Testing
         let cases: [(String, [Int])] = [
             ("EFO:0030067", [600, 1020]), ("efo:0030070", [1300]), ("DUP:TANDEM", [1300]),
             ("CNV", [600, 1020, 1300]), ("INS:ME", [2000]), ("<CN0>", [4100]), ("SNV", []),
+            ("cn0", [4100]), ("TRA", []), ("LINE1", []),
         ]
         for (type, ends) in cases {
             #expect(try variants.filter(query(type).matches).map(\.end) == ends, "\(type)")

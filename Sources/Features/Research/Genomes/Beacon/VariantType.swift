@@ -12,6 +12,11 @@ enum VariantType {
         "INV": ["INVERSION", "SO:1000036"], "CNV": ["SO:0001019"], "BND": [],
         "DUP:TANDEM": ["SO:1000173"], "DEL:ME": [], "INS:ME": [], "CNV:TR": [],
     ]
+    /// Symbolic alleles of common callers, without the number at the end of `CN0` or `LINE1`.
+    private static let symbols = """
+        ALU CN CNLOH COMPLEX CPX CTX DUP_TANDEM GAIN HERV HERVK IDUP INVDUP ITX L LINE LOH LOSS \
+        MCNV ME MEI NON_REF ROH RPL SGL STR SV SVA TDUP TRA UNK VNTR *
+        """.split(separator: " ")
     private static let symbolBytesMax = 40
 
     /// - Throws: `badRequest` for a type that no variant can match, before it costs any budget.
@@ -19,6 +24,9 @@ enum VariantType {
         let name = text.uppercased()
         if let known = synonyms.first(where: { $0.key == name || $0.value.contains(name) }) {
             return known.key
+        }
+        if name.count <= symbolBytesMax, symbols.contains(name.replacing(/\d+$/, with: "")[...]) {
+            return name
         }
         if let symbol = Bytes(name.utf8).bracketed, (1...symbolBytesMax).contains(symbol.count) {
             return symbol.text
