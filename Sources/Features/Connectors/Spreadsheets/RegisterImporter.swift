@@ -115,6 +115,7 @@ struct RegisterImporter: Importer {
     {
         var row = entry
         row.note = nil
+        if !row.status.recurs { row.issuedDate = nil }
         row.patient = entry.patient.mapValues(IndexText.fold)
         row.patient[.identifier] = entry.patient[.identifier]
         for index in row.results.indices {

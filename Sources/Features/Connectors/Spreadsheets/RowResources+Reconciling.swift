@@ -95,6 +95,15 @@ extension RowResources {
     private func match(_ new: JSONValue, among candidates: [ReconciledRecord]) throws
         -> ReconciledRecord?
     {
+        // A cancellation says nothing about a result that was issued after it.
+        let candidates = candidates.filter { record in
+            let old = record.content
+            guard old.result != new.result, (old.status < .cancelled) != (new.status < .cancelled)
+            else { return true }
+            return new.status < .cancelled
+                ? record.statedAt?.isOlder(than: source.time) != true
+                : !source.time.isOlder(than: record.statedAt)
+        }
         let related = candidates.filter { record in
             let old = record.content
             if old.status == .final, new.status == .final {
@@ -112,10 +121,19 @@ extension RowResources {
         if let same = equal.first(where: { $0.content.status != new.status }) ?? equal.first {
             return same
         }
-        guard let known = related.first else { return nil }
+        guard let known = related.first else {
+            // Its value may be a placeholder, such as 0 or the reason.
+            guard new.status >= .cancelled,
+                candidates.contains(where: {
+                    $0.content.status <= .final && $0.content.hasSample(of: new)
+                })
+            else { return nil }
+            throw Unmappable(
+                "The row cancels a sample whose stored result has another value. Empty the row's "
+                    + "value to cancel that result, or discard the row.")
+        }
         let old = known.content
-        let isSameSample =
-            old.order != nil && new.order != nil || old.instantMs != nil && new.instantMs != nil
+        let isSameSample = old.hasSample(of: new)
         if !isSameSample, related.allSatisfy({ max($0.content.status, new.status) == .preliminary })
         {
             return nil
@@ -144,6 +162,11 @@ extension JSONValue {
         self["effectiveDateTime"]?.string.flatMap {
             $0.contains("T") ? FHIRTime.range($0)?.lowMs : nil
         }
+    }
+
+    /// Whether more than the date ties it to a candidate.
+    fileprivate func hasSample(of other: JSONValue) -> Bool {
+        order != nil && other.order != nil || instantMs != nil && other.instantMs != nil
     }
 
     /// The value, however many zeros it ends with.

@@ -10,6 +10,7 @@ import Testing
         (["06:00,6.9,F", "06:00,4.1,C", "07:00,5,F"], ["4.1 corrected", "5 final"], 0),
         ([",7,preliminary,S1", ",8,final,S1", ",8,final,S2"], ["8 final", "8 final"], 0),
         (["06:00,1,C,,2024-03-26", "06:00,2,C,,2024-03-27"], ["2 corrected"], 0),
+        (["06:00,,X,,2024-03-26", "06:00,2,F,,2024-03-27"], ["2 final", "cancelled"], 0),
         ([",1,haemolysed", ",2,final,,,yes", ",3,final,,,no,yes"], ["3 final R"], 2),
     ]
 
@@ -44,6 +45,7 @@ import Testing
             test += 1
             // The correction fits both samples.
             #expect(try await load([",3,corrected", "06:00,1,", "07:00,2,", "07:00,,X"]) == 1)
+            #expect(try await load(["06:00,0,X"]) == 1)
             #expect(try await load(["06:00,1,X"], "&option=sender%3Dother") == 0)
             #expect(try await results() == ["1 cancelled", "1 final", "2 cancelled"])
         }

@@ -9,7 +9,7 @@ package struct RegisterEntry: Sendable, Equatable {
     package var status = ResultStatus.final
     /// The number of the order or the specimen.
     package var order: String?
-    /// When a preliminary or corrected result was reported.
+    /// When the result was reported.
     package var issuedDate: String?
     package var issuedTime: ClockTime?
     package var isRestricted = false
@@ -152,7 +152,7 @@ private struct RowReader {
             entry.status = status
         }
         entry.order = cell(.order)
-        if [.preliminary, .corrected].contains(entry.status), let (day, time) = try date(.issued) {
+        if let (day, time) = entry.status.recurs ? try date(.issued) : try? date(.issued) {
             (entry.issuedDate, entry.issuedTime) = (day, time)
         }
         entry.isRestricted =

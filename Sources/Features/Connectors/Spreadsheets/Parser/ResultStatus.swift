@@ -18,6 +18,9 @@ package enum ResultStatus: String, CaseIterable, Comparable, Sendable {
         }
     }
 
+    /// Whether a result may have it several times, so that only the time of issue tells the order.
+    package var recurs: Bool { self == .preliminary || self == .corrected }
+
     init?(cell: String) {
         let text = SheetText.folded(cell)[...]
         guard
