@@ -172,7 +172,7 @@ package struct ImportContext: Sendable {
 
     final class Warnings: Sendable {
         let texts = Mutex<[String]>([])
-        let followUps = Mutex<[String: String]>([:])
+        let followUps = Mutex<[String: (reason: String, hiddenBy: Set<String>?)]>([:])
     }
 
     /// Adds to the outcome's warnings.
@@ -197,6 +197,11 @@ package struct Unmappable: Error, Sendable {
     /// - Parameter awaiting: it is replayed when an input `provides` one of these names.
     package init(_ reason: String, awaiting: [String] = []) {
         (self.reason, awaited) = (reason, awaiting)
+    }
+
+    /// The same for an input in which a field names a second patient.
+    package func contesting(_ field: String) -> Unmappable {
+        Unmappable("\(reason) \(field) \(Self.contested).", awaiting: awaited)
     }
 }
 

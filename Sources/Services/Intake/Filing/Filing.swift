@@ -102,8 +102,13 @@ struct Filing {
             owner = patient.row.fhirID
             try await item.finish?(patient.row.fhirID, reader)
             if var waiting, waiting.state != .stored {
+                // A move names two patients, and its item now becomes the record of one.
+                let isMove =
+                    waiting.isContested && item.finish != nil && item.authority == .registers
+                let files = Set([waiting.original.reference, waiting.content.reference])
+                let notes = isMove ? [reader.withholding(files, of: patient.row.reference)] : []
                 waiting.complete(patient: patient.row.fhirID, provenance: provenance)
-                _ = try await reader.commit([waiting.entry])
+                _ = try await reader.commit([waiting.entry] + notes)
             }
             return outcome
         }
@@ -157,12 +162,13 @@ struct Filing {
                 guard !isDryRun else { return outcome }
                 let files = original.isSeparate && file == nil ? 1 : 0
                 if original.isSeparate { try await keep(original) }
+                let ownCount = transaction.entries.count
                 var contents = try addFollowUps(context, to: &transaction, &outcome)
                 contents[original.reference] = input.bytes
                 let written = try await reader.commit(transaction.entries, files: contents)
                 outcome.provenance = "Provenance/\(provenance)"
                 outcome.entries = Array(written.prefix(transaction.importedCount))
-                outcome.created = written.count { $0.effect == .created } + files
+                outcome.created = written.prefix(ownCount).count { $0.effect == .created } + files
                 outcome.updated = written.count { [.updated, .deleted].contains($0.effect) }
                 return outcome
             } catch let error as NodeError

@@ -1,5 +1,7 @@
 package import AccessPolicy
-import FHIR
+import AccessAudit
+package import FHIR
+import Identity
 import LedgerCore
 import RecordStore
 import Vault
@@ -82,5 +84,20 @@ package struct Original: Equatable, Sendable {
     /// Reads the bytes, audited.
     package func read(_ reader: RecordReader) async throws -> [UInt8] {
         try await reader.content(of: try await reader.file(id: id))
+    }
+}
+
+extension RecordReader {
+    /// The entry of a Provenance that keeps files from everybody, since they name a second patient.
+    package func withholding(_ files: Set<String>, of patient: String) -> JSONObject {
+        var random = SystemRandomNumberGenerator()
+        let provenance = records.provenance(
+            of: [patient],
+            .concept("urn:cairn:import", "withholding", "Withholding of an original"),
+            by: request.caller.person,
+            entities: files.sorted().map { ImportTransaction.entity($0, JSONObject(["url": $0])) })
+        return .putting(
+            "Provenance", id: "\(Records.withdrawalPrefix)\(Identifier(using: &random))", provenance
+        )
     }
 }

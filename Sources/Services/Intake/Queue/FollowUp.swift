@@ -6,7 +6,12 @@ extension ImportContext {
     /// Puts what staff must do about a stored input in the queue, once for a patient and a topic.
     package func followUp(_ topic: String, _ reason: String) {
         warn(reason)
-        warnings.followUps.withLock { $0[topic] = reason }
+        warnings.followUps.withLock { $0[topic] = (reason, nil) }
+    }
+
+    /// The same about a record with these labels, of which the sender must learn nothing.
+    func followUp(_ topic: String, _ reason: String, hiddenBy labels: Set<String>) {
+        warnings.followUps.withLock { $0["\(topic) \(labels.sorted())"] = (reason, labels) }
     }
 }
 
@@ -27,7 +32,7 @@ extension Filing {
         _ outcome: inout ImportOutcome
     ) throws -> [String: [UInt8]] {
         var files: [String: [UInt8]] = [:]
-        for (topic, reason) in context.warnings.followUps.withLock({ $0 }) {
+        for (topic, (reason, hiddenBy)) in context.warnings.followUps.withLock({ $0 }) {
             let id = Self.name(Array("\(context.patient) \(topic)".utf8))
             guard try QueueItem.version(of: id, records) == nil else { continue }
             let file = Original(name: id, mediaType: "text/plain", sizeBytes: reason.utf8.count)
@@ -38,11 +43,11 @@ extension Filing {
             task.wait(
                 because: "\(reason). The rest is stored; discard this item when done.",
                 patient: context.patientID)
-            transaction.add(task.entry)
+            transaction.add(task.entry(labels: hiddenBy ?? []))
             let url = ImportTransaction.fullURL(transaction.entries.count)
             transaction.add(file.entry(at: url))
             files[url] = Array(reason.utf8)
-            outcome.queued = (id, task.reason)
+            if hiddenBy == nil { outcome.queued = (id, task.reason) }
         }
         return files
     }

@@ -139,7 +139,9 @@ package struct QueueItem: Equatable, Sendable {
     }
 
     /// The transaction entry that writes it. Once it is restricted, it stays so.
-    var entry: JSONObject {
+    var entry: JSONObject { entry(labels: []) }
+
+    func entry(labels: Set<String>) -> JSONObject {
         let texts =
             [("format", format), ("source", source), ("place", place ?? "")]
             + options.sorted { $0.key < $1.key }.map { (Self.optionPrefix + $0.key, $0.value) }
@@ -155,7 +157,10 @@ package struct QueueItem: Equatable, Sendable {
         let restricted = JSONObject.coding(Self.confidentiality, "R")
         let isRestricted = state != .stored && patient != nil
         let task = JSONObject([
-            "meta": isRestricted ? JSONObject(["security": [restricted]]) : nil,
+            "meta": isRestricted
+                ? JSONObject([
+                    "security": [restricted] + JSONObject.labels(labels.subtracting(["r"]))
+                ]) : nil,
             "identifier": state == .waiting
                 ? awaited.map { JSONObject.identifier(Self.system, $0) } : nil,
             "status": state.rawValue, "statusReason": JSONObject(["text": reason]),

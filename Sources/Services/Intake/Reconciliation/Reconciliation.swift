@@ -1,4 +1,5 @@
 package import AccessPolicy
+import Contracts
 package import FHIR
 package import LedgerCore
 package import RecordStore
@@ -134,6 +135,7 @@ package final class Reconciliation {
             try record.sender == source.sender && !listed.contains { $0 === record }
                 && isMember(record)
         }
+        try await followUpHidden(type, clauses, of: source.sender, where: isMember)
         let newest = source.time.latest((own + others).listedAt)
         for record in others { record.withdraw(.unlisted, at: source.time) }
         let isLate = source.time.isOlder(than: newest)
@@ -145,6 +147,28 @@ package final class Reconciliation {
             if isLate { record.hasNewer = true } else { record[latest: "stated"] = newest }
         }
         if isLate { own.withdraw(.unlisted, statedBefore: newest) }
+    }
+
+    /// A sender cannot end what it may not read, so those who may are asked to.
+    private func followUpHidden(
+        _ type: String, _ clauses: [IndexClause], of sender: String,
+        where isMember: (ReconciledRecord) throws -> Bool
+    ) async throws {
+        guard let context, !subjects.isEmpty else { return }
+        let query = IndexQuery(
+            type: type, clauses: [.subject(anyOf: subjects), CopyMark.absent] + clauses, limit: .max
+        )
+        for found in try reader.records.index.rows(query, in: .whole)
+        where loaded[found.row.reference] == nil && !found.data.sensitivity.isEmpty {
+            let record = try ReconciledRecord(try await reader.records.open(found.row))
+            guard record.sender == sender, record.withdrawal == nil, try isMember(record) else {
+                continue
+            }
+            context.followUp(
+                "list \(type) \(sender)",
+                "The sender may not read its whole \(type) list, and so cannot update it; "
+                    + "check the list", hiddenBy: Set(found.data.sensitivity.codes))
+        }
     }
 
     /// The entries that store the changes.

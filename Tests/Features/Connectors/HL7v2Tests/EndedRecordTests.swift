@@ -1,4 +1,7 @@
+import CairnClient
+import Contracts
 import FHIR
+import LedgerCore
 @testable import NodeTestSupport
 import Testing
 
@@ -11,6 +14,8 @@ import Testing
             try await chart.orders()
             try await chart.listsAndVisits()
             try await chart.followUps()
+            try await chart.earlyMove()
+            try await chart.hiddenItem()
         }
     }
 }
@@ -115,6 +120,34 @@ private final class Chart {
         #expect(try await page("/timeline").contains("ended 1 January 2020"))
         try await begin("ADT^A11; \(visit)", "ADT^A08; \(visit) @45=20260301")
         #expect(try await values("Encounter") == ["cancelled"])
+    }
+
+    func earlyMove() async throws {
+        try await begin("ADT^A45; MRG|E\(patient + 2)^^^HIS||||V9")
+        #expect(try await values("Task").isEmpty)
+        try await begin("ADT^A01; PV1|1|I @19=V9")
+        patient -= 1
+        #expect(try await values("Task") == ["completed"])
+        let files = try await values("Provenance", "entity.what.reference").filter {
+            $0.hasPrefix("Binary/")
+        }
+        #expect(Set(files).count >= 2)
+        for file in files { #expect(try await doctor.get("/fhir/\(file)").status == 404) }
+        patient += 1
+    }
+
+    func hiddenItem() async throws {
+        try await begin("ADT^A31; DG1|1||F20.0^^I10")
+        let officer = try await doctor.member.enrol(.privacyOfficer)
+        var policy = WireAccessPolicy()
+        policy.restricted = Sensitivity.psy.bit
+        _ = try await officer.stamp("basis", ConsentContractCommand.policy(policy).bytes)
+        #expect(try await !send("ADT^A31; DG1|1||I10").contains("Condition list"))
+        #expect(try await values("Condition").count == 1)
+        #expect(try await !doctor.get("/api/v1/intake").text.contains("Condition list"))
+        policy.restricted = 0
+        _ = try await officer.stamp("basis", ConsentContractCommand.policy(policy).bytes)
+        #expect(try await doctor.get("/api/v1/intake").text.contains("Condition list"))
     }
 
     func followUps() async throws {

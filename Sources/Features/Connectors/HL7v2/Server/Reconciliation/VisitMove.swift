@@ -48,10 +48,20 @@ struct VisitMove {
             targets += try await RecordFinder(prior, context.reader, message.zone).visits(number)
                 .map { .unchanged($0.reference) }
         }
+        // No moved record withholds it yet. A queued file must stay readable for its replay.
+        if message.event == "A45", targets.isEmpty, !context.original.hasPrefix("Binary/") {
+            return [context.reader.withholding([context.original], of: context.patient)]
+        }
         return targets
     }
 
     func run() async throws {
+        do { try await apply() } catch let error as Unmappable where message.event == "A45" {
+            throw error.contesting("MRG-1")
+        }
+    }
+
+    private func apply() async throws {
         var left = 0
         for visit in message.changes.visits {
             guard let former = visit.former.stated(), let number = visit.number.stated() else {
