@@ -13,7 +13,8 @@ import Threads
 
 /// A hospital that listens for DICOM, and a folder in which the tools of others run.
 struct DICOMStage {
-    let member: TestMember
+    let network: TestNetwork
+    var member: TestMember { network[0] }
     /// The user of all peers.
     let radiographer: TestPerson
     let folder: String
@@ -45,12 +46,13 @@ struct DICOMStage {
     }
 
     static func with(
+        others: [String] = [],
         _ change: (inout DICOMSettings) -> Void = { _ in },
         _ body: (DICOMStage) async throws -> Void
     ) async throws {
-        try await TestNetwork.with(["Hospital"]) { network in
+        try await TestNetwork.with(["Hospital"] + others) { network in
             var stage = DICOMStage(
-                member: network[0], radiographer: try await network[0].enrol(.radiographer),
+                network: network, radiographer: try await network[0].enrol(.radiographer),
                 folder: NSTemporaryDirectory() + "/cairn-dicom-\(UUID())",
                 receiverPort: try LoopbackPorts.reserve())
             try FileManager.default.createDirectory(

@@ -31,6 +31,13 @@ package final class DICOMListener: Service {
         (self.settings, self.node, self.logger) = (settings, node, logger)
         tls = try settings.serverContext()
         socket = try ListeningSocket(host: settings.listen.host, port: settings.listen.port)
+        let unknown = UnknownUsers(settings: settings, people: node.people)
+        node.services.add(unknown)
+        for path in unknown.paths {
+            logger.warning(
+                "a DICOM user is not enrolled, so its requests are refused; see cairn person list",
+                metadata: ["setting": "\(path)"])
+        }
     }
 
     /// Serves until a graceful shutdown or cancellation, which close the open associations.

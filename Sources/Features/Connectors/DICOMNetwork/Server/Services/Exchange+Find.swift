@@ -1,5 +1,8 @@
+import AccessPolicy
 import Imaging
 import ImagingParser
+import Logging
+import NodeSupport
 
 /// C-FIND (PS3.4 sections C.4.1 and K.4.1).
 extension Exchange {
@@ -19,7 +22,16 @@ extension Exchange {
 
     func findSteps(_ identifier: TextDataSet) async throws {
         let query = try WorklistQuery(identifier.keys, station: requester.title)
-        try await send(try await audited(query.matches), identifier)
+        let (matches, withheld) = try await audited {
+            (try await query.matches($0), $0.withheldCopies)
+        }
+        guard let withheld else { return try await send(matches, identifier) }
+        listener.logger.warning(
+            "the DICOM worklist may lack other members' orders",
+            metadata: ["peer": "\(requester.title)", "why": "\(withheld.message)"])
+        // After a failure status, a scanner may discard the local orders too.
+        try await send(
+            matches, identifier, comment: "Other members' orders may be missing: no quorum")
     }
 
     static func level(of identifier: TextDataSet) throws -> ImageArchive.Level {
@@ -30,7 +42,9 @@ extension Exchange {
         return level
     }
 
-    private func send(_ matches: ImageArchive.Matches, _ wanted: TextDataSet) async throws {
+    private func send(
+        _ matches: ImageArchive.Matches, _ wanted: TextDataSet, comment: String? = nil
+    ) async throws {
         let pending = request.response(matches.ignoresKeys ? .pendingWithIgnoredKeys : .pending)
         for match in matches.found {
             guard try await !association.isCancelled(request) else {
@@ -41,7 +55,7 @@ extension Exchange {
             try await association.send(pending, answer.encoded(request.context.syntax))
         }
         if let gap = matches.gap { throw Refusal(.outOfResources, gap) }
-        try await association.send(request.response(.success))
+        try await association.send(request.response(.success, comment))
     }
 }
 
