@@ -30,6 +30,45 @@ import Testing
             patient = try reply.json.at("items.patient") ?? patient
         }
 
+        func submit(_ number: Int, _ file: String, _ more: String = "") async throws {
+            let urls = (1...3).map { "urn:uuid:00000000-0000-4000-8000-00000000000\($0)" }
+            let about = #""status":"current","subject":{"reference":"Patient/\#(patient)"}"#
+            let data = Base64.encode(Array(own(file).utf8))
+            let members = [
+                """
+                \(about),"mode":"working","entry":[{"item":{"reference":"\(urls[1])"}}],
+                "identifier":[{"use":"usual","value":"urn:oid:2.999.3.\(self.number).\(number)"}],
+                "code":{"coding":[{"code":"submissionset",
+                "system":"https://profiles.ihe.net/ITI/MHD/CodeSystem/MHDlistTypes"}]}
+                """,
+                """
+                \(about),"content":[{"attachment":{"contentType":"text/xml","url":"\(urls[2])"}}],
+                "masterIdentifier":{"value":"urn:oid:2.999.2.\(self.number).\(number)"}\(more)
+                """, #""contentType":"text/xml","data":"\#(data)""#,
+            ]
+            let entries = ["List", "DocumentReference", "Binary"].enumerated().map { place, type in
+                #"{"fullUrl":"\#(urls[place])","request":{"method":"POST","url":"\#(type)"},"#
+                    + #""resource":{"resourceType":"\#(type)",\#(members[place])}}"#
+            }.joined(separator: ",")
+            let reply = try await doctor.post(
+                "/fhir/mhd",
+                json: #"{"resourceType":"Bundle","type":"transaction","entry":[\#(entries)]}"#)
+            try #require(reply.status == 200, "\(reply.text)")
+        }
+
+        func correct(_ identifier: String, _ action: String, to right: String) async throws {
+            let found = try await doctor.find(
+                "DocumentReference?identifier=\(identifier)")
+            let body = JSONObject([
+                "action": action, "record": "DocumentReference/\(found.first?.at("id") ?? "")",
+                "version": Int(found.first?.at("meta.versionId") ?? ""),
+                "patient": action == "move" ? right : nil, "reason": "Mixed up",
+            ])
+            let reply = try await doctor.post(
+                "/api/v1/corrections", json: String(decoding: body.bytes, as: UTF8.self))
+            try #require(reply.status == 201, "\(reply.text)")
+        }
+
         func expect(
             _ type: String, _ expected: String..., at place: SourceLocation = #_sourceLocation
         ) async throws {
@@ -177,22 +216,45 @@ import Testing
         }
         for (action, header) in [("move", ""), ("move", replacing), ("error", replacing)] {
             try await chart.start([allergies(1, "a", "s"), allergies(2, header: header, "b", "s")])
-            let found = try await chart.doctor.find(
-                "DocumentReference?identifier=A\(chart.number)-2")
-            let body = JSONObject([
-                "action": action, "record": "DocumentReference/\(found.first?.at("id") ?? "")",
-                "version": 1, "patient": action == "move" ? right : nil, "reason": "Mixed up",
-            ])
-            let reply = try await chart.doctor.post(
-                "/api/v1/corrections", json: String(decoding: body.bytes, as: UTF8.self))
-            try #require(reply.status == 201, "\(reply.text)")
+            try await chart.correct("A\(chart.number)-2", action, to: right)
             try await network.eventually("the allergy is restored after \(action)") {
                 try await active(chart.patient) == ["a", "s"]
             }
             let current = "DocumentReference?patient=\(chart.patient)&status=current"
             #expect(try await chart.doctor.find(current).count == 1)
         }
+        for (action, files) in [
+            ("move", [allergies(3, "b", "s")]), ("move", [allergies(3, "b")]),
+            ("error", [allergies(3, "b")]), ("move", ["Letter", "Next letter"]),
+        ] {
+            try await chart.start([Sample.cda(result(1, hour: 1))])
+            let oid = "urn:oid:2.999.2.\(chart.number)."
+            func link(_ code: String, _ number: Int) -> String {
+                #","relatesTo":[{"code":"\#(code)","#
+                    + #""target":{"identifier":{"value":"\#(oid)\#(number)"}}}]"#
+            }
+            try await chart.submit(1, allergies(1, "a", "s"))
+            try await chart.submit(9, allergies(2, "c"), link("appends", 1))
+            for (number, file) in zip(2..., files) {
+                try await chart.submit(number, file, link("replaces", number - 1))
+            }
+            #expect(try await active(chart.patient).isDisjoint(with: ["a", "c"]))
+            for place in files.indices {
+                try await chart.correct("\(oid)\(place + 2)", action, to: right)
+            }
+            try await network.eventually("patient \(chart.number) has the allergies again") {
+                try await active(chart.patient) == ["a", "c", "s"]
+            }
+            let current = "DocumentReference?patient=\(chart.patient)&status=current"
+            #expect(try await chart.doctor.find(current).count == 3)
+        }
         #expect(try await active(right) == ["b", "s"])
+        // One for each moved document whose "s" stayed behind.
+        let items = try await chart.doctor.find("Task?patient=\(right)&status=on-hold")
+        #expect(
+            items.map { $0.at("statusReason.text")?.contains("may be missing") } == [
+                true, true, true,
+            ])
     }
 
     private func safeguards(_ chart: Chart) async throws {
@@ -235,49 +297,34 @@ import Testing
 
     /// A list by MHD ends an imported one, until a plain text replaces it.
     private func submissions(_ chart: Chart) async throws {
-        func submit(_ number: Int, _ file: String, _ more: String = "") async throws {
-            let urls = (1...3).map { "urn:uuid:00000000-0000-4000-8000-0000000000\(number)\($0)" }
-            let about = #""status":"current","subject":{"reference":"Patient/\#(chart.patient)"}"#
-            let data = Base64.encode(Array(chart.own(file).utf8))
-            let members = [
-                """
-                \(about),"mode":"working","entry":[{"item":{"reference":"\(urls[1])"}}],
-                "identifier":[{"use":"usual","value":"urn:oid:2.999.3.\(number)"}],
-                "code":{"coding":[{"code":"submissionset",
-                "system":"https://profiles.ihe.net/ITI/MHD/CodeSystem/MHDlistTypes"}]}
-                """,
-                """
-                \(about),"content":[{"attachment":{"contentType":"text/xml","url":"\(urls[2])"}}],
-                "masterIdentifier":{"value":"urn:oid:2.999.2.\(number)"}\(more)
-                """, #""contentType":"text/xml","data":"\#(data)""#,
-            ]
-            let entries = ["List", "DocumentReference", "Binary"].enumerated().map { place, type in
-                #"{"fullUrl":"\#(urls[place])","request":{"method":"POST","url":"\#(type)"},"#
-                    + #""resource":{"resourceType":"\#(type)",\#(members[place])}}"#
-            }.joined(separator: ",")
-            let reply = try await chart.doctor.post(
-                "/fhir/mhd",
-                json: #"{"resourceType":"Bundle","type":"transaction","entry":[\#(entries)]}"#)
-            try #require(reply.status == 200, "\(reply.text)")
-        }
         try await chart.start([allergies(1, "a")])
-        try await submit(1, allergies(2, "b"))
+        try await chart.submit(1, allergies(2, "b"))
         try await chart.expect("AllergyIntolerance", "a inactive", "b active")
-        let id = try await chart.doctor.find("DocumentReference?identifier=urn:oid:2.999.2.1")
-            .first?.at("id")
+        let id = try await chart.doctor.find(
+            "DocumentReference?identifier=urn:oid:2.999.2.\(chart.number).1"
+        )
+        .first?.at("id")
         let target = #"{"reference":"DocumentReference/\#(id ?? "")"}"#
-        try await submit(2, "Withdrawn", #","relatesTo":[{"code":"replaces","target":\#(target)}]"#)
+        try await chart.submit(
+            2, "Withdrawn", #","relatesTo":[{"code":"replaces","target":\#(target)}]"#)
         try await chart.expect("AllergyIntolerance", "a active", "b entered-in-error")
         let unclear = Sample.cda(Sample.allergy("x", Sample.status("gone")))
         for _ in 1...2 {
-            try await submit(3, unclear)
+            try await chart.submit(3, unclear)
             let items = try await chart.doctor.find("Task?patient=\(chart.patient)&status=on-hold")
             #expect(items.map { $0.at("statusReason.text")?.contains("needs review") } == [true])
         }
-        let parent = try await chart.doctor.find("DocumentReference?identifier=urn:oid:2.999.2.3")
-            .first?.at("id")
+        let waiting = "Task?patient=\(chart.patient)&status=on-hold"
+        let item = try await chart.doctor.find(waiting).first?.at("id")?.suffix(32)
+        try await chart.doctor.save("/intake/\(item ?? "")/discard", ["reason": "Done"])
+        try await chart.submit(3, unclear)
+        #expect(try await chart.doctor.find(waiting).isEmpty)
+        let parent = try await chart.doctor.find(
+            "DocumentReference?identifier=urn:oid:2.999.2.\(chart.number).3"
+        )
+        .first?.at("id")
         let link = #"{"reference":"DocumentReference/\#(parent ?? "")"}"#
-        try await submit(
+        try await chart.submit(
             4, allergies(4, "c"), #","relatesTo":[{"code":"appends","target":\#(link)}]"#)
         try await chart.expect("AllergyIntolerance", "a active", "b entered-in-error", "c active")
     }

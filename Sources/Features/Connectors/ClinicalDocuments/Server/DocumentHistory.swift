@@ -39,17 +39,19 @@ package struct DocumentHistory {
     ///   - patient: a FHIR id.
     ///   - document: the one that was just stored.
     ///   - moved: of a document that was moved or retracted, so that its changes are undone.
+    ///   - restoring: the documents that the registry had superseded for it.
     /// - Throws: `Unmappable` for what a person must look at, after everything else is done.
     package static func reconcile(
         _ patient: String, after document: ClinicalDocument?, _ reader: RecordReader,
-        moved: Lineage? = nil
+        moved: Lineage? = nil, restoring: [String] = []
     ) async throws {
         guard let row = try reader.records.index.current(type: "Patient", fhirID: patient) else {
             return
         }
         for _ in 0..<roundsMax {
             let step = try Reconciliation(reader, patient: row)
-            let history = try await DocumentHistory(step.subjects, reader.records, moved: moved)
+            let history = try await DocumentHistory(
+                step.subjects, reader.records, moved: moved, restoring: restoring)
             let isComplete = try await history.apply(in: step, isAfterMove: moved != nil)
             let writes = try step.entries(namesUnchanged: false)
             if writes.isEmpty {
@@ -67,7 +69,10 @@ package struct DocumentHistory {
         throw Unmappable("The document is stored, but not reconciled. A doctor can replay it.")
     }
 
-    private init(_ subjects: [Identifier], _ records: Records, moved: Lineage?) async throws {
+    private init(_ subjects: [Identifier], _ records: Records, moved: Lineage?, restoring: [String])
+        async throws
+    {
+        restored = restoring
         let query = IndexQuery(
             type: "DocumentReference", clauses: [.subject(anyOf: subjects)], limit: .max)
         for found in subjects.isEmpty ? [] : try records.index.rows(query, in: .whole)
@@ -183,6 +188,9 @@ package struct DocumentHistory {
             let record = try await step.record(reference)
             if record == nil { isComplete = false }
             record?.reinstate()
+            if restored.contains(reference), record?.content["status"]?.string == "superseded" {
+                record?.content["status"] = "current"
+            }
             guard let record, let ending else { continue }
             record.withdraw(ending.reason, at: SourceTime(ending.by.lineage.date))
             // A document may be replaced because it should have been restricted.

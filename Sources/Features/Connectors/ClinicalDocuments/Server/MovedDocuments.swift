@@ -1,13 +1,15 @@
 import AccessAudit
 import AccessPolicy
 import ClinicalDocumentsParser
+import FHIR
 import Identity
 import Intake
 import LedgerCore
 import NodeSupport
 import RecordStore
 
-/// Undoes what a misfiled document has ended in its former patient's record.
+/// Undoes what a misfiled document has ended in its former patient's record, and tells staff of
+/// entries that did not move with it.
 struct MovedDocuments: MoveRule {
     let access: AccessControl
 
@@ -26,18 +28,50 @@ struct MovedDocuments: MoveRule {
         let records = access.records
         guard let found = try records.index.found(record: record), !found.row.deleted,
             found.row.type == "DocumentReference",
-            let document = try await StoredDocument(found.row, records),
             let intake = access.services.all(IntakeService.self).first
         else { return }
+        let former = try records.formerPatients(of: found)
+        let isRetracted = try await records.open(found.row).parsed().isRetracted
+        var restoring: [Identifier: [String]] = [:]
+        for (subject, row) in former {
+            restoring[subject] = try await records.superseded(byMisfiled: row, of: subject)
+        }
+        if isRetracted, let subject = found.data.subject {
+            restoring[subject] = try await records.superseded(byMisfiled: found.row, of: subject)
+        }
+        let document = try await StoredDocument(found.row, records)
+        guard document != nil || !restoring.values.allSatisfy(\.isEmpty) else { return }
         let reader = try intake.reader(for: caller(), workstation: "intake")
-        for subject in try records.formerPatients(of: found).keys
-            + [found.data.subject].compactMap({ $0 })
+        if !isRetracted, try await hasLeftEntries(with: former),
+            let subject = found.data.subject,
+            let patient = try records.index.records(ofSubject: subject, type: "Patient").first
         {
+            try await ReviewRequest.queue(
+                found.row.reference, patient: patient.fhirID, reader,
+                because: "it was moved here without some of its entries, so an allergy, "
+                    + "medicine or problem may be missing")
+        }
+        for subject in former.keys + [found.data.subject].compactMap({ $0 }) {
             for patient in try records.index.records(ofSubject: subject, type: "Patient") {
                 try await DocumentHistory.reconcile(
-                    patient.fhirID, after: nil, reader, moved: document.lineage)
+                    patient.fhirID, after: nil, reader, moved: document?.lineage ?? Lineage(),
+                    restoring: restoring[subject] ?? [])
             }
         }
         try await reader.trail.settle(reader.request)
+    }
+
+    /// An entry stays with a former patient if another of their documents repeats it.
+    private func hasLeftEntries(with former: [Identifier: VersionRow]) async throws -> Bool {
+        for (subject, row) in former {
+            for reference in try await StoredDocument(row, access.records)?.entries ?? [] {
+                guard case .relative(let type, let id, _) = ReferenceTarget(reference),
+                    type != "Patient",
+                    let entry = try access.records.index.found(type: type, fhirID: id)
+                else { continue }
+                if entry.data.subject == subject, !entry.row.deleted { return true }
+            }
+        }
+        return false
     }
 }

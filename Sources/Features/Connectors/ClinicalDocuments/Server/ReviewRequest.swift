@@ -1,6 +1,7 @@
 package import AccessPolicy
 import Intake
 import NodeSupport
+import RecordStore
 
 /// A queue item that only names a stored document, since staff who read the queue may not be
 /// allowed to read the document.
@@ -20,13 +21,24 @@ package enum ReviewRequest {
     /// - Parameters:
     ///   - document: `DocumentReference/id`.
     ///   - patient: a FHIR id.
-    package static func queue(_ document: String, patient: String, _ reader: RecordReader)
+    package static func queue(
+        _ document: String, patient: String, _ reader: RecordReader,
+        because reason: String = "a negation, status or replacement in it was not applied"
+    )
         async throws
     {
         let text =
-            "\(document) is stored, but needs review: a negation, status or replacement in it was "
-            + "not applied. Correct the record by hand, and discard this item."
+            "\(document) of Patient/\(patient) is stored, but needs review: \(reason). "
+            + "Correct the record by hand, and discard this item."
         let input = ImportInput(Array(text.utf8), source: "document import", patient: patient)
-        _ = try await reader.access.services[IntakeService.self].take(input, Note(), as: reader)
+        let intake = reader.access.services[IntakeService.self]
+        // Each start completes all moves again, which must not reopen a discarded item.
+        let trial = try await intake.take(file: input, Note(), as: reader, isDryRun: true)
+        if let id = try trial.first?.result.get().queued?.id,
+            try reader.records.index.current(type: "Task", fhirID: Records.queuePrefix + id) != nil
+        {
+            return
+        }
+        _ = try await intake.take(input, Note(), as: reader)
     }
 }
