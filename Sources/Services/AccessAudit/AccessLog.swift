@@ -39,14 +39,8 @@ package final class AccessLog: Sendable {
     private let isLate = Atomic(false)
     private let trouble = Mutex<String?>(nil)
     private let allowance = Mutex(RateLimiter())
-    /// Limits the events that other members add to each patient's list.
-    private let guests = Mutex<[Guest: RateLimiter]>([:])
-
-    /// Another member, as a reader here or as a forwarder of its own reads.
-    private struct Guest: Hashable {
-        let member: Identifier
-        let isTelling: Bool
-    }
+    /// Limits the refusals that each other member adds to a patient's list.
+    private let refusals = Mutex<[Identifier: RateLimiter]>([:])
 
     /// An event's assumed size in a group commit, in bytes: one with 64 records.
     private static let receiptBytes = 1_536
@@ -156,16 +150,15 @@ package final class AccessLog: Sendable {
         try await group.submit(bounded(receipts), sizeBytes: receipts.count * bytes)
     }
 
-    /// Stops other members from flooding a patient's list with reads or refusals. Events over the
-    /// rate limit are stored without their patient. This node's exports are never limited.
+    /// Stops other members from flooding a patient's list with refusals: those over the rate limit
+    /// are stored without their patient. Reads MUST all be listed, or many would hide the next.
     private func bounded(_ receipts: [WireAccessReceipt]) -> [WireAccessReceipt] {
         receipts.map { receipt in
             guard let member = Identifier(receipt.member), member != commits.identity.member,
                 let subject = Identifier(receipt.subject),
-                receipt.hasTold || receipt.kind != AccessNote.Kind.export.rawValue
+                receipt.kind == AccessNote.Kind.refusal.rawValue
             else { return receipt }
-            let guest = Guest(member: member, isTelling: receipt.hasTold)
-            let isRoom = guests.withLock { $0[guest, default: .ofPatient].takes(1, of: subject) }
+            let isRoom = refusals.withLock { $0[member, default: .ofPatient].takes(1, of: subject) }
             guard !isRoom else { return receipt }
             var receipt = receipt
             receipt.subject = [UInt8]().field

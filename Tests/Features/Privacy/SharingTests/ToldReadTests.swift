@@ -218,10 +218,10 @@ struct ToldReadTests {
         told.subject = subject.bytes.field
         told.told.node = Data(repeating: 8, count: Identifier.size)
         for _ in 0..<20 { try await log.keep(told: Array(repeating: told, count: 256)) }
-        // All of it is kept, and little stands in the patient's list.
+        // However many came before, each read is in the patient's list.
         let teller = try required(Identifier(told.told.node))
         #expect(try log.receipts(of: teller, newest: 1).total == 5_120)
-        #expect(try log.receipts(of: subject, newest: 1).total == 4_097)
+        #expect(try log.receipts(of: subject, newest: 1).total == 5_121)
 
         var ada = AccessRequest(test.caller, purpose: .patrqt, workstation: "test")
         ada.own = [subject]
@@ -237,7 +237,7 @@ struct ToldReadTests {
                 of: subject, proof: try await node.proofs.proof(ofState: root), covering: 5_121,
                 toldBytes: 10_000, showsReaders: true, withheld: { _ in nil }))
         let shown = list.entries.map { !$0.receipt.isEmpty }
-        #expect(shown.count == 4_097 && shown[0] && !shown[1] && shown[4_096])
+        #expect(shown.count == 5_121 && shown[0] && !shown[1] && shown[5_120])
         let trust = ProofTrust.genesis(node.identity.genesis.bytes)
         _ = try AccessListVerifier(trust: trust).verify(AccessListFile.bytes(list))
         try await test.stop()
