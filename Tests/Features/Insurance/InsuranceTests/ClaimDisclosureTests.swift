@@ -34,6 +34,7 @@ struct ClaimDisclosureTests {
             let claim = try await discloseAndAudit(stage)
             try await labelAndErase(stage)
             try await withholdUntilConsent(stage)
+            try await withholdSensitiveServices(stage)
             try await correct(stage)
             try await object(stage, after: claim)
         }
@@ -197,6 +198,34 @@ struct ClaimDisclosureTests {
         try await stage.insurerLoses("Condition", "viral")
         #expect(try await !stage.officer.get(cited.path).shows("viral"))
         try await expectWithdrawn(held, "viral load", stage)
+    }
+
+    /// The clerk can read none of these records, so her Claims inherit no label.
+    private func withholdSensitiveServices(_ stage: Stage) async throws {
+        let hospital = stage.hospital
+        let about = #","subject":{"reference":"Patient/41"},"code":{"coding":[{"code":"#
+        let done = #","status":"completed","encounter":{"reference":"Encounter/visit"}"#
+        try await hospital.put("Procedure", "graft", about + #""GRAFT"}]}"# + done)
+        try await hospital.put("Condition", "alopecia", about + #""L63"}]}"#)
+        let sent = try await stage.submit(Stage.claim(Stage.line("GRAFT", "1")))
+        #expect(try await stage.officer.get(sent.path).shows("GRAFT"))
+        for (type, id) in [("Procedure", "graft"), ("Condition", "alopecia")] {
+            _ = try await hospital.node.access.relabel(
+                type: type, id: id, as: Choice([.restricted]), by: hospital.administrator.caller)
+        }
+        try await expectWithdrawn(sent, "graft", stage)
+
+        let cited = #"{"sequence":1,"procedureReference":{"reference":"Procedure/graft"}}"#
+        for claim in [
+            try await stage.submit(Stage.claim(Stage.line("GRAFT", "1", on: "2025-03-02"))),
+            try await stage.submit(
+                Stage.claim(Stage.line("15775", "1"), more: #","procedure":[\#(cited)]"#)),
+            try await stage.submit("l63", citing: "alopecia"),
+        ] {
+            #expect(claim.isHeld)
+            #expect(try await stage.officer.get(claim.path).status == 404)
+        }
+        #expect(try await stage.submit("K", citing: "alopecia").codes.first == "approved")
     }
 
     private func correct(_ stage: Stage) async throws {

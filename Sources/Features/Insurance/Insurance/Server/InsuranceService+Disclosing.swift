@@ -90,7 +90,7 @@ extension InsuranceService {
             !JSONView.directoryTypes.contains(ReferenceTarget($0.reference).typeName ?? "")
         }
         let bill = try claim.bill
-        let classes = classes(of: bill, in: claim, record, stored, cited)
+        let classes = try await classes(of: bill, in: claim, record, stored)
         guard try permits(record, as: classes, to: entry.insurer) else {
             return Selection(withheld: [.init(record.row.reference, .billNotPermitted)])
         }
@@ -129,26 +129,6 @@ extension InsuranceService {
         let terms = try disclosure([], of: found.row.record, to: insurer, on: .agreement)
         return try disclosures.obstacle(to: FoundRecord(row: found.row, data: data), in: terms)
             == nil
-    }
-
-    /// How sensitive a bill is: by its own codes and labels, and as the drug that it bills.
-    func classes(
-        of bill: JSONView, in claim: JSONView, _ record: FoundRecord, _ stored: StoredVersion,
-        _ cited: [Cited]
-    ) -> Choice<Sensitivity> {
-        // A privacy officer has labelled the Claim since.
-        guard record.data.judgedIn <= stored.row.version else { return record.data.sensitivity }
-        let order = claim.reference("prescription")?.literal
-        let contained = claim.items("contained").filter { "#" + ($0["id"]?.string ?? "") == order }
-        let codes = ([bill] + contained).flatMap {
-            SensitivityLabel(of: $0, by: records.sensitivity).codes
-        }
-        var classes = Choice<Sensitivity>(names: Set(codes))
-        for (reference, found) in cited
-        where reference == order || found?.row.type == "MedicationDispense" {
-            classes.bits |= found?.data.sensitivity.bits ?? 0
-        }
-        return classes
     }
 
     private func disclosure(

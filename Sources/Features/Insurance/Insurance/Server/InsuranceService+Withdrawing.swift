@@ -62,9 +62,7 @@ extension InsuranceService {
         try disclosures.requireAllObjections()
         let stored = try await submitted(entry)
         let claim = try JSONDocument(parsing: stored.content).root
-        let mayBillDrug = claim["prescription"] != nil || claim["supportingInfo"] != nil
-        let cited = mayBillDrug ? try cited(by: claim, try reader(for: entry)) : []
-        let classes = classes(of: try claim.bill, in: claim, record, stored, cited)
+        let classes = try await classes(of: try claim.bill, in: claim, record, stored)
         if try permits(record, as: classes, to: entry.insurer) { return true }
         // A shared copy of the Claim has the same lines.
         try await disclosures.end(topic: record.row.record, because: "superseded")
