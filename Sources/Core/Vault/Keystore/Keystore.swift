@@ -90,6 +90,19 @@ package final class Keystore: Sendable {
         try keyring(handle)?.compartment
     }
 
+    /// The versions whose keys are in any of a patient's key scopes.
+    package func locators(ofPatient patient: Identifier) throws -> Set<Identifier> {
+        var (handles, all) = ([Identifier](), Set<Identifier>())
+        try vaultErrors {
+            try store.scan(prefix: [1] + Self.patientKey(patient)) { _, value in
+                if let handle = Identifier(value) { handles.append(handle) }
+                return .continue
+            }
+        }
+        for handle in handles { try locators(in: handle) { all.insert($0) } }
+        return all
+    }
+
     private func find(_ key: CompartmentKey) throws -> KeyScope? {
         if let handle = cached.withLock({ $0.handles[key] }) {
             return try keyring(handle)?.compartment

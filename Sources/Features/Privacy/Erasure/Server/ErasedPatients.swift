@@ -15,7 +15,6 @@ struct ErasedPatients: Codable, Sendable {
     private var recordIDs: [String] = []
     private var subjectIDs: [String] = []
     private var linkedIDs: [String] = []
-    private var movedIDs: [String] = []
 
     /// Their records. None if the erasure took no Patient that was here.
     var records: Set<Identifier> { Set(recordIDs.compactMap { Identifier(hex: $0) }) }
@@ -23,8 +22,6 @@ struct ErasedPatients: Codable, Sendable {
     var subjects: Set<Identifier> { Set(subjectIDs.compactMap { Identifier(hex: $0) }) }
     /// The records of the Patients that were linked to them: duplicates here, and other members'.
     var linked: Set<Identifier> { Set(linkedIDs.compactMap { Identifier(hex: $0) }) }
-    /// Other patients' records that their Provenances name, as those of a move do.
-    var moved: Set<Identifier> { Set(movedIDs.compactMap { Identifier(hex: $0) }) }
 
     /// Reads them from the index.
     init(of erasure: WireErasureState, _ index: RecordIndex, _ services: FeatureServices) throws {
@@ -36,16 +33,6 @@ struct ErasedPatients: Codable, Sendable {
             subjectIDs.append("\(subject)")
             for source in services.all((any PatientLinkSource).self) {
                 linkedIDs += try source.linked(to: record).map { "\($0.record)" }
-            }
-            for provenance in try index.records(ofSubject: subject, type: "Provenance") {
-                for entry in try index.ask({ try $0.entries(provenance.record) }) {
-                    guard entry.parameter == "entity",
-                        case .reference(let type?, let id) = entry.value,
-                        let found = try index.found(type: type, fhirID: id),
-                        ![nil, subject].contains(found.data.subject)
-                    else { continue }
-                    movedIDs.append("\(found.row.record)")
-                }
             }
         }
     }

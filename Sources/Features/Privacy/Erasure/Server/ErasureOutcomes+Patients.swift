@@ -7,6 +7,7 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
+import SearchIndex
 import Vault
 
 /// What this member itself knows to remain of erased patients.
@@ -32,13 +33,11 @@ extension ErasureOutcomes {
         var here: [Remainder] = []
         if going > 0 { here.append(Remainder(Counted.text(going, "record"), isHeld: false)) }
         for rows in own.values { here.append(try await remainder(rows, ground: erasure.ground)) }
-        let moved = try patients.moved.compactMap { try eraser.index.found(record: $0) }.filter {
-            try !patients.subjects.isDisjoint(with: access.records.formerPatients(of: $0).keys)
-        }
+        let moved = try records(movedFrom: patients.subjects)
         if !moved.isEmpty {
             here.append(
                 Remainder(
-                    "earlier versions of \(Counted.text(moved.count, "record")) filed by mistake",
+                    "earlier versions of \(Counted.text(moved.count, "moved record"))",
                     because: "each now belongs to another patient, and is erased only as a whole; "
                         + "these versions are served to nobody"))
         }
@@ -53,6 +52,15 @@ extension ErasureOutcomes {
         }
         return here.sorted { $0.what < $1.what }.map { (access.member, $0) }
             + (try custodians(copies, of: patients, erasure, id))
+    }
+
+    /// The records with an earlier version that was filed under one of the patients. Its key stays
+    /// in that patient's key scope, however the record was moved.
+    private func records(movedFrom subjects: Set<Identifier>) throws -> [FoundRecord] {
+        let kept = Set(try subjects.flatMap(eraser.vault.keystore.locators(ofPatient:)))
+        return try eraser.index.ask { try $0.records(superseding: kept) }
+            .compactMap(eraser.index.found(record:))
+            .filter { try !subjects.isDisjoint(with: access.records.formerPatients(of: $0).keys) }
     }
 
     /// The members that still have one of these Patients, and a share in force to this one.
