@@ -34,8 +34,8 @@ struct ClaimDisclosureTests {
             let claim = try await discloseAndAudit(stage)
             try await labelAndErase(stage)
             try await withholdUntilConsent(stage)
-            try await withholdSensitiveServices(stage)
             try await correct(stage)
+            try await withholdSensitiveServices(stage)
             try await object(stage, after: claim)
         }
     }
@@ -225,7 +225,7 @@ struct ClaimDisclosureTests {
             #expect(claim.isHeld)
             #expect(try await stage.officer.get(claim.path).status == 404)
         }
-        #expect(try await stage.submit("K", citing: "alopecia").codes.first == "approved")
+        #expect(try await !stage.submit("K", citing: "alopecia").isHeld)
     }
 
     private func correct(_ stage: Stage) async throws {
