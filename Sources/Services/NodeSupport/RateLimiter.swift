@@ -19,7 +19,7 @@ package struct RateLimiter {
         self.pause = pause
     }
 
-    /// The limit on another member's events in one patient's audit log: above normal use, but too
+    /// The limit on another member's refusals in a patient's audit log: above normal use, but too
     /// low to bury the other entries.
     package static var ofPatient: RateLimiter { RateLimiter(atOnce: 4_096, pause: .seconds(600)) }
 
