@@ -24,7 +24,9 @@ extension RecordReader {
             try records.index.found(naming: file).contains(where: knows)
         else { return nil }
         if try records.index.found(naming: file).contains(where: \.row.isWithdrawal) {
-            return NodeError(.notFound, "this file is withheld: its sender has withdrawn it")
+            return NodeError(
+                .notFound,
+                "this file is withheld: its sender withdrew it, or it names another patient")
         }
         return NodeError(
             .notFound,

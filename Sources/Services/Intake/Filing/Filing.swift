@@ -207,6 +207,7 @@ struct Filing {
         next.wait(because: reason, patient: owner)
         next.awaited = awaiting.map(QueueItem.token)
         next.options = input.options
+        next.classes.formUnion(try await classes(of: original))
         // A step after the commit may have failed, and that commit completed the item.
         next.version = try QueueItem.version(of: next.id, records)
         // Together, so that an interruption leaves no file that is nobody's.
@@ -217,6 +218,18 @@ struct Filing {
             _ = try await reader.commit(entries, files: [original.fullURL: input.bytes])
         }
         return outcome
+    }
+
+    /// The sensitivity classes of what the input would write for a new patient.
+    private func classes(of original: Original) async throws -> [String] {
+        let context = ImportContext(
+            patient: "Patient/\(original.id)", existing: nil, original: original.reference,
+            reader: reader)
+        // The input waits in any case, and often because this fails.
+        let entries = try? await item?.entries(context)
+        return try JSONObject(["entry": entries]).parsed().items("entry")
+            .compactMap { $0["resource"] }
+            .flatMap { SensitivityLabel(of: $0, by: records.sensitivity).codes }
     }
 
     private func stored(_ provenance: String) throws -> FoundRecord? {

@@ -43,7 +43,8 @@ extension Filing {
             task.wait(
                 because: "\(reason). The rest is stored; discard this item when done.",
                 patient: context.patientID)
-            transaction.add(task.entry(labels: hiddenBy ?? []))
+            task.classes = hiddenBy ?? []
+            transaction.add(task.entry)
             let url = ImportTransaction.fullURL(transaction.entries.count)
             transaction.add(file.entry(at: url))
             files[url] = Array(reason.utf8)

@@ -29,6 +29,8 @@ package struct QueueItem: Equatable, Sendable {
     var options: [String: String]
     /// The `token` of each name that it waits for.
     var awaited: [String] = []
+    /// The input's sensitivity classes, as far as it could be mapped.
+    var classes: Set<String> = []
     package var title = ""
     package var state = State.waiting
     /// Why it waits, or was discarded.
@@ -82,6 +84,7 @@ package struct QueueItem: Equatable, Sendable {
             options[String(name.dropFirst(Self.optionPrefix.count))] = value
         }
         awaited = task.identifiers.compactMap(\.value)
+        classes = Set(texts["classes"]?.split(separator: " ").map(String.init) ?? [])
         title = task["description"]?.string ?? ""
         reason = task["statusReason"]?["text"]?.string ?? ""
         func target(_ name: String) -> String? {
@@ -139,11 +142,13 @@ package struct QueueItem: Equatable, Sendable {
     }
 
     /// The transaction entry that writes it. Once it is restricted, it stays so.
-    var entry: JSONObject { entry(labels: []) }
-
-    func entry(labels: Set<String>) -> JSONObject {
-        let texts =
-            [("format", format), ("source", source), ("place", place ?? "")]
+    var entry: JSONObject {
+        let isOpen = state != .stored
+        let texts: [(String, String)] =
+            [
+                ("format", format), ("source", source), ("place", place ?? ""),
+                ("classes", isOpen ? classes.sorted().joined(separator: " ") : ""),
+            ]
             + options.sorted { $0.key < $1.key }.map { (Self.optionPrefix + $0.key, $0.value) }
         var inputs = texts.filter { !$0.1.isEmpty }.map {
             JSONObject(["type": JSONObject(["text": $0.0]), "valueString": $0.1])
@@ -155,11 +160,11 @@ package struct QueueItem: Equatable, Sendable {
         }
         // Nothing tells how sensitive an input is that was not mapped.
         let restricted = JSONObject.coding(Self.confidentiality, "R")
-        let isRestricted = state != .stored && patient != nil
+        let isRestricted = isOpen && patient != nil
         let task = JSONObject([
             "meta": isRestricted
                 ? JSONObject([
-                    "security": [restricted] + JSONObject.labels(labels.subtracting(["r"]))
+                    "security": [restricted] + JSONObject.labels(classes.subtracting(["r"]))
                 ]) : nil,
             "identifier": state == .waiting
                 ? awaited.map { JSONObject.identifier(Self.system, $0) } : nil,

@@ -16,6 +16,7 @@ import Testing
             try await chart.followUps()
             try await chart.earlyMove()
             try await chart.hiddenItem()
+            try await chart.sensitiveItem()
         }
     }
 }
@@ -148,6 +149,14 @@ private final class Chart {
         policy.restricted = 0
         _ = try await officer.stamp("basis", ConsentContractCommand.policy(policy).bytes)
         #expect(try await doctor.get("/api/v1/intake").text.contains("Condition list"))
+    }
+
+    func sensitiveItem() async throws {
+        let report: (String) -> String = { "ORU^R01; OBR|1||F1|VL^HIV viral load @25=\($0)" }
+        try await begin(report("F"), report("P"))
+        #expect(try await values("Task") == ["on-hold"])
+        let item = try await doctor.get("/fhir/Task/" + values("Task", "id").joined())
+        #expect(item.header("cairn-sensitivity")?.contains("hiv") == true)
     }
 
     func followUps() async throws {
