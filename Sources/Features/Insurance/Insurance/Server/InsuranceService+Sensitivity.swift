@@ -41,7 +41,7 @@ extension InsuranceService {
         return classes
     }
 
-    /// This member's records that a claim cites or that belong to its visits, whoever may read them.
+    /// This member's records that a claim cites, and those of its visits, whoever may read them.
     private func sources(of claim: JSONView) throws -> [(String, FoundRecord)] {
         let index = records.index
         var all = [(String, FoundRecord)]()
