@@ -36,6 +36,8 @@ package struct ConsolePage {
     var links: [PageLink] = []
     /// Of this page, to mark it in the navigation bar.
     var path = ""
+    /// Of the patient whom the page is about.
+    var banner: PageSection?
 
     package init(
         title: String, kind: String, guardToken: String? = nil, caller: Caller? = nil,
@@ -83,7 +85,10 @@ package struct ConsolePage {
                         html.text(".")
                     }
                 }
-                try html.element("main", [("id", "main"), ("tabindex", "-1")], content)
+                try html.element("main", [("id", "main"), ("tabindex", "-1")]) { html in
+                    banner?(&html)
+                    try content(&html)
+                }
                 if caller != nil { ConsolePage.help(&html) }
             }
         }

@@ -1,0 +1,43 @@
+package import HTTPKit
+import LedgerCore
+package import NodeSupport
+package import RecordStore
+
+/// Something that the caller can do for a patient.
+package struct PatientAction: Sendable {
+    /// A heading of the chart's menu, in the menu's order.
+    package enum Group: String, CaseIterable, Sendable {
+        case record = "Record"
+        case medication = "Medication"
+        case requests = "Orders and referrals"
+        case visits = "Visits"
+        case administration = "Administration and research"
+    }
+
+    package let label: String
+    package let path: String
+    package let group: Group
+    package let rank: Int?
+
+    /// - Parameter rank: for frequent actions. The caller's three lowest become buttons.
+    package init(_ label: String, _ path: String, group: Group, rank: Int? = nil) {
+        (self.label, self.path, self.group, self.rank) = (label, path, group, rank)
+    }
+}
+
+/// A feature that adds clinical actions to a patient's page.
+package protocol ChartContributor: Feature {
+    /// What the caller can do for a Patient, which may be a copy.
+    static func actions(for patient: StoredVersion, _ context: RouteContext) async throws
+        -> [PatientAction]
+}
+
+extension RouteHandler {
+    /// This request, with the banner of a record's patient on its page. Needed only where the path
+    /// does not name the record. The request must have read it.
+    package func about(_ row: VersionRow) -> RouteContext {
+        var call = call
+        call.arguments.append("\(row.record)")
+        return RouteContext(handlers, call)
+    }
+}
