@@ -19,8 +19,10 @@ extension RecordReader {
         let person = try combined(patient)
         var query = IndexQuery(
             type: type, clauses: [.subject(anyOf: person.subjects)], limit: limit + 1)
-        // An index from an earlier release lacks these marks.
-        if onlyActive, try records.index.hasAllMarks { query.clauses.append(EssentialMark.present) }
+        if onlyActive {
+            let over = ["cancelled", "completed", "stopped"].map(TokenMatch.anySystem)
+            query.clauses.append(.token(parameter: "status", anyOf: over, negated: true))
+        }
         // Decide each row only once: copies are decided singly, and a page has thousands.
         let all = try records.index.rows(query, in: .whole)
         if all.count <= limit {

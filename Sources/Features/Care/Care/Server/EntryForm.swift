@@ -49,8 +49,12 @@ struct EntryForm: Sendable {
             if let hint { html.paragraph(hint, style: "quiet") }
         }
         return try await handler.answer(form: form) { values in
-            let saved = try await handler.save(
-                try await entries(chart, values), values, as: handler.reader)
+            let entries = try await entries(chart, values)
+            let (warnings, details) = (chart.doubts.warnings, chart.doubts.details)
+            if let page = await handler.confirmation(of: warnings, form, values, details: details) {
+                return page
+            }
+            let saved = try await handler.save(entries, values, as: handler.reader)
             let request = saved.compactMap(\.row).first { $0.type == "ServiceRequest" }
             return .saved(next: request.map { "/care/requests/\($0.fhirID)" } ?? back)
         }
@@ -63,6 +67,12 @@ struct Chart {
     let patient: CareRecord
     let visit: CareRecord?
     let author: JSONObject
+    fileprivate let doubts = Doubts()
+
+    fileprivate final class Doubts {
+        var warnings: [String] = []
+        var details: PageSection?
+    }
 
     init(_ handler: CareHandler, patient id: String) async throws {
         self.handler = handler
@@ -80,6 +90,14 @@ struct Chart {
         }
         visit = try await handler.openVisit(of: patient)
         author = try await handler.author()
+    }
+
+    /// Holds the entries back until the user has confirmed these warnings.
+    ///
+    /// - Parameter details: shown in place of the sentences.
+    func confirm(_ warnings: [String], details: PageSection? = nil) {
+        doubts.warnings += warnings
+        doubts.details = details
     }
 
     var subject: JSONObject { .reference(patient.reference, display: patient.name) }

@@ -1,0 +1,26 @@
+package import HTTPKit
+package import Hummingbird
+import LedgerCore
+
+extension RouteHandler {
+    /// The form again, with warnings and a box to confirm them; `nil` if there are none, or they
+    /// were confirmed. A confirmation holds only for the values and warnings that were shown.
+    ///
+    /// - Parameter details: shown above the form, in place of the warnings' sentences.
+    package func confirmation(
+        of warnings: [String], _ form: Form, _ values: FormValues, details: PageSection? = nil
+    ) async -> Response? {
+        let shown = [[form.action], warnings] + form.fields.map { values.list($0.name) }
+        let digest = "\(Digest.sha256(Array("\(shown)".utf8)))"
+        guard !warnings.isEmpty, values["confirmed"] != digest else { return nil }
+        var asking = form
+        let option = (digest, "I have checked this. Save it as entered.")
+        asking.fields.insert(Field("confirmed", "Confirmation", .checkboxes([option])), at: 0)
+        asking.introduction = { html in
+            form.introduction?(&html)
+            details?(&html)
+        }
+        let sentences = details == nil ? warnings : ["Read the warnings above, then confirm."]
+        return await page(form: asking, draft: values, errors: sentences.map { FormError(nil, $0) })
+    }
+}

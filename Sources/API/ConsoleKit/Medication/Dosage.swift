@@ -1,0 +1,194 @@
+import CivilTime
+package import FHIR
+
+/// How a medicine is to be taken, as entered in a form: a dose with its route and frequency,
+/// directions in words, or both.
+package struct Dosage: Sendable {
+    private var amount: DecimalText?
+    private var unit: (name: String, ucum: String?)?
+    private var route: Field.Option?
+    private var frequency: Frequency?
+    private var isAsNeeded = false
+    private var directions: String?
+    /// The length of the course; `nil` for a medicine that is taken until it is stopped.
+    package private(set) var days: Int?
+
+    private struct Frequency {
+        let code: String
+        let words: String
+        /// The members of `Timing.repeat`.
+        let rule: JSONObject
+
+        static let once = Frequency(
+            code: "ONCE", words: "as a single dose", rule: JSONObject(["count": 1]))
+
+        static func of(_ code: String, _ times: Int, per period: Int, _ unit: String) -> Frequency {
+            Frequency(
+                code: code, words: DosageText.frequency("\(times)", per: "\(period)", unit),
+                rule: JSONObject(["frequency": times, "period": period, "periodUnit": unit]))
+        }
+    }
+
+    private static let frequencies: [Frequency] = [
+        .of("QD", 1, per: 1, "d"), .of("BID", 2, per: 1, "d"), .of("TID", 3, per: 1, "d"),
+        .of("QID", 4, per: 1, "d"), .of("5ID", 5, per: 1, "d"), .of("Q4H", 1, per: 4, "h"),
+        .of("Q6H", 1, per: 6, "h"), .of("Q8H", 1, per: 8, "h"), .of("Q12H", 1, per: 12, "h"),
+        .of("Q2D", 1, per: 2, "d"), .of("Q3D", 1, per: 3, "d"), .of("Q1W", 1, per: 1, "wk"),
+        .of("Q2W", 1, per: 2, "wk"), .of("Q1L", 1, per: 1, "mo"), .once,
+    ]
+
+    /// "µg" and "U" are spelled out, because they are misread as "mg" and "0".
+    private static let units: [(name: String, ucum: String?)] = [
+        ("mg", "mg"), ("g", "g"), ("microgram", "ug"), ("mL", "mL"), ("unit", "[iU]"),
+        ("tablet", nil), ("capsule", nil), ("puff", nil), ("drop", nil), ("spray", nil),
+        ("sachet", nil), ("patch", nil), ("application", nil),
+    ]
+
+    /// SNOMED CT.
+    private static let routes: [Field.Option] = [
+        ("26643006", "by mouth"), ("37839007", "under the tongue"), ("447694001", "inhaled"),
+        ("34206005", "subcutaneously"), ("78421000", "intramuscularly"),
+        ("47625008", "intravenously"), ("6064005", "topically"), ("45890007", "transdermally"),
+        ("54485002", "in the eye"), ("10547007", "in the ear"), ("46713006", "in the nose"),
+        ("37161004", "rectally"), ("16857009", "vaginally"),
+    ]
+
+    /// Penicillin is dosed in millions of units.
+    private static let amounts = 0.001...100_000_000.0
+    /// Anything longer than ten years is open-ended.
+    private static let durations = 1...3_660
+
+    /// The fields that `init(_:)` reads.
+    ///
+    /// - Parameter resource: a MedicationRequest or MedicationStatement to start from.
+    package static func fields(from resource: JSONView? = nil) -> [Field] {
+        let old = resource.map(Dosage.init(resource:))
+        return [
+            Field("dose", "Dose", .number(amounts), initial: old?.amount?.text ?? ""),
+            choice("doseUnit", "Dose unit", units.map { ($0.name, $0.name) }, old?.unit?.name),
+            choice("route", "Route", routes, old?.route?.value),
+            choice(
+                "frequency", "Frequency", frequencies.map { ($0.code, $0.words) },
+                old?.frequency?.code),
+            Field(
+                "asNeeded", "Only as needed, at most this often", .checkbox,
+                initial: old?.isAsNeeded == true ? "yes" : ""),
+            Field(
+                "days", "Duration", .integer(durations, unit: "days"),
+                hint: "Of the whole course. Leave empty for a long-term medicine.",
+                initial: old?.days.map { "\($0)" } ?? ""),
+            Field(
+                "dosage", "Directions",
+                hint: "Such as “with food”, or a schedule that the fields above cannot express.",
+                initial: old?.directions ?? ""),
+        ]
+    }
+
+    /// A drop-down list that can be emptied even if it starts with a value.
+    private static func choice(
+        _ name: String, _ label: String, _ options: [Field.Option], _ initial: String?
+    ) -> Field {
+        Field(
+            name, label, .select(initial == nil ? options : [("", "")] + options),
+            initial: initial ?? "")
+    }
+
+    /// Reads values that `fields` accepted.
+    ///
+    /// - Parameter isRequired: false for what a patient reports, who may remember only a part.
+    /// - Throws: `FormError` for an incomplete or contradictory dosage.
+    package init(_ values: FormValues, isRequired: Bool = true) throws {
+        // "5.0" is misread as 50.
+        amount = values.number("dose").flatMap { typed in
+            typed.text.contains(".")
+                ? DecimalText(typed: typed.text.replacing(/\.?0+$/, with: "")) : typed
+        }
+        unit = Self.units.first { $0.name == values["doseUnit"] }
+        route = Self.routes.first { $0.value == values["route"] }
+        frequency = Self.frequencies.first { $0.code == values["frequency"] }
+        isAsNeeded = values["asNeeded"] != nil
+        days = values["days"].flatMap { Int($0) }
+        directions = values["dosage"]
+        if isSingle, days != nil { throw FormError("days", "A single dose has no duration.") }
+        guard amount != nil else {
+            if unit != nil { throw FormError("dose", "Enter the dose, or clear its unit.") }
+            guard isRequired, directions == nil else { return }
+            throw FormError("dose", "Enter a dose, or write it out under Directions.")
+        }
+        if unit == nil { throw FormError("doseUnit", "Choose the unit of the dose.") }
+        if isRequired, route == nil { throw FormError("route", "Choose a route.") }
+        if isRequired, frequency == nil { throw FormError("frequency", "Choose a frequency.") }
+    }
+
+    /// What this form did not write goes whole into the directions, so that no part is lost.
+    private init(resource: JSONView) {
+        let (steps, whole) = (DosageText.steps(of: resource), DosageText.words(of: resource))
+        guard steps.count == 1, let step = steps.first, let whole else {
+            directions = whole
+            return
+        }
+        let dose = step["doseAndRate"]?.first?.quantity("doseQuantity")
+        let rule = step["timing"]?["repeat"]
+        let often = rule?["count"]?.integer == 1 ? Frequency.once.words : DosageText.frequency(rule)
+        amount = dose?.digits.flatMap(DecimalText.init(typed:))
+        unit = Self.units.first { $0.name == dose?.unit }
+        route = Self.routes.first { $0.value == step["route"]?.code }
+        frequency = Self.frequencies.first { $0.words == often }
+        isAsNeeded = step["asNeededBoolean"]?.bool == true
+        if !isSingle, let bounds = rule?.period("boundsPeriod"), let start = bounds.startMs,
+            let end = bounds.endMs
+        {
+            days = max(1, Duration.milliseconds(end - start + 1).wholeDays)
+        }
+        guard whole != text else { return }
+        if amount != nil, whole.hasPrefix(text + "; ") {
+            directions = String(whole.dropFirst(text.count + 2))
+        } else if amount == nil, whole.hasSuffix("; " + text) {
+            directions = String(whole.dropLast(text.count + 2))
+        } else {
+            (amount, unit, route, frequency) = (nil, nil, nil, nil)
+            (isAsNeeded, directions) = (false, whole)
+        }
+    }
+
+    private var isSingle: Bool { frequency?.code == Frequency.once.code }
+
+    /// "500 mg by mouth 3 times a day for 7 days; with food". Empty if nothing was entered.
+    package var text: String {
+        let parts: [String?] = [
+            amount.map { DosageText.count($0.text, unit?.name ?? "") }, route?.label,
+            frequency?.words, isAsNeeded ? "as needed" : nil,
+            days.map { "for " + DosageText.count("\($0)", "day") },
+        ]
+        let both = [parts.compactMap(\.self).joined(separator: " "), directions ?? ""]
+        return (amount == nil ? both.reversed() : both).filter { !$0.isEmpty }
+            .joined(separator: "; ")
+    }
+
+    /// When a course that begins at `startMs` is over; `nil` if it is open-ended.
+    package func endMs(startMs: Int64) -> Int64? {
+        (isSingle && !isAsNeeded ? 1 : days).map { startMs + Duration.days($0).signedMs }
+    }
+
+    /// The FHIR Dosage of a course that begins at `startMs`.
+    package func json(startMs: Int64) -> JSONObject {
+        let bounds = endMs(startMs: startMs).map {
+            JSONObject(["start": Instant.format(startMs), "end": Instant.format($0)])
+        }
+        let rule = (frequency?.rule ?? JSONObject()).adding(["boundsPeriod": bounds])
+        let quantity = JSONObject([
+            "value": amount, "unit": unit?.name,
+            "system": unit?.ucum.map { _ in "http://unitsofmeasure.org" }, "code": unit?.ucum,
+        ])
+        let way = route.map {
+            JSONObject([
+                "coding": [JSONObject.coding("http://snomed.info/sct", $0.value)], "text": $0.label,
+            ])
+        }
+        return JSONObject([
+            "text": text, "timing": JSONObject(["repeat": rule]),
+            "asNeededBoolean": isAsNeeded ? true : nil, "route": way,
+            "doseAndRate": amount.map { _ in [JSONObject(["doseQuantity": quantity])] },
+        ])
+    }
+}

@@ -1,0 +1,113 @@
+package import AccessPolicy
+package import FHIR
+package import LedgerCore
+import NodeSupport
+package import RecordStore
+
+/// A MedicationRequest or MedicationStatement on a patient's medication list.
+package struct MedicationEntry: Sendable {
+    package let stored: StoredVersion
+    package let json: JSONView
+    package let state: MedicationState
+    /// A statement that it was stopped, by a member that cannot change this record.
+    package fileprivate(set) var reportedStop: JSONView?
+
+    package init(_ stored: StoredVersion, nowMs: Int64) throws {
+        self.stored = stored
+        json = try stored.parsed()
+        state = MedicationState(json, nowMs: nowMs)
+    }
+
+    /// The medicine's name; `nil` if its Medication is missing or hidden.
+    package var name: String? {
+        Reading(resource: json).name ?? DosageText.joined(concepts.map(\.concept), " / ")
+    }
+
+    /// The name, for a list.
+    package var title: String { name ?? "Unnamed medicine" }
+
+    /// The CodeableConcepts in the record itself: the medicine's, and a contained one's ingredients.
+    package var concepts: [JSONView] {
+        guard let medicine = json.reference("medicationReference").flatMap(json.contained) else {
+            return json.items("medicationCodeableConcept")
+        }
+        return medicine.items("code")
+            + medicine.items("ingredient").compactMap { $0["itemCodeableConcept"] }
+    }
+
+    /// When it began, or else was prescribed or recorded.
+    package var startMs: Int64? { Course(json).startMs }
+
+    /// When its course ends, if it has an end.
+    package var endMs: Int64? { Course(json).endMs }
+
+    /// Why it is not simply being taken: "on hold", "stopped".
+    package var caveat: String? {
+        switch state {
+        case .current(let caveat): reportedStop == nil ? caveat : "reported stopped"
+        case .past(let cause): cause
+        case .void, .absence: nil
+        }
+    }
+
+    /// The caveat and the directions: what a list shows beside the name.
+    package var detail: String? { DosageText.joined([caveat, DosageText.words(of: json)], ", ") }
+
+    /// The transaction entry that stops one of this member's records.
+    package func stopping(reason: String, by author: JSONObject, nowMs: Int64) -> JSONObject {
+        let cause = JSONObject(["text": reason]).jsonValue
+        let note = JSONObject([
+            "authorReference": author, "time": Instant.format(nowMs), "text": "Stopped",
+        ])
+        let stopped = json.setting([
+            "status": "stopped",
+            "statusReason": stored.row.type == "MedicationRequest" ? cause : .array([cause]),
+            "note": json.items("note").map(\.jsonValue) + [note.jsonValue],
+        ])
+        return .updating(stored.row.reference, with: stopped, etag: stored.row.etag)
+    }
+}
+
+/// A patient's medicines at all members, as far as a reader may see them. The newest come first.
+package struct MedicationList: Sendable {
+    package private(set) var current: [MedicationEntry] = []
+    /// Complete only if it was asked for.
+    package private(set) var past: [MedicationEntry] = []
+    /// Records that cannot be read now. Whoever shows or checks the list MUST say so.
+    package private(set) var unread: [VersionRow] = []
+
+    /// Far more than a lifetime's prescriptions.
+    private static let recordsMax = 100_000
+
+    /// - Parameter patient: the record of the Patient.
+    package init(of patient: Identifier, in reader: RecordReader, withPast: Bool = false)
+        async throws
+    {
+        let (start, nowMs) = (ContinuousClock.now, Int64(clamping: reader.records.clock()))
+        let rows = try ["MedicationRequest", "MedicationStatement"].flatMap { type in
+            try reader.versions(
+                ofPatient: patient, type: type, atMost: Self.recordsMax,
+                onlyActive: !withPast && type == "MedicationRequest")
+        }
+        await reader.bring(rows)
+        var entries = [(startMs: Int64, entry: MedicationEntry)]()
+        for row in rows.reversed() {
+            do {
+                let entry = try MedicationEntry(try await reader.opened(row), nowMs: nowMs)
+                entries.append((entry.startMs ?? .min, entry))
+            } catch let error as NodeError where error.isOfOne(since: start) {
+                unread.append(row)
+            }
+        }
+        for (_, entry) in entries.sorted(by: { $0.startMs > $1.startMs }) {
+            if entry.state.isCurrent { current.append(entry) }
+            if case .past = entry.state { past.append(entry) }
+        }
+        for stop in past where stop.json["status"]?.string == "stopped" {
+            for source in stop.json.references("derivedFrom") {
+                let place = current.firstIndex { $0.stored.row.reference == source.literal }
+                if let place { current[place].reportedStop = stop.json }
+            }
+        }
+    }
+}

@@ -1,0 +1,118 @@
+import CivilTime
+package import FHIR
+
+/// Whether a MedicationRequest or MedicationStatement is a current medicine. Every list and check
+/// uses this definition. In doubt a medicine is current, so that checks still see it.
+package enum MedicationState: Equatable, Sendable {
+    /// With a caveat such as "on hold", which a list must show.
+    case current(String?)
+    /// With the cause, such as "stopped".
+    case past(String)
+    /// A draft, a proposal or a mistake.
+    case void
+    /// A statement such as "no known medications".
+    case absence
+
+    /// SNOMED CT, and the International Patient Summary.
+    private static let absences: Set = ["787481004", "no-known-medications", "no-medication-info"]
+
+    package init(_ resource: JSONView, nowMs: Int64) {
+        let status = resource["status"]?.string ?? "unknown"
+        if ["draft", "entered-in-error"].contains(status)
+            || ["proposal", "option"].contains(resource["intent"]?.string)
+        {
+            self = .void
+        } else if resource["medicationCodeableConcept"]?.hasCode(Self.absences) == true {
+            self = ["active", "unknown"].contains(status) ? .absence : .void
+        } else if resource["doNotPerform"]?.bool == true {
+            self = status == "active" ? .past("not to be given") : .void
+        } else if ["cancelled", "completed", "not-taken", "stopped"].contains(status) {
+            self = .past(status.replacing("-", with: " "))
+        } else if let end = Course(resource).endMs, end < nowMs {
+            self = .past("ended \(FHIRTime.day(end))")
+        } else if status != "active" {
+            self = .current(
+                ["on-hold": "on hold", "intended": "planned"][status] ?? "status unknown")
+        } else if let start = Course(resource).startMs, start > nowMs + Duration.hours(14).signedMs
+        {
+            // A day begins up to 14 hours before it does in UTC.
+            self = .current("starts \(FHIRTime.day(start))")
+        } else {
+            self = .current(nil)
+        }
+    }
+
+    /// Whether the patient takes it, or may.
+    package var isCurrent: Bool { if case .current = self { true } else { false } }
+}
+
+/// When a medicine is taken. A prescription's validity and supply do not say: patients go on taking
+/// what they have.
+struct Course {
+    private let resource: JSONView
+    private let steps: [JSONView]
+
+    /// In days, rounded up: UCUM, English, and the letters of HL7 v2's TQ.
+    private static let units: [String: Double] = [
+        "h": 1.0 / 24, "hour": 1.0 / 24, "hours": 1.0 / 24, "d": 1, "day": 1, "days": 1, "wk": 7,
+        "w": 7, "week": 7, "weeks": 7, "mo": 31, "l": 31, "month": 31, "months": 31, "a": 366,
+    ]
+    /// A century, which also keeps the arithmetic in range.
+    private static let daysMax = 36_600.0
+
+    init(_ resource: JSONView) {
+        (self.resource, steps) = (resource, DosageText.steps(of: resource))
+    }
+
+    var startMs: Int64? {
+        steps.first?["timing"]?["repeat"]?.period("boundsPeriod")?.startMs
+            ?? resource.clinicalDate?.start.flatMap(FHIRTime.range)?.lowMs
+    }
+
+    /// `nil` unless every step has an end. Steps without dates are taken to follow each other.
+    var endMs: Int64? {
+        if let end = resource.period("effectivePeriod")?.endMs { return end }
+        let supply = resource["dispenseRequest"]
+        let supplies = 1 + (supply?["numberOfRepeatsAllowed"]?.double ?? 0)
+        let first = [resource.clinicalDate?.start, supply?.period("validityPeriod")?.start]
+            .compactMap { $0.flatMap(FHIRTime.range)?.highMs }.max()
+        var ends = [Int64]()
+        for step in steps {
+            let bounds = step["timing"]?["repeat"]?.period("boundsPeriod")
+            if let end = bounds?.endMs {
+                ends.append(end)
+                continue
+            }
+            // A course that waits, or is kept for need, has not run down.
+            guard !["on-hold", "intended"].contains(resource["status"]?.string),
+                step.choice("asNeeded").map({ $0.value.bool == false }) ?? true,
+                let start = bounds?.start.flatMap(FHIRTime.range)?.highMs ?? ends.max() ?? first,
+                let days = Self.days(of: step).map({ $0 * supplies }), days > 0, days < Self.daysMax
+            else { return nil }
+            ends.append(start + Duration.days(Int(days.rounded(.up))).signedMs)
+        }
+        return ends.max()
+    }
+
+    private static func days(of step: JSONView) -> Double? {
+        func days(_ number: Double?, _ unit: String?) -> Double? {
+            number.flatMap { number in units[unit?.lowercased() ?? ""].map { $0 * number } }
+        }
+        let rule = step["timing"]?["repeat"]
+        if let length = QuantityView(rule?["boundsDuration"] ?? rule?["boundsRange"]?["high"]) {
+            return length.comparator == nil ? days(length.value, length.code ?? length.unit) : nil
+        }
+        // HL7 v2 orders keep their duration as an instruction: "Duration: 7 d" or "Duration: D7".
+        for note in step.items("additionalInstruction").compactMap(\.concept)
+        where note.hasPrefix("Duration: ") {
+            if let parts = note.wholeMatch(of: /Duration: ([A-Z]?)([0-9]+) ?([A-Za-z]*)/) {
+                return days(Double(parts.2), String(parts.1 + parts.3))
+            }
+        }
+        guard let count = (rule?["countMax"] ?? rule?["count"])?.double, rule?["dayOfWeek"] == nil
+        else { return nil }
+        if count == 1, step["timing"]?["event"] == nil { return 1 }
+        return days((rule?["periodMax"] ?? rule?["period"])?.double, rule?["periodUnit"]?.string)
+            .map { $0 * count / (rule?["frequency"]?.double ?? 1) }
+    }
+}
