@@ -173,7 +173,7 @@ let features = [
     Feature(
         .privacy, "Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
     Feature(
-        .care, "Care", uses: ["Directory", "PatientIdentity"], [.assets, .tests],
+        .care, "Care", uses: ["Directory", "PatientIdentity", "Terminology"], [.assets, .tests],
         settings: unoptimised),
     Feature(.care, "Corrections", uses: ["Consent", "Erasure", "Orders", "Sharing"]),
     Feature(.care, "Directory", [.tests], settings: unoptimised),
@@ -187,7 +187,7 @@ let features = [
         [.contract, .assets, .tests]),
     Feature(.pharmacy, "SupplyChain", uses: ["EPCIS"], [.contract, .assets, .tests]),
     Feature(.insurance, "Insurance", uses: ["Erasure", "Sharing"], [.contract, .assets, .tests]),
-    Feature(.research, "Cohorts", uses: ["Studies"], [.assets, .tests]),
+    Feature(.research, "Cohorts", uses: ["Studies", "Terminology"], [.assets, .tests]),
     Feature(.research, "Extracts", uses: ["Studies", "Views"], [.tests]),
     Feature(
         .research, "Genomes", uses: ["ChildProcess", "Cohorts", "Studies"], [.assets, .tests]),
@@ -218,7 +218,7 @@ let features = [
     Feature(.fhir, "BulkExport"),
     Feature(.fhir, "FHIROperations", [.tests]),
     Feature(.fhir, "Reindexing", settings: unoptimised),
-    Feature(.fhir, "Terminology"),
+    Feature(.fhir, "Terminology", [.assets, .tests]),
     Feature(.fhir, "Views", [.tests]),
     Feature(.operations, "Backup", [.tests]),
     Feature(.operations, "Governance", [.assets], settings: unoptimised),

@@ -52,7 +52,7 @@ enum Imports {
 
     /// Heavy libraries, and the targets or layers that may import them.
     static let wrapped: [String: Set<String>] = [
-        "GRDB": ["SearchIndex"],
+        "GRDB": ["SearchIndex", "Terminology"],
         "GRDBSQLite": ["SearchIndex"],
         "JWTKit": ["Identity"],
         "X509": ["Identity"],

@@ -13,7 +13,8 @@ function withOffset(value) {
   return `${value.slice(0, 16)}:00${minutes < 0 ? "-" : "+"}${two(Math.floor(size / 60))}:${two(size % 60)}`;
 }
 
-function showTimes() {
+function enhanceFields() {
+  for (const marker of document.querySelectorAll("input[name$='.terms']")) import("./typeahead.js").then(({ enhance }) => enhance(marker));
   for (const input of document.querySelectorAll("input[data-moment]")) {
     const date = input.dataset.moment === "now" ? new Date() : new Date(input.dataset.moment);
     if (!Number.isNaN(date.getTime())) input.value = local(date);
@@ -57,7 +58,7 @@ function replacePage(text) {
   }
   // A browser does not run scripts that DOMParser has read.
   for (const { src } of main.querySelectorAll("script[src]")) import(src);
-  showTimes();
+  enhanceFields();
   (main.querySelector(".alert") ?? main).focus();
 }
 
@@ -98,4 +99,4 @@ document.addEventListener("submit", async (event) => {
   }
 });
 
-showTimes();
+enhanceFields();

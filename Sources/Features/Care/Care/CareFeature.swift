@@ -4,10 +4,13 @@ package import ConsoleKit
 package import HTTPKit
 package import Identity
 import LedgerCore
+import Terminology
 
 /// Clinical work in the console: registration, appointments, visits, chart entries, referrals and
 /// requests for an opinion. All its state is in ordinary FHIR records.
 package enum CareFeature: EndpointProvider {
+    package static let requiredServices: [any Sendable.Type] = [TermStore.self]
+
     package static let endpoints: [Endpoint] = [
         EntryForm.all.flatMap(\.endpoints), StatusChange.all.flatMap(\.endpoints),
         Endpoint.form(

@@ -1,15 +1,28 @@
+package import ConsoleAssets
+import ConsoleKit
 import FHIR
 import FHIRAPI
 package import FeatureKit
 package import HTTPKit
+import LedgerRuntime
 import NodeSupport
 
-/// The terminology operations, over stored CodeSystem, ValueSet and ConceptMap resources.
+/// Imported code systems, type-ahead fields, and FHIR's terminology operations.
 package enum TerminologyFeature: NodeFeature {
     package static func open(_ context: NodeContext) throws {
         context.services.add(CanonicalCache())
         context.services.add(StoredCodeSets())
+        context.services.add(TermStore(context.configuration.directory, context.services))
     }
+}
+
+extension TerminologyFeature: BackupParticipant, PageContributor {
+    package static let backupFolders = [BackupFolder(TermStore.folderName)]
+
+    package static let assets = [
+        "typeahead.js": Asset.File(PackageResources.typeahead_js, Asset.script),
+        "typeahead.css": Asset.File(PackageResources.typeahead_css, "text/css; charset=utf-8"),
+    ]
 }
 
 extension TerminologyFeature: EndpointProvider {
@@ -42,8 +55,10 @@ extension TerminologyFeature: EndpointProvider {
         ),
     ]
 
+    package static let endpoints = fhirEndpoints + TermHandler.endpoints
+
     /// Each operation at type and at instance level.
-    package static let endpoints: [Endpoint] = operations.flatMap {
+    private static let fhirEndpoints: [Endpoint] = operations.flatMap {
         type, code, name, summary, answer in
         [(type, name), ("\(type)/{id}", name + "Instance")].flatMap { path, name in
             Endpoint.fhirOperation("/fhir/\(path)/$\(code)", name: name, summary: summary) {

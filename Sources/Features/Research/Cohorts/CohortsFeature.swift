@@ -5,11 +5,12 @@ package import FeatureKit
 import NodeSupport
 package import RecordStore
 package import SearchIndex
+import Terminology
 
 /// Counts, means and histograms over the patients of a study, without moving their records.
 package enum CohortsFeature: NodeFeature, StoreOwner {
     package static let requiredServices: [any Sendable.Type] = [
-        MemberCalls.self, StudyService.self,
+        MemberCalls.self, StudyService.self, TermStore.self,
     ]
 
     package static let stores = [CohortService.declaration]

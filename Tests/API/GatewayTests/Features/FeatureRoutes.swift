@@ -9,6 +9,6 @@ struct FeatureRoutes: Sendable {
 
     static let all: [FeatureRoutes] = [
         .models, .extracts, .trials, .peerSupport, .genomes, .publicHealth, .intake, .hl7v2,
-        .imaging, .devices, .signals, .documentExchange, .clinicalDocuments,
+        .imaging, .devices, .signals, .documentExchange, .clinicalDocuments, .terminology,
     ]
 }

@@ -117,7 +117,7 @@ import Testing
             (
                 "problem",
                 [
-                    ("problem", markup), ("code", "j45.9"), ("certainty", "confirmed"),
+                    ("problem", markup), ("code", "j98.9"), ("certainty", "confirmed"),
                     ("comment", markup),
                 ]
             ),
@@ -165,7 +165,7 @@ import Testing
                 "Observation?code=88020-3", "performer", "valueCodeableConcept.coding.code",
                 "421704003"
             ),
-            ("Condition?code=J45.9", "recorder", "code.text", markup),
+            ("Condition?code=J98.9", "recorder", "code.text", markup),
             (
                 "AllergyIntolerance?code=716186003", "recorder", "clinicalStatus.coding.code",
                 "inactive"

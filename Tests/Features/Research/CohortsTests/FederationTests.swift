@@ -109,10 +109,18 @@ import Testing
 
     private func console(_ people: StudyPopulation) async throws {
         #expect(try await people.researcher.page("/cohorts").contains("Diabetes 100"))
+        for form in [
+            ["diagnosis": "diabetes"], ["diagnosis": "1, type 2 diabtes"],
+            ["criteria": "Condition?code=diabetes"],
+        ] {
+            let refusal = try await people.researcher.post("/cohorts", form: form)
+            #expect(refusal.status >= 400 && refusal.text.contains("E11*,44054006 (Type 2"))
+        }
         let page = try await people.researcher.post(
             "/cohorts",
             form: [
-                "diagnosis": "44054006, 1", "youngest": "50", "by": "region", "measure": "29463-7",
+                "diagnosis": "E11*, 44054006, 1,", "youngest": "50", "by": "region",
+                "measure": "29463-7",
                 "regions": "MA," + TestPerson.markup,
             ])
         let total = people.expected { $0.hasDiabetes && $0.ageBand >= "50" }

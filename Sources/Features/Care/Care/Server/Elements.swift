@@ -6,7 +6,6 @@ import FHIR
 enum Systems {
     static let loinc = "http://loinc.org"
     static let snomed = "http://snomed.info/sct"
-    static let icd10 = "http://hl7.org/fhir/sid/icd-10"
     static let ucum = "http://unitsofmeasure.org"
     static let member = "urn:cairn:member"
 

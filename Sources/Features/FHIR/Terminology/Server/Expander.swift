@@ -115,7 +115,9 @@ final class Expander {
         let listed = rule.items("concept").compactMap(Concept.init)
         let filters = rule.items("filter")
         try spend(listed.count + 1)
-        guard let system = try await library.codeSystem(canonical), system.hasContent else {
+        let stored = try await library.codeSystem(canonical)
+        let imported = listed.isEmpty ? try await imported(canonical, filters) : nil
+        guard let system = imported ?? stored, system.hasContent else {
             guard !listed.isEmpty, filters.isEmpty else {
                 throw NodeError.terminology(
                     .notFound, "the value set needs the concepts of CodeSystem \(canonical)")
@@ -149,6 +151,19 @@ final class Expander {
             members.removeAll { !holds($0.concept) }
         }
         return members
+    }
+
+    /// As much of an imported terminology as decides the filters; `nil` if that is all of it.
+    private func imported(_ canonical: Canonical, _ filters: [JSONView]) async throws -> CodeSystem?
+    {
+        guard filters.allSatisfy({ ["is-a", "descendent-of"].contains($0["op"]?.string) }) else {
+            return nil
+        }
+        let roots = filters.compactMap { $0["value"]?.string }
+        if let sought {
+            return try await library.imported(canonical, around: roots + [sought.code])
+        }
+        return roots.isEmpty ? nil : try await library.imported(canonical, below: roots)
     }
 
     private func members(

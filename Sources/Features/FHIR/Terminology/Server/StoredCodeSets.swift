@@ -12,9 +12,13 @@ struct StoredCodeSets: CodeSetSource {
             switch set {
             case .valueSet(let name): return try await members(of: name, library)
             case .below(let url, let code):
-                return matches(url, try await codeSystem(url, library).descendants(of: code))
+                let imported = try await library.imported(Canonical(url), below: [code])
+                return matches(
+                    url, try await codeSystem(url, imported, library).descendants(of: code))
             case .above(let url, let code):
-                return matches(url, try await codeSystem(url, library).ancestors(of: code))
+                let imported = try await library.imported(Canonical(url), around: [code])
+                return matches(
+                    url, try await codeSystem(url, imported, library).ancestors(of: code))
             }
         } catch let error as NodeError where error.code == .unprocessable {
             // The terminology operations answer 422; a search that cannot be run is a 400.
@@ -44,8 +48,10 @@ struct StoredCodeSets: CodeSetSource {
         return members.map { .exact(system: $0.system, code: $0.concept.code) }
     }
 
-    private func codeSystem(_ url: String, _ library: TerminologyLibrary) async throws -> CodeSystem
+    private func codeSystem(_ url: String, _ imported: CodeSystem?, _ library: TerminologyLibrary)
+        async throws -> CodeSystem
     {
+        if let imported { return imported }
         guard let system = try await library.codeSystem(Canonical(url)), system.hasContent else {
             throw NodeError.terminology(
                 .notFound, ":above and :below need the code's CodeSystem, stored with its concepts")

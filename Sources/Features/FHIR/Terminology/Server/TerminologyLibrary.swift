@@ -41,6 +41,18 @@ final class TerminologyLibrary {
         return system
     }
 
+    /// An excerpt of an imported terminology, unless a complete resource takes its place.
+    func imported(_ wanted: Canonical?, around codes: [String] = [], below roots: [String] = [])
+        async throws -> CodeSystem?
+    {
+        guard let wanted, let system = TermSystem(rawValue: wanted.url),
+            let index = reader.access.services[TermStore.self].index(system),
+            Canonical(wanted.url, version: index.summary.version).satisfies(wanted),
+            try await codeSystem(wanted)?.isComplete != true
+        else { return nil }
+        return try index.excerpt(around: codes, below: roots)
+    }
+
     /// Visits the resources of a type; of each canonical URL only the highest version.
     func forEach(_ type: String, _ visit: (JSONView) throws -> Void) async throws {
         try given(type).forEach(visit)

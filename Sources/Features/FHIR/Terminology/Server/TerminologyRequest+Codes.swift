@@ -37,11 +37,12 @@ extension TerminologyRequest {
     func validateInCodeSystem() async throws -> JSONObject {
         try allow(Self.validationParameters + ["codeSystem", "version"])
         let codings = try Coding.all(in: input, version: "version")
-        var named = try await target(
-            "CodeSystem", inline: "codeSystem", try canonical("url", version: "version")
-        ).map(CodeSystem.init)
+        let codes = codings.map(\.code)
+        var named = try await codeSystem(
+            inline: "codeSystem", try canonical("url", version: "version"), around: codes)
         for wanted in codings.compactMap(\.canonical) where named == nil {
-            let system = try await library.codeSystem(wanted)
+            let stored = try await library.codeSystem(wanted)
+            let system = try await library.imported(wanted, around: codes) ?? stored
             if codings.contains(where: { $0.system == wanted.url && system?[$0.code] != nil }) {
                 named = system
             }
@@ -139,7 +140,8 @@ extension TerminologyRequest {
         try allow(["codeA", "codeB", "system", "version", "codingA", "codingB"])
         let first = try Coding.all(in: input, version: "version", suffix: "A")[0]
         let second = try Coding.all(in: input, version: "version", suffix: "B")[0]
-        let system = try await codeSystem(of: first.system == nil ? second : first)
+        let system = try await codeSystem(
+            of: first.system == nil ? second : first, and: [first.code, second.code])
         guard second.canonical.map(system.canonical.satisfies) ?? true else {
             throw NodeError.missing("two codes of the same code system")
         }
@@ -162,9 +164,10 @@ extension TerminologyRequest {
         return JSONObject.parameters([JSONObject.parameter("outcome", "valueCode", outcome)])
     }
 
-    private func codeSystem(of coding: Coding) async throws -> CodeSystem {
-        let resource = try await target("CodeSystem", inline: nil, coding.canonical)
-        return try Self.withContent(resource.map(CodeSystem.init))
+    private func codeSystem(of coding: Coding, and others: [String] = []) async throws -> CodeSystem
+    {
+        try Self.withContent(
+            await codeSystem(inline: nil, coding.canonical, around: [coding.code] + others))
     }
 
     private static func withContent(_ system: CodeSystem?) throws -> CodeSystem {

@@ -52,6 +52,18 @@ final class TerminologyRequest {
         return resource
     }
 
+    /// The code system that the operation is about. Of an imported one, the part around `codes`.
+    func codeSystem(inline: String?, _ wanted: Canonical?, around codes: [String]) async throws
+        -> CodeSystem?
+    {
+        if id == nil, try inline.flatMap({ try input.structures($0).first }) == nil,
+            let imported = try await library.imported(wanted, around: codes)
+        {
+            return imported
+        }
+        return try await target("CodeSystem", inline: inline, wanted).map(CodeSystem.init)
+    }
+
     /// The canonical that two parameters name.
     func canonical(_ url: String, version: String) throws -> Canonical? {
         let version = try input.text(version)

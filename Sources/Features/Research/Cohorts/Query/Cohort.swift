@@ -23,6 +23,7 @@ package struct Cohort: Hashable, Codable, Sendable {
             throw NodeError(
                 .badRequest, "a query can have at most \(Self.parametersMax) search parameters")
         }
+        try (wanted + unwanted.joined()).forEach(CodeCriterion.requireSpeltOut)
         // A negation about the Patient changes sides.
         var required = wanted.filter { $0.opposite == nil }
         var lists = wanted.compactMap(\.opposite).map { [$0] }
@@ -67,7 +68,7 @@ package struct Cohort: Hashable, Codable, Sendable {
         return Set(try criteria.flatMap { try $0.compiled().types })
     }
 
-    private static func check(count: Int) throws {
+    static func check(count: Int) throws {
         guard count > criteriaMax else { return }
         throw NodeError(.badRequest, "a query can have at most \(criteriaMax) criteria")
     }

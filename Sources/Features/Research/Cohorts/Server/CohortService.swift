@@ -7,6 +7,7 @@ import NodeSupport
 import RecordStore
 import Studies
 import Synchronization
+import Terminology
 
 /// Answers a researcher's queries, and computes this member's part of anybody's.
 final class CohortService: Sendable {
@@ -46,6 +47,11 @@ final class CohortService: Sendable {
     func count(_ request: CohortRequest, by caller: Caller) async throws -> CohortResult {
         let studies = services[StudyService.self]
         let study = try studies.study(for: caller, named: request.study)
+        try Cohort.check(count: (request.criteria?.count ?? 0) + (request.exclude?.count ?? 0))
+        var request = request
+        let terms = services[TermStore.self]
+        request.criteria = try request.criteria?.map { try CodeCriterion.resolved($0, terms) }
+        request.exclude = try request.exclude?.map { try CodeCriterion.resolved($0, terms) }
         var plan = try QueryPlan(
             request, budget: study.budget, day: FHIRTime.date(Int64(clock())))
         try plan.question.check(in: study)

@@ -1,15 +1,16 @@
 import ConsoleKit
 import FHIR
+import FeatureKit
+import HTTPKit
 import LedgerCore
+import Terminology
 
 /// Problems, allergies and care plans.
 extension EntryForm {
     static let problem = EntryForm(
         name: "problem", label: "Problem", title: "Add a problem", roles: CareRoles.doctors,
-        fields: { _ in
-            [
-                Field("problem", "Problem", isRequired: true),
-                Field("code", "Code", hint: "ICD-10, such as J45.9, or a SNOMED CT id."),
+        fields: { chart in
+            chart.diagnosisFields + [
                 Field(
                     "certainty", "Certainty",
                     .radio([("confirmed", "Confirmed"), ("provisional", "Provisional")]),
@@ -28,7 +29,7 @@ extension EntryForm {
                             JSONObject.hl7("condition-ver-status", $0)
                         },
                         "category": [JSONObject.hl7("condition-category", "problem-list-item")],
-                        "code": try diagnosis(values),
+                        "code": try chart.diagnosis(values),
                         "onsetDateTime": try chart.handler.past("onset", values),
                         "recordedDate": chart.handler.now, "recorder": chart.author,
                         "note": JSONObject.texts(values["comment"]),
@@ -36,20 +37,10 @@ extension EntryForm {
             ]
         })
 
-    private static func diagnosis(_ values: FormValues) throws -> JSONObject {
-        guard let code = values["code"]?.uppercased() else { return .text(values["problem"]) }
-        let isICD = code.wholeMatch(of: /[A-Z][0-9]{2}(\.[0-9]{1,2})?/) != nil
-        guard isICD || code.wholeMatch(of: /[1-9][0-9]{5,17}/) != nil else {
-            throw FormError("code", "Enter an ICD-10 code such as J45.9, or a SNOMED CT id.")
-        }
-        return .coded(isICD ? Systems.icd10 : Systems.snomed, code, text: values["problem"])
-    }
-
     static let allergy = EntryForm(
         name: "allergy", label: "Allergy", title: "Record an allergy", roles: CareRoles.clinicians,
         fields: { _ in
-            [
-                Field("substance", "Substance"),
+            Field("substance", "Substance").typeAhead(.allergen) + [
                 Field(
                     "category", "Category",
                     .select([
@@ -85,6 +76,37 @@ extension Chart {
     /// SNOMED CT.
     private static let noKnownAllergy = "716186003"
 
+    private var terms: TermStore { handler.node.terms }
+
+    fileprivate var diagnosisFields: [Field] {
+        let missing = [(TermSystem.icd10CM, "ICD-10"), (.snomed, "SNOMED CT")]
+            .filter { !terms.isImported($0.0) }.map(\.1)
+        var hint = "If you chose no suggestion: ICD-10, such as J45.9, or a SNOMED CT id."
+        if !missing.isEmpty {
+            hint +=
+                " \(missing.joined(separator: " and ")) codes are not checked, because the "
+                + "terminology is not imported."
+        }
+        let source = "Suggestions are from a short, model-written list."
+        return Field("problem", "Problem", isRequired: true, hint: missing.count == 2 ? source : "")
+            .typeAhead(.diagnosis) + [Field("code", "Code", hint: hint)]
+    }
+
+    /// A typed code takes the place of a suggestion's.
+    fileprivate func diagnosis(_ values: FormValues) throws -> JSONObject? {
+        guard let code = values["code"], let text = values["problem"] else {
+            return try terms.term("problem", .diagnosis, in: values)?.concept
+        }
+        let check = try DiagnosisCheck(code: code, text: text, terms)
+        switch check.verdict {
+        case .invalid(let reason): throw FormError("code", reason)
+        case .differs(let reason): confirm(["The code may not match “\(text)”. \(reason)"])
+        case .agrees, .notChecked: break
+        }
+        let coding = JSONObject.coding(check.system, check.code).adding(["display": check.display])
+        return JSONObject(["coding": [coding], "text": text])
+    }
+
     /// This member's problems or allergies that still hold.
     fileprivate func active(_ type: String) async throws -> [CareRecord] {
         try await handler.ownRecords(
@@ -96,7 +118,7 @@ extension Chart {
     fileprivate func allergy(_ values: FormValues) async throws -> [JSONObject] {
         let known = try await active("AllergyIntolerance")
         let denials = known.filter { $0.json["code"]?.hasCode([Self.noKnownAllergy]) == true }
-        var code = JSONObject.text(values["substance"])
+        var code = try terms.term("substance", .allergen, in: values)?.concept
         if values["none"] != nil {
             guard
                 ["substance", "category", "reaction", "criticality"].allSatisfy({

@@ -9,6 +9,7 @@ import LedgerCore
 import NodeSupport
 import Studies
 import StudiesContract
+import Terminology
 
 extension CohortsFeature: EndpointProvider {
     static let count = Route<CohortRequest, CohortResult>(.post, "/api/v1/cohorts/count")
@@ -65,6 +66,7 @@ struct CohortHandler: RouteHandler {
         }
         guard call.head.method == .post else { return await show(nil, draft: nil) }
         return try await answer(form: form) { values in
+            try QueryBuilder.requireCodes(values, node.terms)
             let request = QueryBuilder.request(values, nowMs: Int64(clock()))
             return await show(try await node.cohorts.count(request, by: caller), draft: values)
         }
@@ -73,13 +75,22 @@ struct CohortHandler: RouteHandler {
 
 /// Turns a form into FHIR searches.
 private enum QueryBuilder {
-    private static let codeFields = [
-        (name: "diagnosis", label: "Diagnosis codes", type: "Condition", example: "44054006"),
-        (
-            name: "medication", label: "Prescribed drug codes", type: "MedicationRequest",
-            example: "860975"
-        ),
-    ]
+    private static let codesHint =
+        "Type a name and choose, or list codes with commas. A * adds the subtypes that this node "
+        + "knows. Uncoded records are not counted."
+
+    /// Sends the form back if a field of codes holds words.
+    static func requireCodes(_ values: FormValues, _ terms: TermStore) throws {
+        for field in CodeCriterion.all {
+            let items = values[field.name]?.split(separator: /\s*,\s*/)
+            guard let name = items?.first(where: CodeCriterion.isName) else { continue }
+            let offer = try terms.offer(for: String(name), field.kind)
+            throw FormError(
+                field.name,
+                "“\(name)” is not a code. No budget was spent. "
+                    + (offer.map { "Use \($0)." } ?? "Give a local code as system|code."))
+        }
+    }
 
     static func fields(_ studies: [Study]) -> [Field] {
         let options = studies.map { ("\($0.id)", $0.title) }
@@ -92,8 +103,8 @@ private enum QueryBuilder {
                 Field("study", "Study", .select(options), initial: options.first?.0 ?? ""),
                 Field("gender", "Gender", .select(genders)),
             ]
-            + codeFields.map {
-                Field($0.name, $0.label, hint: "Any of these, with commas, such as \($0.example).")
+            + CodeCriterion.all.flatMap {
+                Field($0.name, $0.label, hint: codesHint).codeList($0.kind)
             }
         return cohort + [
             Field("youngest", "Age from", age), Field("oldest", "Age up to", age),
@@ -118,7 +129,7 @@ private enum QueryBuilder {
             values[name]?.split(whereSeparator: \.isNewline).map(String.init) ?? []
         }
         var criteria = lines("criteria")
-        for field in codeFields {
+        for field in CodeCriterion.all {
             guard let codes = values[field.name]?.split(whereSeparator: { $0 == "," || $0 == " " })
             else { continue }
             criteria.append("\(field.type)?code=" + codes.joined(separator: ","))

@@ -1,0 +1,102 @@
+package import ArgumentParser
+package import CLIKit
+import CairnClient
+import HTTPKit
+import NodeSupport
+
+extension TerminologyFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .operators: [TerminologyCommand.self]
+    ]
+}
+
+extension TermKind: ExpressibleByArgument {}
+
+/// `cairn terminology`
+struct TerminologyCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        "terminology", "Import and search code systems.",
+        examples: "import icd10cm-tabular-2026.xml", "search diabetes",
+        subcommands: [Import.self, List.self, Search.self])
+
+    struct Import: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            "terminology import", "Import ICD-10-CM, RxNorm, LOINC or SNOMED CT.",
+            discussion: """
+                Needs an administrator's wallet. A release replaces the node's earlier one, which \
+                stays if the import fails. See docs/guides/terminologies.md.
+                """, examples: "icd10cm-tabular-2026.xml", "RxNorm_full_01052026.zip")
+
+        @Argument(help: "The release as downloaded: a file, a folder or a zip file.")
+        var file: String
+
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            let releases = try CommandFailure.telling { try TermRelease.all(at: file) }
+            try await server.withClient { client, _ in
+                for release in releases {
+                    try await client.show(release.upload(), output) { ["imported " + $0.line] }
+                    if let warning = release.warning { Output.error("warning: \(warning)\n") }
+                }
+            }
+        }
+    }
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            "terminology list", "List the imported terminologies.", examples: "--json")
+
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            try await server.show(
+                TermRoutes.list.call(), output, nothing: "no terminology is imported"
+            ) { $0.terminologies.map(\.line) }
+        }
+    }
+
+    struct Search: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            "terminology search", "Find codes by name, as the console's fields do.",
+            examples: "type 2 diabetes", "amoxil --kind medicine")
+
+        @Argument(help: "Words of the name, or the start of a code.")
+        var words: [String]
+
+        @Option(help: "What to look for.")
+        var kind = TermKind.diagnosis
+
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            let search = TermSearch(text: words.joined(separator: " "), kind: kind)
+            try await server.show(
+                TermRoutes.search.call(body: search), output,
+                nothing: "no \(kind.rawValue) found; --kind selects other kinds"
+            ) { found in
+                (found.corrected ? ["no exact match; similar spellings:"] : [])
+                    + TextTable.lines(
+                        found.terms.map {
+                            [$0.terminology ?? "", $0.code ?? "uncoded", $0.display]
+                        })
+            }
+        }
+    }
+}
+
+extension TermRelease {
+    func upload() throws -> APICall<ImportedTerminology> {
+        var call = try TermRoutes.replace.call(system.slug, query: ["version": version])
+        call.request.headers.append(("Content-Type", TermRoutes.uploadType))
+        call.request.body = .bytes(try Gzip.compress(lines), digest: nil)
+        return call
+    }
+}
+
+extension ImportedTerminology {
+    fileprivate var line: String { "\(title): \(codes) codes, \(inactive) inactive" }
+}

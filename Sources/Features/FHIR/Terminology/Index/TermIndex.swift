@@ -1,0 +1,118 @@
+import GRDB
+
+/// One imported terminology: an SQLite file that never changes once it is built.
+final class TermIndex: Sendable {
+    /// Names that a search reads for ranking, shortest first.
+    private static let candidatesMax = 60
+    /// Corrections that are tried for one word, most frequent first.
+    private static let correctionsMax = 16
+
+    let system: TermSystem
+    let summary: ImportedTerminology
+    private let queue: DatabaseQueue
+    private let vocabulary: [Words.Word]
+
+    init(_ system: TermSystem, path: String) throws {
+        var configuration = Configuration()
+        configuration.readonly = true
+        self.system = system
+        queue = try DatabaseQueue(path: path, configuration: configuration)
+        (summary, vocabulary) = try queue.read { db in
+            let summary = ImportedTerminology(
+                name: system.title, system: system.rawValue,
+                version: try String.fetchOne(db, sql: "SELECT version FROM about"),
+                codes: try Int.fetchOne(db, sql: "SELECT codes FROM about") ?? 0,
+                inactive: try Int.fetchOne(db, sql: "SELECT inactive FROM about") ?? 0)
+            let words = try String.fetchAll(db, sql: "SELECT term FROM word ORDER BY rowid")
+            return (summary, words.map { Array($0.utf8) })
+        }
+    }
+
+    func entry(_ code: String) throws -> TermEntry? { try entries("code = ?", [code]).first }
+
+    /// The RxNorm concepts with exactly this name.
+    func drugs(named name: String) throws -> [TermEntry] {
+        try entries("code IN (SELECT code FROM drug WHERE name = ?)", [Self.key(name)])
+    }
+
+    /// A concept and all above it.
+    func ancestors(of code: String) throws -> [TermEntry] {
+        var (pending, seen, found) = ([code], Set<String>(), [TermEntry]())
+        while let next = pending.popLast() {
+            guard seen.insert(next).inserted, let entry = try entry(next) else { continue }
+            found.append(entry)
+            pending += entry.parents
+        }
+        return found
+    }
+
+    func children(of code: String) throws -> [TermEntry] {
+        try entries("code IN (SELECT child FROM edge WHERE parent = ?)", [code])
+    }
+
+    /// A code and all below it; `nil` if they are more than `limit`.
+    func descendants(of code: String, atMost limit: Int) throws -> [String]? {
+        let codes = try strings(
+            """
+            WITH RECURSIVE below (code) AS (
+                VALUES (?) UNION SELECT child FROM edge JOIN below ON parent = code LIMIT ?)
+            SELECT code FROM below
+            """, [code, limit + 1])
+        return codes.count > limit ? nil : codes
+    }
+
+    /// Active concepts whose code starts with the query, or that have a name with all its words.
+    func candidates(_ query: TermQuery, _ kind: TermKind) throws -> [TermEntry] {
+        guard system.kinds.contains(kind) else { return [] }
+        var found: [TermEntry] = []
+        if let code = query.code {
+            found = try entries(
+                "code >= ? AND code < ? ORDER BY code LIMIT ?",
+                [code, code + "~", Self.candidatesMax])
+        }
+        let groups = query.words.map { "(" + spellings($0, edits: query.edits(in: $0)) + ")" }
+        let pattern = (groups + ["_" + kind.rawValue]).joined(separator: " AND ")
+        found += try entries(
+            "id IN (SELECT rowid & 0xffffffff FROM search(?) ORDER BY rowid LIMIT ?)",
+            [pattern, Self.candidatesMax])
+        return found.filter { $0.isActive && $0.kinds.contains(kind) }
+    }
+
+    /// An FTS5 expression for a word and its corrections. Words contain no quotation marks.
+    private func spellings(_ typed: Words.Word, edits: Int) -> String {
+        func quoted(_ word: Words.Word) -> String { "\"\(String(decoding: word, as: UTF8.self))\"" }
+        var terms = [quoted(typed) + "*"]
+        // A word that is spelt right stays: "hypotension" must not become "hypertension".
+        guard edits > 0, !vocabulary.contains(typed) else { return terms[0] }
+        for word in vocabulary where Words.starts(word, with: typed, edits: edits) {
+            terms.append(quoted(word))
+            if terms.count > Self.correctionsMax { break }
+        }
+        return terms.joined(separator: " OR ")
+    }
+
+    private func entries(_ condition: String, _ arguments: StatementArguments) throws -> [TermEntry]
+    {
+        try strings("SELECT line FROM concept WHERE " + condition, arguments).compactMap {
+            TermEntry(line: ArraySlice($0.utf8))
+        }
+    }
+
+    private func strings(_ sql: String, _ arguments: StatementArguments) throws -> [String] {
+        try queue.inDatabase {
+            try String.fetchAll($0.cachedStatement(sql: sql), arguments: arguments)
+        }
+    }
+}
+
+extension TermSystem {
+    /// The fields that it has concepts for.
+    var kinds: [TermKind] {
+        switch self {
+        case .icd10CM: [.diagnosis]
+        case .rxNorm: [.medicine, .allergen]
+        case .loinc: [.test]
+        case .snomed: [.diagnosis, .medicine, .allergen]
+        }
+    }
+}

@@ -1,0 +1,95 @@
+import CLIKit
+
+/// Reads the concepts, descriptions and is-a relationships of SNOMED CT in RF2. An edition may be
+/// in several packages, such as the International Edition and a national extension.
+struct SNOMED {
+    private static let fullySpecifiedName = "900000000000003001"
+    private static let isA = "116680003"
+    /// By semantic tag.
+    private static let kinds: [Substring: [TermKind]] = [
+        "disorder": [.diagnosis], "finding": [.diagnosis], "situation": [.diagnosis],
+        "event": [.diagnosis], "substance": [.allergen], "clinical drug": [.medicine],
+        "real clinical drug": [.medicine], "medicinal product": [.medicine],
+    ]
+
+    private let files: [ReleaseFile]
+    private var newest = 0
+
+    private init(_ files: [ReleaseFile]) { self.files = files }
+
+    /// `nil` if none of the files is RF2.
+    static func read(_ files: [ReleaseFile]) throws -> TermRelease? {
+        guard let first = files.first(where: { $0.name.hasPrefix("sct2_") }) else { return nil }
+        var reader = SNOMED(files)
+        for name in ["Concept", "Description"] where reader.tables(name).isEmpty {
+            throw CommandFailure.usage(
+                "there is no sct2_\(name) snapshot or full file with \(first.path)",
+                hint: "give the release's zip file or folder; a delta is not enough")
+        }
+        return try reader.release()
+    }
+
+    private func tables(_ component: String) -> [ReleaseFile] {
+        let all = files.filter { $0.name.hasPrefix("sct2_\(component.lowercased())_") }
+        let snapshots = all.filter { $0.name.contains("snapshot") }
+        return snapshots.isEmpty ? all.filter { $0.name.contains("full") } : snapshots
+    }
+
+    /// The latest version of each component for which `value` gives one, in order of id.
+    private mutating func latest<Value>(
+        _ component: String, columns: Int, _ value: ([ReleaseFile.Bytes]) throws -> Value?
+    ) throws -> [(isActive: Bool, value: Value)] {
+        var found: [Int: (time: Int, isActive: Bool, value: Value)] = [:]
+        for file in tables(component) {
+            try file.rows(separator: "\t", columns: columns) { row in
+                guard !row[0].equals("id"), let value = try value(row) else { return }
+                let (id, time) = try (row[0].number(), row[1].number())
+                newest = max(newest, time)
+                guard time >= found[id]?.time ?? 0 else { return }
+                found[id] = (time, try row[2].number() == 1, value)
+            }
+        }
+        return found.keys.sorted().compactMap { found[$0].map { ($0.isActive, $0.value) } }
+    }
+
+    private mutating func release() throws -> TermRelease {
+        var entries: [Int: TermEntry] = [:]
+        for (isActive, id) in try latest("Concept", columns: 5, { try $0[0].number() }) {
+            entries[id] = TermEntry(code: "\(id)", isActive: isActive, names: [])
+        }
+        let descriptions = try latest("Description", columns: 9) {
+            try ($0[4].number(), $0[6].equals(Self.fullySpecifiedName), $0[7].text())
+        }
+        for case (true, let (id, isFull, term)) in descriptions where !term.isEmpty {
+            if isFull, term.hasSuffix(")"), let open = term.lastIndex(of: "(") {
+                entries[id]?.names.insert(String(term[..<open]).trimmed, at: 0)
+                if let kinds = Self.kinds[term[open...].dropFirst().dropLast()] {
+                    entries[id]?.kinds = kinds
+                }
+            } else {
+                entries[id]?.names.append(term)
+            }
+        }
+        let edges = try latest("Relationship", columns: 10) {
+            try $0[7].equals(Self.isA) ? ($0[4].number(), $0[5].number()) : nil
+        }
+        for case (true, let (child, parent)) in edges {
+            entries[child]?.parents.append("\(parent)")
+        }
+        var release = TermRelease(.snomed, version: "\(newest)")
+        for id in entries.keys.sorted() {
+            guard var entry = entries[id] else { continue }
+            guard !entry.names.isEmpty || !entry.isActive else {
+                throw tables("Description")[0].failure("the concept \(id) has no description")
+            }
+            if entry.names.isEmpty { entry.names = [entry.code] }
+            release.add(entry)
+        }
+        if edges.isEmpty {
+            release.warning = "there are no is-a relationships, so no concept has subtypes"
+        } else if edges.contains(where: { $0.isActive && entries[$0.value.1] == nil }) {
+            release.warning = "parent concepts are missing; import an extension with its edition"
+        }
+        return release
+    }
+}

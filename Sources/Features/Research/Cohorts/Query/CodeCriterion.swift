@@ -1,0 +1,66 @@
+import FHIRSearch
+import NodeSupport
+import Terminology
+
+/// A resource type whose `code` the terminologies can suggest.
+struct CodeCriterion {
+    static let all = [
+        CodeCriterion(
+            name: "diagnosis", label: "Diagnosis codes", type: "Condition", kind: .diagnosis),
+        CodeCriterion(
+            name: "medication", label: "Prescribed drug codes", type: "MedicationRequest",
+            kind: .medicine),
+    ]
+
+    /// Of its field in the form.
+    let name, label: String
+    let type: String
+    let kind: TermKind
+
+    /// Each costs a search of the terminologies.
+    private static let namesMax = 8
+
+    /// Whether a value is words, and not a code.
+    static func isName(_ value: some StringProtocol) -> Bool {
+        !value.contains("|")
+            && value.split(separator: " ").contains {
+                $0.count > 2 && !$0.contains(where: \.isNumber)
+            }
+    }
+
+    /// Refuses a `CODE*` that was not resolved: it would match nobody.
+    static func requireSpeltOut(_ criterion: Criterion) throws {
+        let values = criterion.parameters.filter { $0.name.hasPrefix("code") }
+            .flatMap { $0.value.split(separator: ",") }
+        guard !values.contains(where: { $0.hasSuffix("*") && !$0.contains("|") }) else {
+            throw NodeError(
+                .badRequest, "* works only in a cohort count's diagnosis and drug codes",
+                hint: "list the codes, separated by commas")
+        }
+    }
+
+    /// Spells out each `CODE*` of a search. Refuses a known name in place of a code, which would
+    /// spend budget on counting nobody.
+    static func resolved(_ text: String, _ terms: TermStore) throws -> String {
+        let criteria = try Criterion.all(of: text)
+        var text = text
+        for field in all {
+            let values = criteria.filter { $0.type == field.type }.flatMap(\.parameters)
+                .filter { $0.name == "code" }.flatMap { $0.value.split(separator: ",") }
+            for name in values.filter(isName).prefix(namesMax) {
+                guard let offer = try terms.offer(for: String(name), field.kind) else { continue }
+                throw NodeError(
+                    .badRequest, "\"\(name.prefix(40))\" is not a code; no budget was spent",
+                    hint: "use \(offer); or give a local code as system|code")
+            }
+            for item in Set(values) where item.hasSuffix("*") && !item.contains("|") {
+                let codes = try terms.codes(
+                    for: String(item), field.kind, atMost: SearchCriterion.termsMax)
+                text.replace(/([=,] *)([\w.]+)(?:\*|%2[Aa])/) {
+                    $0.2 == item.dropLast() ? $0.1 + codes.joined(separator: ",") : $0.0
+                }
+            }
+        }
+        return text
+    }
+}
