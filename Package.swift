@@ -181,6 +181,7 @@ let features = [
     Feature(.care, "Orders", uses: ["Directory"], [.assets, .tests], settings: unoptimised),
     Feature(.care, "PatientIdentity", uses: ["Consent"], [.assets, .tests]),
     Feature(.pharmacy, "EPCIS", [.tests]),
+    Feature(.pharmacy, "Formulary", [.assets, .tests]),
     Feature(
         .pharmacy, "Prescriptions",
         uses: ["CQREncode", "Erasure", "Sharing", "SupplyChainContract"],

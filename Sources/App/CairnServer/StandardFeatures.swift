@@ -16,6 +16,7 @@ import Erasure
 import Extracts
 import FHIROperations
 package import FeatureKit
+import Formulary
 import Genomes
 import Governance
 import HL7v2
@@ -75,6 +76,7 @@ package enum StandardFeatures {
         PatientIdentityFeature.self,
         EPCISFeature.self,
         SupplyChainFeature.self,
+        FormularyFeature.self,
         PrescriptionsFeature.self,
         InsuranceFeature.self,
         StudiesFeature.self,

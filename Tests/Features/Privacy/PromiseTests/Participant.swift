@@ -18,6 +18,7 @@ import Extracts
 import FHIRAPI
 import FHIROperations
 import FeatureKit
+import Formulary
 import Genomes
 import Governance
 import HL7v2
@@ -204,6 +205,7 @@ struct Participant: Sendable {
         .init(withoutPatientData: DirectoryFeature.self),
         .init(withoutPatientData: GovernanceFeature.self, stores: ["roster"]),
         .init(withoutPatientData: NetworkStatusFeature.self),
+        .init(withoutPatientData: FormularyFeature.self),
         .init(withoutPatientData: TerminologyFeature.self),
         .init(withoutPatientData: EPCISFeature.self),
         .init(

@@ -1,0 +1,182 @@
+import CivilTime
+import FHIR
+import LedgerCore
+
+/// Compares directions with the limits of one ingredient.
+struct DoseCheck {
+    let ingredient: String
+    let product: Product
+    let directions: Directions
+    let patient: MedicationProfile
+    var report: SafetyReport
+    /// The weight's record, once it has been used.
+    var used: [Identifier] = []
+
+    /// Whose limits still bound a child for whom the formulary has none.
+    private static let adultMonths = 30.0 * 12
+    /// A dose by weight is rounded to what can be measured.
+    private static let rounding = 1.1
+
+    mutating func run(_ all: [DoseLimit]) {
+        var routes = directions.routes.union([product.route].compactMap(\.self))
+        if routes.count > 1 { routes.remove("injected") }
+        let bounds = all.filter { !$0.maxima.isEmpty }
+        if routes.isEmpty {
+            let usual = bounds.first.flatMap { $0.covers("oral") ? nil : $0.routes.first } ?? "oral"
+            routes = [usual]
+            let age = patient.ageMonths ?? Self.adultMonths
+            if bounds.contains(where: { $0.ageMonths.contains(age) && !$0.covers(usual) }) {
+                report.skip(
+                    "No route is given. Only the \(usual) limits of \(ingredient) were used.")
+            }
+        }
+        for route in routes.sorted() {
+            let limits = applicable(
+                all.filter { $0.covers(route) }, bounds.isEmpty ? "" : " by the \(route) route")
+            if limits.contains(where: \.isAvoided) {
+                report.alert(
+                    .dose, .severe, "Dose: \(ingredient) should not be given at this age or weight."
+                )
+            }
+            for step in directions.steps { compare(step, with: limits) }
+        }
+    }
+
+    private mutating func applicable(_ limits: [DoseLimit], _ byRoute: String) -> [DoseLimit] {
+        guard !limits.isEmpty else {
+            report.skip("The formulary has no dose limit for \(ingredient)\(byRoute).")
+            return []
+        }
+        if patient.ageMonths == nil {
+            report.skip("The patient's exact age is not known. Only adult dose limits were used.")
+        }
+        let found = limits.filter { limit in
+            limit.ageMonths.contains(patient.ageMonths ?? Self.adultMonths)
+                && limit.weightKg.map { band in weightKg().map(band.contains) ?? false } ?? true
+        }
+        if found.allSatisfy(\.maxima.isEmpty) {
+            report.skip("The formulary has no dose limit for \(ingredient) at this age or weight.")
+        }
+        guard !found.flatMap(\.maxima).contains(where: { !$0.isPerKg }) else { return found }
+        return found
+            + limits.filter {
+                $0.ageMonths.contains(Self.adultMonths) && $0.weightKg == nil && !$0.isAvoided
+            }
+    }
+
+    /// The newest weight. Asking for it notes if it is missing or old.
+    private mutating func weightKg() -> Double? {
+        guard let weight = patient.weight else {
+            report.skip("Dose by weight: there is no weight in the records that you may read.")
+            return nil
+        }
+        let months = patient.ageMonths ?? 0
+        let validity = months < 12 ? Duration.days(30) : months < 18 * 12 ? .days(180) : .days(365)
+        if weight.atMs.map({ abs(patient.nowMs - $0) > validity.signedMs }) ?? true {
+            let day = weight.atMs.map(FHIRTime.day) ?? "an unknown day"
+            report.skip("Dose by weight: \(weight.kg.short) kg, of \(day), is out of date.")
+        }
+        used = [weight.record]
+        return weight.kg
+    }
+
+    private mutating func compare(_ step: Directions.Step, with limits: [DoseLimit]) {
+        let timed = step.parts.filter {
+            $0.timesPerDay != nil || $0.amounts.contains(where: \.isPerDay)
+        }
+        if limits.contains(where: \.isWeekly), timed.map(\.daysPerWeek).reduce(0, +) > 1 {
+            report.alert(
+                .dose, .severe,
+                "Dose: \(ingredient) is taken once a week, and these directions give it more often."
+            )
+        }
+        // Of the limits that are exceeded, the lowest for each span.
+        for span in DoseLimit.Span.allCases {
+            var exceeded = [(most: Double, text: String)]()
+            for maximum in limits.flatMap(\.maxima) where maximum.span == span {
+                let unit = maximum.amount.unit
+                let amounts = step.parts.flatMap(\.amounts)
+                guard !amounts.isEmpty else { continue }
+                let kg = maximum.isPerKg || amounts.contains(where: \.isPerKg) ? weightKg() : nil
+                // Two amounts per kg compare without a weight.
+                let isRelative = kg == nil && maximum.isPerKg && amounts.allSatisfy(\.isPerKg)
+                guard let factor = maximum.isPerKg && !isRelative ? kg : 1,
+                    let given = total(step, span, unit, kg: isRelative ? 1 : kg),
+                    given.exceeds(
+                        maximum.amount.value * factor * (maximum.isPerKg ? Self.rounding : 1))
+                else { continue }
+                let (most, per) = (
+                    Measure(maximum.amount.value * factor, unit), isRelative ? "/kg" : ""
+                )
+                let basis =
+                    maximum.isPerKg && !isRelative
+                    ? " (\(maximum.amount.words)/kg at \(factor.short) kg)" : ""
+                exceeded.append(
+                    (
+                        most.value,
+                        "\(Measure(given, unit).words)\(per) of \(ingredient) a \(span) is above the limit of \(most.words)\(per)\(basis)"
+                    ))
+            }
+            if let lowest = exceeded.min(by: <) {
+                return report.alert(.dose, .severe, "Dose: \(lowest.text).", used)
+            }
+        }
+    }
+
+    /// The most that a step gives in a span; without a frequency, the least.
+    private mutating func total(
+        _ step: Directions.Step, _ span: DoseLimit.Span, _ unit: String, kg: Double?
+    ) -> Double? {
+        let cap = step.dailyMax.flatMap { value($0, unit, kg: kg) }
+        var totals = [Double]()
+        for part in step.parts {
+            let values = part.amounts.compactMap { amount -> Double? in
+                guard let value = value(amount, unit, kg: kg) else { return nil }
+                if span == .dose {
+                    return amount.isPerDay ? part.timesPerDay.map { value / $0 } : value
+                }
+                let daily =
+                    amount.isPerDay ? value : part.timesPerDay.map { $0 * value } ?? cap ?? value
+                let days =
+                    span == .week && (part.timesPerDay != nil || amount.isPerDay)
+                    ? part.daysPerWeek : 1
+                return max(value, min(daily, cap ?? daily)) * days
+            }
+            guard let most = values.max() else { continue }
+            // Equal amounts in one unit may add up; "2 tablets (1 g)" says one thing twice.
+            if values.contains(where: most.differs)
+                || Set(part.amounts.map(\.measure.unit)).count < values.count
+            {
+                report.skip("The directions give several amounts. Only the largest dose was used.")
+            }
+            totals.append(most)
+        }
+        return span == .dose || totals.isEmpty ? totals.max() : totals.reduce(0, +)
+    }
+
+    private mutating func value(_ amount: Directions.Amount, _ unit: String, kg: Double?) -> Double?
+    {
+        var measure = amount.measure
+        if !measure.isSubstance {
+            guard let strength = product.strength(of: ingredient), measure.unit != "drop",
+                strength.per == (measure.unit == "ml" ? "ml" : nil)
+            else {
+                report.skip(
+                    "The dose of \(ingredient): the medicine's name gives no strength per \(measure.unit)."
+                )
+                return nil
+            }
+            measure = Measure(measure.value * strength.amount.value, strength.amount.unit)
+        } else if product.ingredients.count > 1 {
+            report.skip(
+                "The dose of a combination: give its strengths, and the dose in tablets or mL.")
+            return nil
+        }
+        guard measure.unit == unit else {
+            report.skip(
+                "The dose of \(ingredient) is in \(measure.unit), and its limit in \(unit).")
+            return nil
+        }
+        return amount.isPerKg ? kg.map { $0 * measure.value } : measure.value
+    }
+}

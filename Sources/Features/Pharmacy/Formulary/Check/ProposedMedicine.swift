@@ -1,0 +1,57 @@
+import ConsoleKit
+package import FHIR
+
+/// A medicine or an allergen, as it was entered or recorded.
+package struct ProposedMedicine: Sendable {
+    let text: String
+    private(set) var codings: [(system: String, code: String)]
+    let dose: String?
+    /// The displays of its codes, its ingredients, and the substances of its reactions.
+    private(set) var otherNames: [String] = []
+
+    static let rxNorm = "http://www.nlm.nih.gov/research/umls/rxnorm"
+    /// SNOMED CT's and the International Patient Summary's "no known (drug) allergy".
+    private static let denialCodes = Vocabulary.set(
+        "716186003 409137002 no-known-allergies no-known-medication-allergies")
+    private static let denialWords = Vocabulary.set(
+        "known drug food medication allergy allergies situation")
+    private static let negations = Vocabulary.set("no none nil nka nkda")
+
+    package init(text: String, codings: [(system: String, code: String)] = [], dose: String? = nil)
+    {
+        (self.text, self.codings, self.dose) = (text, codings, dose?.isEmpty == true ? nil : dose)
+    }
+
+    /// Of a MedicationRequest, MedicationStatement or AllergyIntolerance.
+    package init(resource: JSONView) {
+        let reference = resource.reference("medicationReference")
+        let medicine = reference.flatMap(resource.contained) ?? resource
+        var concepts = resource.items("medicationCodeableConcept") + medicine.items("code")
+        concepts += medicine.items("ingredient").compactMap { $0["itemCodeableConcept"] }
+        concepts += resource.items("reaction").compactMap { $0["substance"] }
+        let all = concepts.flatMap { $0.items("coding") }.map(CodingView.init(json:))
+        var names = concepts.compactMap { $0["text"]?.filled } + all.compactMap(\.display)
+        names += [reference?.display].compactMap(\.self)
+        names += medicine.items("ingredient").compactMap { $0.reference("itemReference")?.display }
+        self.init(text: names.first ?? "", dose: DosageText.words(of: resource))
+        codings = all.compactMap { coding in coding.code.map { (coding.system ?? "", $0) } }
+        otherNames = names.filter { $0 != text }
+    }
+
+    var name: String { text.isEmpty ? codings.first.map { "code \($0.code)" } ?? "unnamed" : text }
+
+    /// Whether it says no more than "no known allergies".
+    var deniesAllergies: Bool {
+        guard !text.isEmpty else {
+            return !codings.isEmpty && codings.allSatisfy { Self.denialCodes.contains($0.code) }
+        }
+        return ([text] + otherNames).allSatisfy {
+            let words = Set(Tokens($0).items).subtracting(Self.denialWords)
+            return !words.isEmpty && words.isSubset(of: Self.negations)
+        }
+    }
+
+    func sharesCode(with other: ProposedMedicine) -> Bool {
+        codings.contains { coding in other.codings.contains { $0 == coding } }
+    }
+}

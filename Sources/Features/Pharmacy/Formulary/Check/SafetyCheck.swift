@@ -1,0 +1,250 @@
+/// The rules of a formulary, applied to one patient.
+struct SafetyCheck {
+    let knowledge: DrugKnowledge
+    let patient: MedicationProfile
+    /// RxNorm's ingredients of a code, and of an exact name.
+    var ingredientsOfCode: (String) -> [String] = { _ in [] }
+    var ingredientsOfName: (String) -> [String] = { _ in [] }
+
+    /// Shorter unknown words are abbreviations that unrelated medicines share.
+    private static let wordLettersMin = 4
+
+    func report(medicine: ProposedMedicine) -> SafetyReport {
+        let product = resolve(medicine)
+        var report = SafetyReport(
+            recognised: product.isRecognised, checkedAs: product.ingredients,
+            source: knowledge.label)
+        if let death = patient.death {
+            report.alert(.deceased, .severe, death.sentence, [death.record])
+        }
+        noteDoubts(
+            product, "The medicine", medicine, "Allergies, interactions, duplicates and dose",
+            &report)
+        for entry in patient.allergies where !entry.item.deniesAllergies {
+            let allergen = resolve(entry.item)
+            noteDoubts(allergen, "The allergy", entry.item, nil, &report)
+            if let (severity, reason) = reaction(
+                to: product, allergen, isSameCode: medicine.sharesCode(with: entry.item))
+            {
+                report.alert(
+                    .allergy, severity, "Allergy: \(entry.sentence) \(reason)", [entry.record])
+            }
+        }
+        for entry in patient.medicines {
+            let current = resolve(entry.item)
+            noteDoubts(
+                current, "The current medicine", entry.item, "Interactions and duplicates", &report)
+            if let reason = overlap(
+                product, current, isSameCode: medicine.sharesCode(with: entry.item),
+                isAllergy: false)
+            {
+                let isRisky = product.substances.contains {
+                    current.ingredients.contains($0.name)
+                        && !$0.tags.isDisjoint(with: knowledge.highRisk)
+                }
+                report.alert(
+                    .duplicate, isRisky ? .severe : .moderate,
+                    "Duplicate therapy: \(entry.sentence) \(reason)", [entry.record])
+            }
+            noteInteractions(product, current, entry, &report)
+        }
+        // One text may name two medicines.
+        var named = product
+        named.substances.removeAll { $0.kind != .ingredient }
+        while let last = named.substances.popLast() {
+            noteInteractions(named, Product(substances: [last]), nil, &report)
+        }
+        checkDose(medicine.dose, of: product, &report)
+        for gap in patient.gaps { report.skip(gap) }
+        return report
+    }
+
+    func report(allergy: ProposedMedicine) -> SafetyReport {
+        var report = SafetyReport(recognised: true, checkedAs: [], source: knowledge.label)
+        guard !allergy.deniesAllergies else { return report }
+        let allergen = resolve(allergy)
+        report.recognised = allergen.isRecognisedAllergen
+        report.checkedAs = allergen.ingredients + allergen.names(.group)
+        noteDoubts(allergen, "The allergy", allergy, nil, &report)
+        for entry in patient.medicines {
+            let current = resolve(entry.item)
+            noteDoubts(current, "The current medicine", entry.item, "Allergies", &report)
+            if let (severity, reason) = reaction(
+                to: current, allergen, isSameCode: allergy.sharesCode(with: entry.item))
+            {
+                report.alert(
+                    .allergy, severity,
+                    "Allergy to a current medicine: \(entry.sentence) \(reason)", [entry.record])
+            }
+        }
+        for gap in patient.gaps { report.skip(gap) }
+        return report
+    }
+
+    /// Everything that the text, the other names and the codes stand for.
+    private func resolve(_ item: ProposedMedicine) -> Product {
+        var product = knowledge.product(item.text, lookUp: ingredientsOfName)
+        let coded = item.codings.filter { $0.system == ProposedMedicine.rxNorm }.flatMap {
+            ingredientsOfCode($0.code)
+        }
+        for name in coded { knowledge.add(ingredient: name, to: &product) }
+        for name in item.otherNames {
+            let other = knowledge.product(name, lookUp: ingredientsOfName)
+            for substance in other.substances { product.add(substance) }
+            product.corrections += other.corrections
+        }
+        return product
+    }
+
+    /// - Parameter checks: what a medicine misses if it is unknown; `nil` for an allergy.
+    private func noteDoubts(
+        _ product: Product, _ role: String, _ item: ProposedMedicine, _ checks: String?,
+        _ report: inout SafetyReport
+    ) {
+        let subject = "\(role) \(item.name.quoted)"
+        for (typed, read) in product.corrections {
+            report.skip(
+                "\(subject): \(typed.quoted) was read as \(read). If something else is meant, that was not checked."
+            )
+        }
+        guard !(checks == nil ? product.isRecognisedAllergen : product.isRecognised) else { return }
+        let unknown = (product.names(.unknown) + (checks == nil ? [] : product.names(.group)))
+            .joined(separator: " ")
+        let isPart =
+            !unknown.isEmpty
+            && (!product.ingredients.isEmpty || checks == nil && !product.names(.group).isEmpty)
+        let similar = product.names(.lookAlike).joined(separator: " or ")
+        report.skip(
+            subject + (isPart ? ": \(unknown.quoted)" : "") + " is not in the formulary. "
+                + (checks.map { "\($0) need your own check." } ?? "Check it yourself.")
+                + (similar.isEmpty ? "" : " Is \(similar) meant?"))
+    }
+
+    /// Certain pairs before those that rest on a resemblance.
+    private func pairs(_ one: [Substance], _ other: [Substance]) -> [(
+        Substance, Substance, proviso: String
+    )] {
+        let all = one.flatMap { first in
+            other.map { (first, $0, proviso: first.proviso + $0.proviso) }
+        }
+        return all.filter(\.proviso.isEmpty) + all.filter { !$0.proviso.isEmpty }
+    }
+
+    private func overlap(_ product: Product, _ other: Product, isSameCode: Bool, isAllergy: Bool)
+        -> String?
+    {
+        var found: String?
+        let mayShareWord = isAllergy || product.ingredients.isEmpty || other.ingredients.isEmpty
+        for (one, two, proviso) in pairs(
+            product.substances, other.substances + (isAllergy ? other.described : []))
+        {
+            if found != nil, !proviso.isEmpty { break }
+            if one.name == two.name, one.kind != .unknown {
+                return "(same substance).\(proviso)"
+            }
+            if one.name == two.name, mayShareWord, one.name.count >= Self.wordLettersMin {
+                return "(both name \(one.name.quoted))."
+            }
+            let shared = one.tags.intersection(two.tags).filter {
+                knowledge.classes.contains($0) || $0 == one.name || $0 == two.name
+            }
+            if let group = shared.min() { found = "(same group, \(group)).\(proviso)" }
+        }
+        return isSameCode ? "(same substance)." : found
+    }
+
+    private func reaction(to product: Product, _ allergen: Product, isSameCode: Bool) -> (
+        SafetyAlert.Severity, String
+    )? {
+        if let found = overlap(product, allergen, isSameCode: isSameCode, isAllergy: true) {
+            return (.severe, found)
+        }
+        return pairs(product.substances, allergen.substances + allergen.described).flatMap {
+            one, two, proviso in
+            knowledge.crossReactions.filter { $0.joins(one, two) }.map {
+                ($0.severity, "(cross-reactivity with \(one.name): \($0.text)).\(proviso)")
+            }
+        }.min { $0.0.rank < $1.0.rank }
+    }
+
+    private func noteInteractions(
+        _ product: Product, _ current: Product, _ entry: MedicationProfile.Entry?,
+        _ report: inout SafetyReport
+    ) {
+        let origin = entry.map { " \($0.sentence)." } ?? ""
+        let isTopical = [product.route, current.route].contains("topical")
+        for (one, two, proviso) in pairs(product.substances, current.substances)
+        where one.name != two.name {
+            let rules = knowledge.interactions.filter { $0.joins(one, two) }
+            guard let worst = rules.map(\.severity).min(by: { $0.rank < $1.rank }) else { continue }
+            let effects = rules.filter { $0.severity == worst }.map(\.text).joined(separator: "; ")
+            report.alert(
+                .interaction, isTopical && worst == .severe ? .moderate : worst,
+                "Interaction of \(one.name) with \(two.name): \(effects).\(origin)\(proviso)"
+                    + (isTopical ? " Less is absorbed through the skin." : ""),
+                entry.map { [$0.record] } ?? [])
+        }
+    }
+
+    private func checkDose(_ dose: String?, of product: Product, _ report: inout SafetyReport) {
+        guard !product.ingredients.isEmpty else { return }
+        var tokens = Tokens(dose ?? "")
+        var directions = Directions(tokens)
+        if directions.parts.allSatisfy(\.amounts.isEmpty) {
+            // The name may hold the dose, as in "methotrexate 250 mg daily". Otherwise one tablet
+            // is the least that can be meant.
+            let inName = Directions(product.rest)
+            if tokens.items.isEmpty, inName.parts.contains(where: { $0.timesPerDay != nil }) {
+                directions = inName
+            } else {
+                report.skip(
+                    dose.map { "The dose \($0.quoted) has no amount that could be read." }
+                        ?? "No dose is given.")
+                if [nil, "tablet", "capsule", "suppository"].contains(product.form),
+                    product.strengths.contains(where: { $0.per == nil })
+                {
+                    tokens.items = ["1", "tablet", ","] + tokens.items
+                }
+                return compare(Directions(tokens), product, &report)
+            }
+        }
+        let unread = directions.parts.flatMap(\.unread)
+        if !unread.isEmpty {
+            report.skip(
+                "Part of the dose could not be read: \(unread.joined(separator: " ").quoted).")
+        }
+        for step in directions.steps {
+            for part in step.parts {
+                if part.amounts.allSatisfy({ $0.measure.value == 0 }) {
+                    report.skip("Part of the dose has no amount that could be read.")
+                } else if part.timesPerDay == nil, part.amounts.contains(where: \.isPerDay) {
+                    report.skip("The single dose: the directions give only a day's amount.")
+                } else if part.timesPerDay == nil, step.dailyMax == nil {
+                    report.skip("The daily dose: the directions do not say how often.")
+                }
+            }
+        }
+        if directions.steps.count > 1 {
+            report.skip("The total dose on a day when one step follows another.")
+        }
+        compare(directions, product, &report)
+    }
+
+    private func compare(_ directions: Directions, _ product: Product, _ report: inout SafetyReport)
+    {
+        for ingredient in product.ingredients {
+            var check = DoseCheck(
+                ingredient: ingredient, product: product, directions: directions, patient: patient,
+                report: report)
+            check.run(knowledge.limits[ingredient] ?? [])
+            report = check.report
+        }
+    }
+}
+
+extension Product {
+    /// An allergy may also be to a whole group, or to something that is no medicine.
+    fileprivate var isRecognisedAllergen: Bool {
+        names(.unknown).isEmpty && (namesAllergen || !substances.isEmpty)
+    }
+}

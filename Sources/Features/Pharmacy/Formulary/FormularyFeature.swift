@@ -1,0 +1,45 @@
+package import ConsoleAssets
+import ConsoleKit
+package import FeatureKit
+import LedgerRuntime
+import NodeSupport
+
+/// Drug knowledge as site data, and the safety check that prescribing and dispensing use.
+package enum FormularyFeature: NodeFeature, SiteFileOwner, PageContributor {
+    package static let siteFiles = [
+        SiteFile("formulary.txt"), SiteFile("cds-hooks.json", isSecret: true),
+    ]
+    package static let assets = [
+        "safety.css": Asset.File(PackageResources.safety_css, "text/css; charset=utf-8")
+    ]
+
+    package static func open(_ context: NodeContext) throws {
+        func read<Content>(_ name: String, _ limit: Int, _ parse: ([UInt8]) throws -> Content)
+            throws -> Content?
+        {
+            let path = "\(context.configuration.directory.path)/\(name)"
+            guard FileSystem.exists(path) else { return nil }
+            let file = try FileSystem.read(path, limitBytes: limit)
+            do { return try parse(file) } catch {
+                throw NodeError(.conflict, "\(path): \(error)", hint: formatHint)
+            }
+        }
+        context.services.add(
+            FormularyStore(
+                site: try read(
+                    "formulary.txt", DrugKnowledge.fileBytesMax, DrugKnowledge.init(file:)),
+                decisionSupport: try read(
+                    "cds-hooks.json", CDSService.bytesMax, CDSService.init(file:))))
+    }
+
+    static let formatHint = "docs/guides/formulary.md describes the file's format"
+}
+
+/// What the site has configured, as it was when the node started.
+package struct FormularyStore: Sendable {
+    let site: DrugKnowledge?
+    let decisionSupport: CDSService?
+
+    /// The site's formulary, or else the starter set.
+    package func current() throws -> DrugKnowledge { try site ?? .starter() }
+}

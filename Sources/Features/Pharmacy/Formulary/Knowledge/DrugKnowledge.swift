@@ -1,0 +1,56 @@
+/// A formulary: medicines, their classes, and the rules about them.
+package struct DrugKnowledge: Sendable {
+    /// What a name stands for.
+    struct Name: Sendable {
+        enum Kind { case medicine, group, allergen, unlisted }
+
+        let kind: Kind
+        let written: String
+        /// The ingredients, or the group.
+        let targets: [String]
+        let sound: [UInt8]
+    }
+
+    /// Cross-reactivity or an interaction, between any of one side and any of the other.
+    struct Rule: Sendable {
+        let sides: (Set<String>, Set<String>)
+        let severity: SafetyAlert.Severity
+        let text: String
+
+        func joins(_ one: Substance, _ other: Substance) -> Bool {
+            !sides.0.isDisjoint(with: one.tags) && !sides.1.isDisjoint(with: other.tags)
+                || !sides.1.isDisjoint(with: one.tags) && !sides.0.isDisjoint(with: other.tags)
+        }
+    }
+
+    /// Whose it is and how far to trust it; shown with every check.
+    package internal(set) var label = ""
+    /// By `key`.
+    var names: [String: Name] = [:]
+    /// Of each ingredient and group: itself and all the groups that it is in.
+    var tags: [String: Set<String>] = [:]
+    /// Groups whose members share allergies and duplicate each other.
+    var classes: Set<String> = []
+    /// Medicines and groups of which a second order interrupts.
+    var highRisk: Set<String> = []
+    /// Beginnings and endings of names, such as `cef-` and `-cillin`.
+    var stems: [(stem: String, group: String)] = []
+    var crossReactions: [Rule] = []
+    var interactions: [Rule] = []
+    var limits: [String: [DoseLimit]] = [:]
+    var ingredientCount = 0
+
+    /// The most words, numbers and hyphens in a name.
+    static let nameTokensMax = 8
+
+    static let starterFile = PackageResources.formulary_txt
+    private static let parsedStarter = Result { try DrugKnowledge(file: starterFile) }
+
+    /// The set that Cairn ships: model-written and not clinically validated.
+    package static func starter() throws -> DrugKnowledge { try parsedStarter.get() }
+
+    /// A name without its spaces and hyphens.
+    static func key(_ tokens: some Sequence<String>) -> String {
+        tokens.filter { $0 != "-" }.joined()
+    }
+}

@@ -1,0 +1,130 @@
+import AccessAudit
+import AccessPolicy
+import ConsoleKit
+import Contracts
+import FHIR
+import FHIRSearch
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+extension MedicationProfile {
+    private static let subjects: KeyValuePairs = [
+        "AllergyIntolerance": "Allergies", "MedicationRequest": "Prescriptions",
+        "MedicationStatement": "Home medicines", "Observation": "Weights",
+    ]
+    private static let pastStates: Set = ["refuted", "inactive", "resolved", "entered-in-error"]
+    private static let weightCodes = ["29463-7", "3141-9", "8350-1", "8351-9", "8339-4"]
+    private static let kilograms = [
+        "kg": 1, "g": 0.001, "[lb_av]": 0.453_592_37, "lb": 0.453_592_37, "lbs": 0.453_592_37,
+        "[oz_av]": 0.028_349_523,
+    ]
+    /// Searched for one that has a value.
+    private static let weightsMax = 5
+
+    init(of patient: StoredVersion, _ reader: RecordReader) async throws {
+        self.init(nowMs: Int64(clamping: reader.records.clock()))
+        func entry(_ stored: StoredVersion, _ json: JSONView) throws -> Entry {
+            let member = try reader.records.state.member(
+                stored.sidecar.origin?.custodian ?? reader.access.member)
+            return Entry(
+                item: ProposedMedicine(resource: json),
+                memberName: member?.description_p.name ?? "another member",
+                record: stored.row.record)
+        }
+        let person = try reader.combined(patient.row.record)
+        let linked = person.patients.filter { $0.row.record != patient.row.record }
+        try readDemographics([patient] + (try await open(linked, reader)))
+        for stored in try await open(try reader.list("AllergyIntolerance", of: person), reader) {
+            let json = try stored.parsed()
+            let states = json.items("clinicalStatus") + json.items("verificationStatus")
+            if !states.contains(where: { $0.hasCode(Self.pastStates) }) {
+                allergies.append(try entry(stored, json))
+            }
+        }
+        let list = try await MedicationList(of: patient.row.record, in: reader.forPeople())
+        medicines = try list.current.map {
+            try entry($0.stored, try JSONDocument(parsing: $0.stored.served()).root)
+        }
+        gaps += list.unread.map(Self.unreadable)
+        try await readWeight(patient, reader)
+        for (type, subject) in Self.subjects {
+            if reader.rolesHide(type) {
+                gaps.append("\(subject): your role may not read them.")
+            } else if let scope = reader.request.caller.scope,
+                try !scope.allows(type, .read) || !scope.allows(type, .search)
+            {
+                gaps.append("\(subject): this application may not read all of them.")
+            }
+        }
+        gaps += try await reader.missingMembers(asking: patient.row.record).map(\.sentence)
+        if reader.withheldCopies != nil { gaps.append("Other members' records are unavailable.") }
+    }
+
+    private static func unreadable(_ row: VersionRow) -> String {
+        "One of the patient's \(row.type) records cannot be read at the moment."
+    }
+
+    private mutating func open(_ found: [FoundRecord], _ reader: RecordReader) async throws
+        -> [StoredVersion]
+    {
+        let start = ContinuousClock.now
+        var opened = [StoredVersion]()
+        for record in found where try reader.note(.opening, record) {
+            do { opened.append(try await reader.opened(record.row)) } catch let error as NodeError
+                where error.isOfOne(since: start)
+            {
+                gaps.append(Self.unreadable(record.row))
+            }
+        }
+        return opened
+    }
+
+    private mutating func readDemographics(_ patients: [StoredVersion]) throws {
+        let today = FHIRTime.date(nowMs).split(separator: "-").compactMap { Double($0) }
+        for stored in patients {
+            let json = try stored.parsed()
+            if let date = json["deceasedDateTime"]?.filled {
+                death = (
+                    "Deceased: the patient died on \(FHIRTime.words(String(date.prefix(10)))).",
+                    stored.row.record
+                )
+            } else if json["deceasedBoolean"]?.bool == true, death == nil {
+                death = ("Deceased: the patient is recorded as having died.", stored.row.record)
+            }
+            let given =
+                json["birthDate"]?.string?.split(separator: "-").compactMap { Double($0) } ?? []
+            guard ageMonths == nil, (1...3).contains(given.count), today.count == 3 else {
+                continue
+            }
+            // A partial date counts as its last day, which gives the youngest age.
+            let birth = given + [0, 12, 31].dropFirst(given.count)
+            ageMonths = max(
+                0, (today[0] - birth[0]) * 12 + today[1] - birth[1] - (today[2] < birth[2] ? 1 : 0))
+        }
+    }
+
+    private mutating func readWeight(_ patient: StoredVersion, _ reader: RecordReader) async throws
+    {
+        let query = try SearchQuery(
+            type: "Observation",
+            parameters: [
+                ("patient", patient.row.reference),
+                ("code", Self.weightCodes.joined(separator: ",")),
+                ("status", "preliminary,final,amended,corrected,unknown"),
+            ])
+        let found = try await reader.list(matching: query).sorted {
+            ($0.data.dataMs, $0.row.lastUpdatedMs) > ($1.data.dataMs, $1.row.lastUpdatedMs)
+        }
+        for record in found.prefix(Self.weightsMax) {
+            guard let json = try await open([record], reader).first?.parsed(),
+                let quantity = json.quantity("valueQuantity"), quantity.comparator == nil,
+                let value = quantity.value, value > 0,
+                let factor = Self.kilograms[(quantity.code ?? quantity.unit ?? "").lowercased()]
+            else { continue }
+            return weight = (value * factor, json.clinicalDate?.timeMs, record.row.record)
+        }
+    }
+}

@@ -1,0 +1,71 @@
+@testable import Formulary
+import Testing
+
+/// The file, and reading the texts of products with it.
+@Suite struct FormularyFileTests {
+    @Test func everyNameIsReadAsItselfAndNoLookAlikeAsAnother() throws {
+        let starter = try DrugKnowledge.starter()
+        for name in starter.names.values where name.kind == .medicine {
+            let product = starter.product(name.written + " 10 mg tablets")
+            #expect(product.isRecognised && product.ingredients == name.targets, "\(name.written)")
+        }
+        let others = """
+            hydroxyzine clozapine fosinopril nimodipine prednislone dapoxetine Zyprexa
+            lormetazepam ganciclovir aripiprazole metolazone lamivudine tiagabine azacitidine
+            norepinephrine dihydrocodeine glimepiride sufentanil esmolol trandolapril quinine
+            """
+        for name in Vocabulary.set(others) {
+            #expect(starter.product(name).ingredients == [], "\(name)")
+        }
+    }
+
+    @Test func packsAreComparedByIngredientStrengthAndForm() throws {
+        let starter = try DrugKnowledge.starter()
+        let table = """
+            Insulin glargine 100 units/mL, 5 pens | Lantus 100 IU/ml pen |
+            Insulin glargine 300 units/mL | Lantus 100 IU/ml pen | strength
+            Insulin lispro | insulin glargine | ingredient
+            Atorvastatin calcium 20 mg, 30 tablets | Lipitor 20 MG Oral Tablet |
+            Salbutamol 100 µg inhaler, 200 doses | albuterol 0.1 mg/actuat inhaler |
+            Salbutamol 100 µg inhaler | Lantus 100 units/mL pen | ingredient strength form
+            amoxicillin 250 mg/5 mL syrup | amoxicillin 50 mg/mL suspension |
+            amoxicillin 250 mg/5 mL syrup | amoxicillin 250 mg capsule | strength form
+            co-codamol 30/500 | paracetamol 500 mg / codeine 30 mg |
+            co-codamol 8/500 | paracetamol 500 mg / codeine 30 mg | strength
+            hydrocortisone 1% cream, 30 g | hydrocortisone 10 mg/g cream |
+            metoprolol tartrate | metoprolol succinate | ingredient
+            morphine 30 mg MR tablets | morphine 30 mg tablets | form
+            gentamicin eye drops | gentamicin ear drops | form
+            zorblax 5 mg, 30 tablets | Zorblax 5 mg tablet |
+            hydralazine 25 mg | hydroxyzine 25 mg | ingredient
+            vitamin B12 1 mg | vitamin B6 1 mg | ingredient
+            warfarin 5 tablets | warfarin 1 mg |
+            """
+        for row in SafetyCheckTests.rows(table) {
+            let found = starter.product(row[0]).differences(from: starter.product(row[1]))
+            #expect(found.map(\.rawValue).joined(separator: " ") == row[2], "\(row)")
+        }
+        #expect(
+            starter.product("warfrin").uncompared(with: starter.product("warfarin 1 mg tablet"))
+                == [.ingredient, .strength, .form])
+    }
+
+    @Test func aFaultyFileIsRefusedWithItsLine() {
+        let faults = [
+            "medicin | b": "line 3: unknown entry", "medicine | ONE": "declared twice",
+            "medicine | b | nsaids": "declared above", "medicine | b,": "must be a name",
+            "interaction | one | one | bad | x": "unknown severity", "cross | one": "4 fields",
+            "dose | one | mouth | all | 1 g/day": "unknown route",
+            "dose | one | oral | 9-3 years | 1 g/day": "a range",
+            "dose | one | oral | all | 1,5 g/day": "not a limit",
+            "dose | one | oral | all | 0 g/day": "not a limit", "medicine | b": "complete",
+        ]
+        for (line, fault) in faults {
+            let error = #expect(throws: FormularyFault.self) {
+                try DrugKnowledge(
+                    file: Array("\u{FEFF}formulary | Ours\r\nmedicine | one\r\n\(line)".utf8))
+            }
+            #expect(error?.description.contains(fault) == true, "\(line)")
+        }
+    }
+}
