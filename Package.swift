@@ -184,7 +184,10 @@ let features = [
     Feature(.pharmacy, "Formulary", [.assets, .tests]),
     Feature(
         .pharmacy, "Prescriptions",
-        uses: ["CQREncode", "Erasure", "Sharing", "SupplyChainContract"],
+        uses: [
+            "CQREncode", "Erasure", "Formulary", "Sharing", "SupplyChain", "SupplyChainContract",
+            "Terminology",
+        ],
         [.contract, .assets, .tests]),
     Feature(.pharmacy, "SupplyChain", uses: ["EPCIS"], [.contract, .assets, .tests]),
     Feature(.insurance, "Insurance", uses: ["Erasure", "Sharing"], [.contract, .assets, .tests]),

@@ -1,3 +1,4 @@
+import Formulary
 import FoundationEssentials
 import HTTPKit
 import NodeSupport
@@ -6,17 +7,58 @@ import PrescriptionsContract
 /// The routes below /api/v1/prescriptions, and their bodies. All are POST, which keeps tokens out
 /// of URLs.
 enum PrescriptionAPI {
+    static let check = Route<CheckRequest, Check>(.post, "/api/v1/prescriptions/check")
     static let token = Route<TokenRequest, Reply>(.post, "/api/v1/prescriptions/token")
     static let status = Route<Name, Reply>(.post, "/api/v1/prescriptions/status")
     static let cancel = Route<Name, Reply>(.post, "/api/v1/prescriptions/cancel")
     static let dispense = Route<Dispense, Reply>(.post, "/api/v1/prescriptions/dispense")
     static let undo = Route<Undo, Reply>(.post, "/api/v1/prescriptions/undo")
 
-    /// A token and a pack's Digital Link.
-    static let bodyBytesMax = 4_096
+    /// A token, a pack's Digital Link and two reasons.
+    static let bodyBytesMax = 16_384
+
+    struct CheckRequest: Codable {
+        let patient, medicine: String
+        let dose: String?
+    }
+
+    struct Check: Codable {
+        let recognised: Bool
+        let alerts: [SafetyAlert]
+        let notChecked: [String]
+
+        init(_ report: SafetyReport) {
+            (recognised, alerts) = (report.recognised, report.alerts)
+            notChecked = report.notChecked
+        }
+    }
+
+    struct Override: Codable {
+        let reason: String
+        /// The code from the refusal that listed the alerts.
+        let alerts: String
+    }
+
+    /// A check in the shape that `token` has had since 0.4.0.
+    struct Warning: Codable {
+        enum Kind: String, CaseIterable, Codable {
+            case allergy, interaction, dose, deceased, incomplete
+            case duplicateTherapy = "duplicate-therapy"
+        }
+
+        let kind: Kind
+        let text: String
+
+        static func all(in report: SafetyReport) -> [Warning] {
+            report.alerts.map {
+                Warning(kind: Kind(rawValue: $0.kind.rawValue) ?? .duplicateTherapy, text: $0.text)
+            } + report.notChecked.map { Warning(kind: .incomplete, text: "Not checked: \($0)") }
+        }
+    }
 
     struct TokenRequest: Codable {
         let prescription: String
+        let override: Override?
     }
 
     struct Name: Codable {
@@ -26,7 +68,10 @@ enum PrescriptionAPI {
     struct Dispense: Codable {
         let token: String
         let quantity: Quantity
-        let pack: String?
+        let pack, product: String?
+        /// The reason for handing over another medicine.
+        let substitution: String?
+        let override: Override?
     }
 
     struct Undo: Codable {
@@ -57,13 +102,17 @@ enum PrescriptionAPI {
         var dispenseQuantity: Amount?
         var replay: Bool?
         var dispenses: [String]?
-        var warnings: [PrescriptionWarning]?
+        var warnings: [Warning]?
+        var check: Check?
+        var overrides: [AlertOverride]?
+        /// What was handed over, and why if it is a substitute.
+        var product, substitution: String?
         var resource: Order?
 
         enum CodingKeys: String, CodingKey {
             case state, summary, medication, dosage, unit, repeats, quantity, total, dispensed
             case remaining, patient, prescriber, token, prescription, dispense, replay, dispenses
-            case warnings, resource
+            case warnings, check, overrides, product, substitution, resource
             case validFrom = "valid_from"
             case validUntil = "valid_until"
             case dispenseQuantity = "dispense_quantity"

@@ -1,3 +1,6 @@
+import Formulary
+import SupplyChain
+import Terminology
 import AccessPolicy
 import Erasure
 package import FeatureKit
@@ -9,14 +12,13 @@ import Synchronization
 /// Electronic prescriptions that any pharmacy of the network can redeem with the patient's token.
 package enum PrescriptionsFeature: NodeFeature {
     package static let requiredServices: [any Sendable.Type] = [
-        Eraser.self, MemberCalls.self, ShareExchange.self,
+        Eraser.self, FormularyStore.self, MemberCalls.self, ShareExchange.self, SupplyChain.self,
+        TermStore.self,
     ]
 
     package static func open(_ context: NodeContext) throws {
-        let issuer = Issuer(
-            PrescriptionLedger(access: context.access),
-            context.services[ShareExchange.self].disclosures)
-        let pharmacy = Pharmacy(issuer, Backlog(context.services), context.services)
+        let issuer = Issuer(PrescriptionLedger(access: context.access), context.services)
+        let pharmacy = Pharmacy(issuer, context)
         context.services.add(issuer)
         context.services.add(pharmacy)
         context.services.add(

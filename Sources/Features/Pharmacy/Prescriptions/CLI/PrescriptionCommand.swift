@@ -1,3 +1,4 @@
+import Formulary
 package import ArgumentParser
 package import CLIKit
 import CairnClient
@@ -14,13 +15,13 @@ extension PrescriptionsFeature: CommandProvider {
 /// `cairn prescription`
 struct PrescriptionCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "prescription", abstract: "Issue, dispense and cancel prescriptions.",
+        commandName: "prescription", abstract: "Check, issue, dispense and cancel prescriptions.",
         discussion: "docs/guides/prescriptions.md explains tokens, repeats and packs.\n\n",
         examples: """
               cairn prescription token MedicationRequest/41
               cairn prescription dispense RX19C2E… --quantity 30
             """,
-        subcommands: [Token.self, Status.self, Dispense.self, Cancel.self, Undo.self])
+        subcommands: [Check.self, Token.self, Status.self, Dispense.self, Cancel.self, Undo.self])
 
     private static func configuration(_ name: String, _ abstract: String, _ examples: String...)
         -> CommandConfiguration
@@ -46,6 +47,25 @@ struct PrescriptionCommand: ParsableCommand {
         }
     }
 
+    /// Goes ahead despite the severe alerts that a refusal listed.
+    struct OverrideOptions: ParsableArguments {
+        @Option(help: .init("Why you go ahead despite severe alerts.", valueName: "reason"))
+        var override: String?
+        @Option(help: .init("The code of those alerts, from the refusal.", valueName: "code"))
+        var alerts: String?
+
+        /// Without a code it covers nothing, so the refusal lists the alerts.
+        var value: PrescriptionAPI.Override? {
+            override.map { .init(reason: $0, alerts: alerts ?? "") }
+        }
+    }
+
+    private static func lines(_ check: PrescriptionAPI.Check?) -> [String] {
+        guard let check else { return [] }
+        return check.alerts.map { "\($0.severity.rawValue) \($0.kind.rawValue) alert: \($0.text)" }
+            + check.notChecked.map { "not checked: \($0)" }
+    }
+
     private static func isToken(_ text: String) -> Bool {
         (try? PrescriptionToken(text: text)) != nil
     }
@@ -63,12 +83,14 @@ struct PrescriptionCommand: ParsableCommand {
             ("patient", [patient?.name, patient?.birthDate]),
             ("prescriber", [prescriber.name, prescriber.memberName]),
             ("signature", [prescriber.signature, prescriber.signedWith]),
-            ("state", [reply.summary]),
+            ("state", [reply.summary]), ("handed over", [reply.product]),
+            ("substitution", [reply.substitution]),
         ]
         return facts.compactMap { name, parts in
             let value = parts.compactMap { $0 }.joined(separator: ", ")
             return value.isEmpty ? nil : "\(name): \(value)"
-        }
+        } + (reply.overrides ?? []).map { "override: \($0.sentence)" }
+            + lines(reply.warnings == nil ? reply.check : nil)
     }
 
     private static func report(_ reply: PrescriptionAPI.Reply, _ verb: String) -> [String] {
@@ -77,16 +99,43 @@ struct PrescriptionCommand: ParsableCommand {
         return ["\(done) \(quantity): \(reply.dispense ?? "")"] + describe(reply)
     }
 
+    struct Check: AsyncParsableCommand {
+        static let configuration = PrescriptionCommand.configuration(
+            "check", "Check a medicine for allergies, interactions, duplicates and dose.",
+            "--patient 41 --medicine warfarin --dose \"5 mg daily\"")
+
+        @Option(help: .init("The Patient's id.", valueName: "id")) var patient: String
+        @Option(help: .init("Its name, with strength and form.", valueName: "text"))
+        var medicine: String
+        @Option(help: .init("Such as \"500 mg every 8 hours\".", valueName: "text"))
+        var dose: String?
+        @OptionGroup var options: Options
+
+        func run() async throws {
+            let call = try PrescriptionAPI.check.call(
+                body: .init(patient: patient, medicine: medicine, dose: dose))
+            try await options.server.show(call, options.output) { check in
+                let verdict =
+                    !check.recognised
+                    ? ["the medicine was not recognised"]
+                    : check.alerts.isEmpty ? ["no alert in what was checked"] : []
+                return verdict + lines(check)
+            }
+        }
+    }
+
     struct Token: AsyncParsableCommand {
         static let configuration = PrescriptionCommand.configuration(
             "token", "Print the token that a pharmacy redeems.", "MedicationRequest/41")
 
         @Argument(help: "MedicationRequest/ID.") var prescription: String
+        @OptionGroup var override: OverrideOptions
         @OptionGroup var options: Options
 
         func run() async throws {
-            try await options.show(PrescriptionAPI.token, .init(prescription: prescription)) {
-                reply in
+            let body = PrescriptionAPI.TokenRequest(
+                prescription: prescription, override: override.value)
+            try await options.show(PrescriptionAPI.token, body) { reply in
                 for warning in reply.warnings ?? [] {
                     Output.error("warning: \(TerminalText.escaped(warning.text))\n")
                 }
@@ -116,6 +165,11 @@ struct PrescriptionCommand: ParsableCommand {
         @Argument(help: "The patient's token.") var token: String
         @Option(help: "How much, in the prescription's unit.") var quantity: String
         @Option(help: "The pack's GS1 DataMatrix string or Digital Link.") var pack: String?
+        @Option(help: .init("Name, strength and form of a pack without a code.", valueName: "text"))
+        var product: String?
+        @Option(help: .init("Why you hand over another medicine.", valueName: "reason"))
+        var substitution: String?
+        @OptionGroup var override: OverrideOptions
         @Option(help: "Repeating the command with the same key dispenses nothing more.")
         var idempotencyKey: String?
         @OptionGroup var options: Options
@@ -132,7 +186,8 @@ struct PrescriptionCommand: ParsableCommand {
 
         func run() async throws {
             let body = PrescriptionAPI.Dispense(
-                token: token, quantity: .init(text: quantity), pack: pack)
+                token: token, quantity: .init(text: quantity), pack: pack, product: product,
+                substitution: substitution, override: override.value)
             let key = idempotencyKey ?? "\(Identifier.random())"
             do {
                 try await options.show(PrescriptionAPI.dispense, body, key: key) {

@@ -14,7 +14,7 @@ final class Backlog: Sendable {
     enum Job: Hashable, Sendable {
         /// Search ledger and index for all other jobs.
         case recover
-        /// A record has a new version, and may be a prescription.
+        /// A record has a new version, and may be a prescription or a patient who has died.
         case record(Identifier)
         /// A fill may lack its MedicationDispense.
         case fill(Identifier)
@@ -55,7 +55,9 @@ struct PrescriptionWorker: Sendable {
         guard try ledger.isActive else { return }
         switch job {
         case .recover: try recover()
-        case .record(let record): try await pharmacy.issuer.synchronize(record)
+        case .record(let record):
+            try await pharmacy.issuer.synchronize(record)
+            try followDeath(of: record)
         case .fill(let id):
             let turn = await pharmacy.turns.take(["\(id)"])
             defer { turn.end() }
@@ -72,6 +74,16 @@ struct PrescriptionWorker: Sendable {
                 due[id] = erasure
             }
             erasures.formUnion(try await pharmacy.follow(due))
+        }
+    }
+
+    private func followDeath(of record: Identifier) throws {
+        let index = pharmacy.records.index
+        guard try index.current(record: record)?.type == "Patient",
+            try pharmacy.issuer.isDeceased(record), let subject = try index.subject(of: record)
+        else { return }
+        for row in try index.records(ofSubject: subject, type: "MedicationRequest") {
+            backlog.add(.record(row.record))
         }
     }
 

@@ -44,6 +44,11 @@ struct PrescriptionAnswer: Codable, Sendable {
     /// The id of the Patient's record.
     var patient = ""
     var patientName, birthDate, phone: String?
+    /// `Issuer.Source.ending`.
+    var ending: String?
+    /// The records of the overrides that are shared with the pharmacy, and how many there are in all.
+    var overrides: [String]?
+    var overrideCount: Int?
 }
 
 /// The prescriber's side: keeps the ledger in step with this member's MedicationRequests, and
@@ -59,18 +64,26 @@ final class Issuer: Sendable {
         let id: Digest
         /// Its entries for the patients under whom it was filed before.
         let formerIDs: [Digest]
+        let firstAuthor: Identifier
+        /// `nil` if its subject is not registered here.
+        let patient: VersionRow?
+        let isDeceased: Bool
+
+        var isEnded: Bool { order.isEnded || isDeceased }
     }
 
     let ledger: PrescriptionLedger
-    private let disclosures: Disclosures
+    let disclosures: Disclosures
+    let linkSources: [any PatientLinkSource]
     private let turns = KeyedMutex()
 
-    init(_ ledger: PrescriptionLedger, _ disclosures: Disclosures) {
-        (self.ledger, self.disclosures) = (ledger, disclosures)
+    init(_ ledger: PrescriptionLedger, _ services: FeatureServices) {
+        (self.ledger, disclosures) = (ledger, services[ShareExchange.self].disclosures)
+        linkSources = services.all((any PatientLinkSource).self)
     }
 
-    private var access: AccessControl { ledger.access }
-    private var records: Records { access.records }
+    var access: AccessControl { ledger.access }
+    var records: Records { access.records }
 
     /// `nil` for other records, for copies, and for a MedicationRequest about nobody.
     ///
@@ -100,11 +113,15 @@ final class Issuer: Sendable {
             former.insert(patient)
         }
         former.remove(subject)
+        let query = IndexQuery(type: "Patient", clauses: [.subject(anyOf: [subject])], limit: 1)
+        let patient = try records.index.rows(query, in: .whole).first?.row
         return Source(
             found: found, stored: stored, secret: secret,
             order: try MedicationOrder(try stored.served()), token: token(subject),
             id: try token(subject).id(issuer: access.member),
-            formerIDs: try former.sorted().map { try token($0).id(issuer: access.member) })
+            formerIDs: try former.sorted().map { try token($0).id(issuer: access.member) },
+            firstAuthor: first.0.sidecar.author, patient: patient,
+            isDeceased: try patient.map { try isDeceased($0.record) } ?? false)
     }
 
     private func open(_ row: VersionRow) async throws -> (StoredVersion, Digest) {
@@ -123,8 +140,7 @@ final class Issuer: Sendable {
     /// practitioner's signature makes it a prescription.
     func terms(of source: Source) throws -> WirePrescriptionTerms {
         let terms = try source.order.terms()
-        let author = try PeopleDirectory(state: ledger.state).person(source.stored.sidecar.author)
-        guard author?.knownRoles.contains(.practitioner) == true else {
+        guard try isPractitioner(source.stored.sidecar.author) else {
             throw MedicationOrder.unfit(
                 "was last written by somebody who is not a practitioner",
                 "have a practitioner review and save it")
@@ -170,7 +186,7 @@ final class Issuer: Sendable {
         var wanted: WirePrescriptionState
         if let entry = try ledger.entry(source.id) {
             guard entry.cancelledMs == 0 else { return nil }
-            if source.found.row.deleted || source.order.isEnded {
+            if source.found.row.deleted || source.isEnded {
                 return Self.cancellation(source.id)
             }
             wanted = entry
@@ -179,7 +195,7 @@ final class Issuer: Sendable {
             if wanted.total < entry.dispensed { return Self.cancellation(source.id) }
             guard wanted != entry else { return nil }
         } else {
-            guard issuing, !source.found.row.deleted else { return nil }
+            guard issuing, !source.found.row.deleted, !source.isDeceased else { return nil }
             guard try source.formerIDs.allSatisfy({ try ledger.entry($0)?.dispensed ?? 0 == 0 })
             else {
                 throw NodeError(
@@ -234,6 +250,7 @@ final class Issuer: Sendable {
                 hint: "she can withdraw her objection at \(try ledger.name(of: access.member)), "
                     + "or use another pharmacy")
         }
+        let ending = objects ? nil : source.ending
         if let version = question.version, version != source.stored.row.version {
             guard let earlier = try await self.source(token.record, version: version),
                 earlier.stored.sidecar.patient == source.found.data.subject
@@ -248,7 +265,14 @@ final class Issuer: Sendable {
         answer.medicine = try await medicine(of: source).map { Data($0) }
         answer.sensitivity = source.found.data.sensitivity.codes
         answer.prescriber = "\(stored.sidecar.author)"
-        answer.prescriberName = try await records.practitionerName(stored.sidecar.author)
+        answer.prescriberName = try await prescriberName(of: source)
+        answer.ending = ending
+        if !objects, !source.isEnded {
+            let all = try await overrides(of: source)
+            answer.overrideCount = all.count
+            answer.overrides = try await share(all, of: source, with: pharmacist.member)
+                .map { "\($0.row.record)" }
+        }
         let person = objects ? nil : try patient.parsed()
         answer.patient = "\(patient.row.record)"
         answer.patientName = person?["name"]?.humanName
@@ -276,15 +300,17 @@ final class Issuer: Sendable {
 
     /// The Patient whom a prescription is for.
     func patient(of source: Source) async throws -> StoredVersion {
-        let query = IndexQuery(
-            type: "Patient",
-            clauses: [.subject(anyOf: source.found.data.subject.map { [$0] } ?? [])],
-            limit: 1)
-        guard let row = try records.index.rows(query, in: .whole).first?.row else {
+        guard let row = source.patient else {
             throw MedicationOrder.unfit(
                 "is for a Patient who is not registered here", "correct its subject")
         }
         return try await records.open(row)
+    }
+
+    /// The CodeableConcept of the medicine, however it is named.
+    func concept(of source: Source) async throws -> JSONView? {
+        try await medicine(of: source).map { try JSONDocument(parsing: $0).root }
+            ?? source.order.concept
     }
 
     /// The CodeableConcept of a medicine that is named by reference, as it was when the prescriber

@@ -1,3 +1,5 @@
+import ConsoleKit
+import Formulary
 import FHIR
 import LedgerCore
 import NodeSupport
@@ -24,9 +26,17 @@ struct MedicationOrder: Sendable {
 
     var unit: String? { quantity?.unitText }
 
-    var dosage: String {
-        json.items("dosageInstruction").flatMap { [$0["text"], $0["patientInstruction"]] }
-            .compactMap { $0?.filled }.joined(separator: "; ")
+    var dosage: String { DosageText.words(of: json) ?? "" }
+
+    var requester: ReferenceView? { json.reference("requester") }
+
+    var allowsSubstitution: Bool { json["substitution"]?["allowedBoolean"]?.bool != false }
+
+    /// A medicine with these directions, for the safety check.
+    func proposed(_ concept: JSONView?) throws -> ProposedMedicine {
+        guard let concept else { return ProposedMedicine(resource: json) }
+        let named = json.setting(["medicationReference": nil, "medicationCodeableConcept": concept])
+        return ProposedMedicine(resource: try named.parsed())
     }
 
     /// The CodeableConcept of the medicine, unless that is a record of its own.

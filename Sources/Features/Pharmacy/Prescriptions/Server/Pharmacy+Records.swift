@@ -1,3 +1,4 @@
+import FeatureKit
 import FHIR
 import Identity
 import LedgerCore
@@ -41,8 +42,10 @@ extension Pharmacy {
     /// the fill's turn.
     ///
     /// - Parameter asking: the pharmacist, while their request is still under way.
-    func complete(_ id: Identifier, _ known: Redeemed? = nil, by asking: Caller? = nil) async throws
-    {
+    func complete(
+        _ id: Identifier, _ known: Redeemed? = nil, _ approved: Supply? = nil,
+        by asking: Caller? = nil
+    ) async throws {
         guard let fill = try ledger.fill(id),
             let memo = WireFillMemo(decrypting: fill.memo, of: id, records),
             let token = PrescriptionToken(bytes: [UInt8](memo.token)),
@@ -58,7 +61,18 @@ extension Pharmacy {
                 if let known { known } else {
                     try await redeem(token, as: pharmacist, version: memo.version, for: id)
                 }
-            body = try await resource(id, fill, memo, redeemed, token.record, pharmacist).bytes
+            let gtin = memo.gtin.isEmpty ? nil : memo.gtin
+            let supply =
+                if let approved {
+                    approved
+                } else if let kept = try await pending.get("\(id)")?.value.supply, kept.gtin == gtin
+                {
+                    kept
+                } else {
+                    try await self.supply(gtin: gtin, redeemed.view)
+                }
+            body = try await resource(id, fill, memo, redeemed, supply, token.record, pharmacist)
+                .bytes
         } else if let row, !row.deleted, fill.undoneMs != 0 {
             let current = try await records.open(row).parsed()
             if current["status"]?.string != "entered-in-error" {
@@ -75,6 +89,7 @@ extension Pharmacy {
                 return backlog.add(.erasures(again: cause))
             }
         }
+        if approved?.followsFromPack != true { try await pending.remove("\(id)") }
         guard custodian != member, let row, !row.deleted, let person = Identifier(memo.prescriber)
         else { return }
         try await exchange.share(dispense: row.record, with: person, at: custodian)
@@ -84,7 +99,7 @@ extension Pharmacy {
     /// ledger, which mean nothing once they are erased.
     private func resource(
         _ id: Identifier, _ fill: WireFillState, _ memo: WireFillMemo, _ redeemed: Redeemed,
-        _ prescription: Identifier, _ pharmacist: Caller
+        _ supply: Supply, _ prescription: Identifier, _ pharmacist: Caller
     ) async throws -> JSONObject {
         func reference(_ type: String, _ record: Identifier?) throws -> JSONObject? {
             try record.map {
@@ -93,9 +108,7 @@ extension Pharmacy {
         }
         let identifier = JSONObject.identifier
         func actor(_ system: String, _ id: Identifier, _ name: String?) -> JSONObject {
-            JSONObject([
-                "actor": JSONObject(["identifier": identifier(system, "\(id)"), "display": name])
-            ])
+            JSONObject(["identifier": identifier(system, "\(id)"), "display": name])
         }
         let view = redeemed.view
         let lot = try Identifier(fill.pack).flatMap { try ledger.state.overlay.pack($0) }
@@ -104,28 +117,25 @@ extension Pharmacy {
             ("gtin", memo.gtin), ("serial", memo.serial), ("lot", memo.lot),
             ("expiry", memo.expiry),
         ].filter { !$0.1.isEmpty }.map { JSONObject(["url": $0.0, "valueString": $0.1]) }
-        let labels = redeemed.answer.sensitivity.map {
-            JSONObject.coding("http://terminology.hl7.org/CodeSystem/v3-ActCode", $0.uppercased())
-        }
-        let unit = view.order.quantity
-        let medicine: any JSONWritable = view.concept ?? JSONObject(["text": view.medicine])
+        // An inhaler is not counted in the pens that were prescribed.
+        let unit = supply.differences.contains("form") ? nil : view.order.quantity
         let performers = [
             actor(
                 Records.personSystem, pharmacist.person,
                 try await records.practitionerName(pharmacist.person)),
             actor("urn:cairn:member", member, try ledger.name(of: member)),
         ]
-        return JSONObject([
+        let dispense = JSONObject([
             "resourceType": DispenseRecord.type, "id": DispenseRecord.id(of: id),
-            "meta": JSONObject(["security": labels]),
+            "meta": AlertOverride.meta(redeemed.answer.sensitivity + supply.sensitivity),
             "extension": pack.isEmpty
                 ? nil : [JSONObject(["url": "urn:cairn:pack", "extension": pack])],
             "identifier": [identifier(DispenseRecord.prescriptionSystem, "\(view.id)")]
                 + (lot.map { [identifier(DispenseRecord.lotSystem, "\($0)")] } ?? []),
             "status": fill.undoneMs == 0 ? "completed" : "entered-in-error",
-            "medicationCodeableConcept": medicine,
+            "medicationCodeableConcept": supply.concept(for: view),
             "subject": try reference("Patient", Identifier(hex: redeemed.answer.patient)),
-            "performer": performers,
+            "performer": performers.map { JSONObject(["actor": $0]) },
             "authorizingPrescription": try reference("MedicationRequest", prescription).map {
                 [$0]
             },
@@ -134,6 +144,7 @@ extension Pharmacy {
                 "code": unit?.code,
             ]), "whenHandedOver": Instant.format(Int64(clamping: fill.atMs)),
         ])
+        return supply.annotating(dispense, by: performers[0], atMs: fill.atMs)
     }
 
     /// This member's fills of a prescription, newest first.

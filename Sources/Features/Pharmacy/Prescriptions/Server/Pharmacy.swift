@@ -1,3 +1,6 @@
+import FeatureKit
+import Formulary
+import SupplyChain
 import AccessPolicy
 import Contracts
 import Crypto
@@ -32,16 +35,24 @@ final class Pharmacy: Sendable {
         let quantity: Amount
         /// Whether an earlier request had done it.
         let isReplay: Bool
+        /// Of a dispense that was made now.
+        var supply: Supply?
     }
 
     let issuer: Issuer
     let backlog: Backlog
     let exchange: ShareExchange
     private let calls: MemberCalls
+    private let catalogue: Catalogue
+    private let formulary: FormularyStore
+    let pending: PatientRecordStore<PendingSupply>
     let turns = KeyedMutex()
 
-    init(_ issuer: Issuer, _ backlog: Backlog, _ services: FeatureServices) {
-        (self.issuer, self.backlog) = (issuer, backlog)
+    init(_ issuer: Issuer, _ context: NodeContext) {
+        let services = context.services
+        (self.issuer, backlog, pending) = (issuer, Backlog(services), PatientRecordStore(context))
+        catalogue = services[SupplyChain.self].catalogue
+        formulary = services[FormularyStore.self]
         (calls, exchange) = (services[MemberCalls.self], services[ShareExchange.self])
     }
 
@@ -87,10 +98,11 @@ final class Pharmacy: Sendable {
                 ?? answer.medicine.map { try JSONDocument(parsing: [UInt8]($0)).root },
             issuer: custodian, issuerName: try ledger.name(of: custodian),
             signature: .init(
-                person: prescriber, name: answer.prescriberName, isVerified: commitment != nil,
+                person: prescriber, name: answer.prescriberName ?? "user \(prescriber)",
+                isVerified: commitment != nil,
                 isOwnKey: signed?.isOwnKey ?? false),
             patientName: answer.patientName, birthDate: answer.birthDate, entry: entry,
-            nowMs: ledger.nowMs)
+            nowMs: ledger.nowMs, ending: answer.ending)
         return Redeemed(view: view, answer: answer)
     }
 
@@ -107,9 +119,13 @@ final class Pharmacy: Sendable {
     }
 
     /// Dispenses from a prescription, once for each idempotency key.
+    ///
+    /// - Parameters:
+    ///   - product: the name of what is handed over, if it has no code.
+    ///   - approve: runs the safety check, and adds the pharmacist's reasons.
     func dispense(
-        _ token: PrescriptionToken, _ quantity: Amount, pack code: String?, key: String?,
-        as pharmacist: Caller
+        _ token: PrescriptionToken, _ quantity: Amount, pack code: String?, product: String?,
+        key: String?, as pharmacist: Caller, approve: (Redeemed, Supply) async throws -> Supply
     ) async throws -> Outcome {
         try requireMayWrite(pharmacist)
         var random = SystemRandomNumberGenerator()
@@ -130,12 +146,21 @@ final class Pharmacy: Sendable {
             }
             let check = try code.map(check(pack:))
             var isReplay = try ledger.fill(id) != nil
+            var supply: Supply?
             if !isReplay {
                 let command = try self.command(id, token, quantity, check, redeemed, pharmacist)
+                let approved = try await approve(
+                    redeemed, self.supply(gtin: check?.code.gtin, named: product, redeemed.view))
+                if !approved.followsFromPack {
+                    try await pending.put(
+                        .init(fill: "\(id)", prescription: "\(token.record)", supply: approved))
+                }
                 let refusal = try await ledger.submit(.fill(command))
+                if refusal == nil { supply = approved }
                 isReplay = refusal == .fillExists
                 try refresh(&redeemed.view)
                 if let refusal, !isReplay {
+                    if !approved.followsFromPack { try await pending.remove("\(id)") }
                     throw [.notDispensable, .quantityExceeded].contains(refusal)
                         ? redeemed.view.conflict(asking: quantity) : Self.error(refusal)
                 }
@@ -152,9 +177,20 @@ final class Pharmacy: Sendable {
                     .conflict, "the dispense with this Idempotency-Key was undone",
                     hint: "use a new key for a new dispense")
             }
-            await finish(id, isReplay ? nil : redeemed, as: pharmacist)
-            return Outcome(view: redeemed.view, fill: id, quantity: quantity, isReplay: isReplay)
+            await finish(id, isReplay ? nil : redeemed, supply, as: pharmacist)
+            return Outcome(
+                view: redeemed.view, fill: id, quantity: quantity, isReplay: isReplay,
+                supply: supply)
         }
+    }
+
+    /// Compares a product with a prescription. A pack has the name that its maker registered.
+    func supply(gtin: String?, named: String? = nil, _ view: PrescriptionView) async throws
+        -> Supply
+    {
+        var name = named
+        if let gtin { name = try await catalogue.product(gtin: gtin)?.name }
+        return Supply(name: name, gtin: gtin, for: view.medicine, try formulary.current())
     }
 
     /// Gives a dispense's quantity back to its prescription, and its pack back to the stock.
@@ -176,7 +212,7 @@ final class Pharmacy: Sendable {
                 }
                 try refresh(&redeemed.view)
             }
-            await finish(id, redeemed, as: pharmacist)
+            await finish(id, redeemed, nil, as: pharmacist)
             return Outcome(
                 view: redeemed.view, fill: id, quantity: Amount(fill.quantity),
                 isReplay: fill.undoneMs != 0)
@@ -200,8 +236,12 @@ final class Pharmacy: Sendable {
     }
 
     /// The ledger has decided, so a failure here must not look like a refusal.
-    private func finish(_ id: Identifier, _ redeemed: Redeemed?, as pharmacist: Caller) async {
-        do { try await complete(id, redeemed, by: pharmacist) } catch { backlog.add(.fill(id)) }
+    private func finish(
+        _ id: Identifier, _ redeemed: Redeemed?, _ supply: Supply?, as pharmacist: Caller
+    ) async {
+        do { try await complete(id, redeemed, supply, by: pharmacist) } catch {
+            backlog.add(.fill(id))
+        }
     }
 
     private func refresh(_ view: inout PrescriptionView) throws {
@@ -229,6 +269,9 @@ final class Pharmacy: Sendable {
         _ id: Identifier, _ token: PrescriptionToken, _ quantity: Amount, _ check: PackCheck?,
         _ redeemed: Redeemed, _ pharmacist: Caller
     ) throws -> WireFillPrescription {
+        guard redeemed.view.status.isDispensable else {
+            throw redeemed.view.conflict(asking: quantity)
+        }
         var memo = WireFillMemo()
         (memo.token, memo.version) = (token.bytes.field, redeemed.answer.version)
         memo.prescriber = redeemed.view.signature.person.bytes.field
@@ -236,9 +279,6 @@ final class Pharmacy: Sendable {
         var fill = WireFillPrescription()
         if let check {
             guard check.verdict == .genuine else {
-                guard redeemed.view.status.isDispensable else {
-                    throw redeemed.view.conflict(asking: quantity)
-                }
                 throw NodeError(
                     .conflict,
                     "nothing was dispensed; the pack's verdict is \(check.verdict.words)",

@@ -1,3 +1,4 @@
+import Formulary
 import AccessAudit
 import AccessPolicy
 import FHIR
@@ -14,8 +15,11 @@ struct PrescriptionHandler: RouteHandler {
     /// A prescription of this member that the caller may read.
     struct Own {
         let source: Issuer.Source
-        let patient: StoredVersion
         let view: PrescriptionView
+        /// `nil` if it was not checked in this request.
+        let report: SafetyReport?
+        /// The alerts for which its token is withheld.
+        let blocking: OpenAlerts?
     }
 
     /// Records in one list: few enough to open while somebody waits.
@@ -65,18 +69,40 @@ struct PrescriptionHandler: RouteHandler {
         caller.holds(.practitioner) || reader.request.isOwn(found.data)
     }
 
-    /// A prescription with its state. One that is not on the ledger yet is registered.
-    func prescription(_ stored: StoredVersion) async throws -> Own {
+    /// A prescription with its state. One that is not on the ledger yet is checked, and registered
+    /// unless a severe alert is open.
+    ///
+    /// - Parameter rechecks: also check one that is registered. Its alerts withhold the token only
+    ///   if it was edited.
+    func prescription(
+        _ stored: StoredVersion, rechecks: Bool = false,
+        overriding given: PrescriptionAPI.Override? = nil
+    ) async throws -> Own {
         try ledger.requireActive()
         guard let draft = try await issuer.source(stored.row.record) else {
             throw MedicationOrder.unfit("is not for a Patient", "set its subject to a Patient")
         }
         let patient = try await issuer.patient(of: draft)
-        let source =
-            try await issuer.synchronize(stored.row.record, issuing: !draft.order.isEnded) ?? draft
+        let isNew = try ledger.entry(draft.id) == nil
+        var (report, blocking): (SafetyReport?, OpenAlerts?)
+        if !draft.isEnded, isNew || rechecks {
+            if isNew { _ = try issuer.terms(of: draft) }
+            let (found, open) = try await review(draft)
+            report = found
+            if caller.holds(.practitioner), let reason = open.reason(in: given) {
+                try await override(open, of: draft, reason: reason)
+            } else if !open.isEmpty, isNew || draft.stored.row.version > 1 || given != nil {
+                blocking = open
+            }
+        }
+        let issuing = !draft.isEnded && blocking == nil
+        let source = try await issuer.synchronize(stored.row.record, issuing: issuing) ?? draft
         var entry = WirePrescriptionState()
         if let known = try ledger.entry(source.id) {
             entry = known
+        } else if blocking != nil {
+            entry.terms = try issuer.terms(of: source)
+            entry.terms.held = true
         } else {
             // It ended before anybody asked for its token.
             let quantity = source.order.quantity?.digits.flatMap(Amount.init(text:))
@@ -87,18 +113,16 @@ struct PrescriptionHandler: RouteHandler {
         let signed = try ledger.signature(
             on: row.record, version: row.version, in: try records.index.transaction(of: row))
         let person = try patient.parsed()
-        let referred = try await issuer.medicine(of: source)
         let view = PrescriptionView(
             id: source.id, order: source.order,
-            concept: try referred.map { try JSONDocument(parsing: $0).root }
-                ?? source.order.concept,
+            concept: try await issuer.concept(of: source),
             issuer: caller.member, issuerName: try ledger.name(of: caller.member),
             signature: .init(
-                person: author, name: try await records.practitionerName(author),
+                person: author, name: try await issuer.prescriberName(of: source),
                 isVerified: signed != nil, isOwnKey: signed?.isOwnKey ?? false),
             patientName: person["name"]?.humanName, birthDate: person["birthDate"]?.string,
-            entry: entry, nowMs: ledger.nowMs)
-        return Own(source: source, patient: patient, view: view)
+            entry: entry, nowMs: ledger.nowMs, ending: source.ending)
+        return Own(source: source, view: view, report: report, blocking: blocking)
     }
 
     /// Cancels what has not been dispensed. The record changes first: the ledger follows it.

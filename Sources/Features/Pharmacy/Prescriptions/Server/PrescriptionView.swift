@@ -8,7 +8,7 @@ struct PrescriptionView: Sendable {
     /// What the ledger says of the signature on the version that is shown.
     struct Signature: Sendable {
         let person: Identifier
-        let name: String?
+        let name: String
         /// Whether what is shown was compared with what was signed.
         let isVerified: Bool
         /// `false` if the member's node signed for its logged-in user.
@@ -25,6 +25,8 @@ struct PrescriptionView: Sendable {
     let patientName, birthDate: String?
     var entry: WirePrescriptionState
     let nowMs: UInt64
+    /// Why nothing more is dispensed, in lower case.
+    let ending: String?
 
     var status: PrescriptionStatus { entry.status(atMs: nowMs) }
     var medicine: String { concept?.concept ?? order.medicine ?? "Unnamed medicine" }
@@ -34,7 +36,7 @@ struct PrescriptionView: Sendable {
     /// The state in a line, in lower case.
     var summary: String {
         "\(status.words): \(Amount(entry.dispensed)) of \(words(entry.total)) dispensed, "
-            + "\(Amount(entry.remaining)) remaining"
+            + "\(Amount(entry.remaining)) remaining" + (ending.map { "; \($0)" } ?? "")
     }
 
     /// Why a quantity cannot be dispensed now.
@@ -46,7 +48,8 @@ struct PrescriptionView: Sendable {
             case .notYetValid:
                 "it is valid from \(FHIRTime.minute(Int64(clamping: entry.terms.fromMs)))"
             case .onHold: "ask the prescriber to release it"
-            case .dispensed, .cancelled, .expired: "the patient needs a new prescription"
+            case .dispensed, .cancelled, .expired:
+                ending == nil ? "the patient needs a new prescription" : "contact the prescriber"
             }
         return NodeError(
             .conflict, "nothing was dispensed; the prescription is \(summary)", hint: hint)

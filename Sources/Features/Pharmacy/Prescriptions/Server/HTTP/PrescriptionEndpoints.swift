@@ -14,6 +14,13 @@ extension PrescriptionsFeature: EndpointProvider {
 
     private static let api: [Endpoint] = [
         Endpoint(
+            PrescriptionAPI.check, name: "checkPrescription",
+            permission: .roles([.practitioner, .nurse, .pharmacist]), traits: .onRecords,
+            documentation: .json(
+                "Checks a medicine against the records of a patient that the caller may read.",
+                PrescriptionAPI.check, problems: problems)
+        ) { try await PrescriptionHandler($0).check() },
+        Endpoint(
             PrescriptionAPI.token, name: "prescriptionToken", permission: .roles(holders),
             traits: .onRecords,
             documentation: .json(
@@ -71,6 +78,10 @@ extension PrescriptionsFeature: EndpointProvider {
             "/prescriptions/{id}/cancel", name: "cancelPrescriptionSubmit", permission: doctors,
             summary: "Cancels a prescription."
         ) { try await PrescriptionHandler($0).cancelSubmit() },
+        Endpoint.post(
+            "/prescriptions/{id}/override", name: "overrideAlertsSubmit", permission: doctors,
+            summary: "Overrides the severe alerts of a stored prescription."
+        ) { try await PrescriptionHandler($0).prescriptionPage() },
         Endpoint.page(
             "/pharmacy/dispenses/{id}", name: "dispensePage", permission: pharmacists,
             summary: "One of this member's dispenses."

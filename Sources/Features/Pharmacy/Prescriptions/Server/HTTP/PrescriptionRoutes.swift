@@ -1,3 +1,5 @@
+import Formulary
+import AccessPolicy
 import FHIR
 import HTTPKit
 import Hummingbird
@@ -10,38 +12,72 @@ import RecordStore
 
 /// The routes of `PrescriptionAPI`.
 extension PrescriptionHandler {
+    /// Of a medicine's name or its directions: a few lines.
+    private static let textBytesMax = 2_000
+
+    func check() async throws -> Response {
+        let request = try await body(PrescriptionAPI.CheckRequest.self)
+        guard request.medicine.contains(where: { !$0.isWhitespace }),
+            max(request.medicine.utf8.count, request.dose?.utf8.count ?? 0) <= Self.textBytesMax
+        else {
+            throw NodeError(
+                .badRequest,
+                "medicine must not be empty, and it and dose have at most \(Self.textBytesMax) bytes"
+            )
+        }
+        let name = "Patient/" + request.patient.trimmingPrefix("Patient/")
+        guard case .relative(let type, let id, nil) = ReferenceTarget(name) else {
+            throw NodeError(.badRequest, "patient must be an id, or Patient/ID")
+        }
+        let report = try await safetyCheck(
+            ProposedMedicine(text: request.medicine, dose: request.dose),
+            for: try await reader.read(type: type, id: id))
+        return try .json(encoding: PrescriptionAPI.Check(report))
+    }
+
     func token() async throws -> Response {
         let request = try await body(PrescriptionAPI.TokenRequest.self)
         let stored = try await record(named: request.prescription)
         guard let found = try records.index.found(record: stored.row.record),
             mayHoldToken(of: found)
         else { throw NodeError(.forbidden, "only a practitioner or the patient gets the token") }
-        let own = try await prescription(stored)
-        if try ledger.entry(own.source.id) == nil { _ = try issuer.terms(of: own.source) }
-        var warnings = [PrescriptionWarning]()
-        if caller.holds(.practitioner) {
-            let medicine = Substances(
-                concepts: own.view.concept.map { [$0] } ?? [], names: [own.view.medicine])
-            warnings = try await self.warnings(
-                about: medicine, for: own.patient, except: stored.row.record)
+        try Reason.require(["override.reason": request.override?.reason])
+        let isDoctor = caller.holds(.practitioner)
+        let own = try await prescription(stored, rechecks: isDoctor, overriding: request.override)
+        if own.source.isDeceased { throw Issuer.deceased }
+        if let open = own.blocking {
+            throw isDoctor ? open.refusal("no token was issued") : Self.awaitsReview
         }
+        if try ledger.entry(own.source.id) == nil { _ = try issuer.terms(of: own.source) }
         var reply = own.view.reply
         (reply.token, reply.prescription) = (own.source.token.text, stored.row.reference)
-        reply.warnings = warnings.isEmpty ? nil : warnings
+        if isDoctor, let report = own.report {
+            let warnings = PrescriptionAPI.Warning.all(in: report)
+            reply.warnings = warnings.isEmpty ? nil : warnings
+            reply.add(report, try await overrides(of: own.source))
+        }
         return try .json(encoding: reply)
     }
 
     func status() async throws -> Response {
         let request = try await body(PrescriptionAPI.Name.self)
-        guard caller.holds(.pharmacist), let token = request.token else {
+        guard caller.holds(.pharmacist), let text = request.token else {
             let stored = try await record(named: request.text)
-            var reply = try await prescription(stored).view.reply
+            let own = try await prescription(stored)
+            var reply = own.view.reply
+            reply.add(own.blocking == nil ? nil : own.report, try await overrides(of: own.source))
             reply.prescription = stored.row.reference
             return try .json(encoding: reply)
         }
-        let view = try await pharmacy.redeem(PrescriptionToken(text: token), as: pharmacist()).view
+        let token = try PrescriptionToken(text: text)
+        let redeemed = try await pharmacy.redeem(token, as: pharmacist())
+        let view = redeemed.view
         let own = try pharmacy.fills(of: view.id).filter { $0.state.undoneMs == 0 }
         var reply = view.reply
+        if view.status != .cancelled {
+            let check = try await self.check(redeemed, token)
+            reply.add(check.report, check.overrides)
+        }
         reply.dispenses = own.isEmpty ? nil : own.map { DispenseRecord.reference(of: $0.id) }
         let json = try JSONDocument(parsing: Response.jsonBytes(reply)).root
         return .json(json.setting(["resource": view.order.json]).bytes, isFHIR: false)
@@ -65,9 +101,23 @@ extension PrescriptionHandler {
         guard (1...ReservationKeys.idempotencyKeyBytesMax).contains(key?.utf8.count ?? 1) else {
             throw NodeError(.badRequest, "Idempotency-Key must have 1 to 255 characters")
         }
+        try request.validate()
+        var checked: DispenseCheck?
         let outcome = try await pharmacy.dispense(
-            token, quantity, pack: request.pack, key: key, as: pharmacist())
-        return try .json(encoding: outcome.reply, status: outcome.isReplay ? .ok : .created)
+            token, quantity, pack: request.pack, product: request.product, key: key,
+            as: pharmacist()
+        ) { redeemed, supply in
+            var supply = supply
+            supply.substitutionReason = request.substitution
+            if let refusal = supply.refusal(for: redeemed.view) { throw refusal }
+            let check = try await self.check(redeemed, token, supply)
+            checked = check
+            return try clearing(supply, check, by: request.override)
+        }
+        var reply = outcome.reply
+        if let caveat = outcome.supply?.caveat { checked?.report.notChecked.append(caveat) }
+        reply.add(checked?.report, checked?.overrides ?? [])
+        return try .json(encoding: reply, status: outcome.isReplay ? .ok : .created)
     }
 
     func undo() async throws -> Response {
@@ -92,6 +142,26 @@ extension PrescriptionHandler {
     }
 }
 
+extension PrescriptionAPI.Reply {
+    fileprivate mutating func add(_ report: SafetyReport?, _ overrides: [AlertOverride]) {
+        check = report.map(PrescriptionAPI.Check.init)
+        self.overrides = overrides.isEmpty ? nil : overrides
+    }
+}
+
+extension PrescriptionAPI.Dispense {
+    fileprivate func validate() throws {
+        try Reason.require([
+            "product": product, "substitution": substitution, "override.reason": override?.reason,
+        ])
+        guard substitution == nil || pack != nil || product != nil else {
+            throw NodeError(
+                .badRequest, "a substitution must say what is handed over",
+                hint: "give the pack's code, or the product's name")
+        }
+    }
+}
+
 extension PrescriptionAPI.Name {
     fileprivate var text: String {
         get throws {
@@ -110,6 +180,7 @@ extension Pharmacy.Outcome {
         var reply = view.reply
         reply.dispense = DispenseRecord.reference(of: fill)
         (reply.dispenseQuantity, reply.replay) = (quantity, isReplay)
+        (reply.product, reply.substitution) = (supply?.title, supply?.substitutionReason)
         return reply
     }
 }

@@ -13,25 +13,26 @@ extension HTML {
         facts(list, style: "facts rx-facts")
     }
 
-    mutating func patientLine(_ patient: JSONView) {
-        element("p", [("class", "lead")]) { html in
-            html.element("strong", patient["name"]?.humanName ?? "No name")
-            if let born = patient["birthDate"]?.string {
-                html.text(", born \(FHIRTime.words(born))")
-            }
-        }
-    }
-
     mutating func alert(_ sentence: String, style: String = "") {
         element("p", [("class", "alert rx-alert \(style)"), ("role", "alert")], sentence)
     }
 
-    mutating func warnings(_ warnings: [PrescriptionWarning]) {
-        for warning in warnings { alert(warning.text, style: warning.kind.rawValue) }
-        guard warnings.allSatisfy({ $0.kind == .incomplete }) else { return }
-        paragraph(
-            "No recorded allergy or current medicine matches this name. Brand names and "
-                + "interactions are not checked.", style: "quiet")
+    mutating func overrides(_ overrides: [AlertOverride]) {
+        for override in overrides { alert(override.sentence, style: "override") }
+    }
+
+    /// Names the pack on the counter, and how it differs from the prescription.
+    mutating func supply(_ supply: Supply, for view: PrescriptionView) {
+        guard let title = supply.title else { return }
+        guard supply.isSubstitute else {
+            return alert(
+                "Not dispensed yet. The pack is \(title). \(supply.caveat ?? "")",
+                style: "incomplete")
+        }
+        alert(
+            "Not dispensed: \(supply.mismatch(with: view)). "
+                + (view.order.allowsSubstitution
+                    ? "The check below is of this pack." : "Substitution is not allowed."))
     }
 
     /// What prescriber, patient and pharmacist all see.
@@ -41,7 +42,9 @@ extension HTML {
         func joined(_ parts: String?...) -> String {
             parts.compactMap { $0 }.joined(separator: ", ")
         }
-        let left = view.status.isDispensable ? ": \(view.words(entry.remaining)) left" : ""
+        let left =
+            view.status.isDispensable
+            ? ": \(view.words(entry.remaining)) left" : view.ending.map { ": \($0)" } ?? ""
         element("p", [("class", "verdict"), ("id", "rx-state")], view.status.label + left)
         let key =
             signature.isOwnKey
@@ -54,11 +57,7 @@ extension HTML {
             ("Directions", view.order.dosage), ("Quantity", view.words(entry.terms.quantity)),
             ("Repeats", entry.terms.repeats == 0 ? "None" : "\(entry.terms.repeats)"),
             ("Dispensed", "\(Amount(entry.dispensed)) of \(view.words(entry.total))"),
-            (
-                "Substitution",
-                view.order.json["substitution"]?["allowedBoolean"]?.bool == false
-                    ? "Not allowed" : nil
-            ),
+            ("Substitution", view.order.allowsSubstitution ? nil : "Not allowed"),
             ("Valid from", day(entry.terms.fromMs)), ("Valid until", day(entry.terms.untilMs)),
             ("Prescriber", joined(signature.name, view.issuerName)),
             (
@@ -97,6 +96,14 @@ extension JSONView {
         extensions("urn:cairn:pack").first?.extensions(part).first?["valueString"]?.string
     }
 
+    /// Why a MedicationDispense is not of the prescribed medicine.
+    var substitutionReason: String? { self["substitution"]?["reason"]?.first?.concept }
+
+    /// The alerts that the pharmacist of a MedicationDispense overrode.
+    var overrides: [AlertOverride] {
+        references("detectedIssue").compactMap(contained).map(AlertOverride.init)
+    }
+
     /// The pharmacy of a MedicationDispense.
     var pharmacyName: String? { items("performer").last?.reference("actor")?.display }
 
@@ -108,7 +115,7 @@ extension JSONView {
             self["whenHandedOver"]?.string.flatMap { FHIRTime.range($0) }.map {
                 FHIRTime.day($0.lowMs)
             },
-            pack("lot").map { "lot \($0)" },
+            pack("lot").map { "lot \($0)" }, substitutionReason.map { "substitute: \($0)" },
         ]
         return WorkItem(
             self["medicationCodeableConcept"]?.concept ?? "Medicine", path: path,

@@ -16,15 +16,6 @@ extension PrescriptionHandler {
     /// Dispenses on the home page.
     private static let recentMax = 10
 
-    private static func scanForm(_ introduction: PageSection? = nil) -> Form {
-        let token = Field(
-            "token", "Prescription token", isRequired: true,
-            hint: "Scan the patient's QR code, or paste the text below it.")
-        return Form(
-            "Dispense", action: "/pharmacy", fields: [token], button: "Show prescription",
-            introduction: introduction)
-    }
-
     func pharmacyHome() async throws -> PageSection {
         func item(_ stored: StoredVersion, _ json: JSONView, badge: String? = nil) -> WorkItem {
             json.dispenseItem(path: "/pharmacy/dispenses/\(stored.row.fhirID)", badge: badge)
@@ -42,83 +33,11 @@ extension PrescriptionHandler {
         return { html in
             html.section(
                 "Recalls: patients to contact", id: "recalled-dispenses", listing: recalled)
-            html.section("Dispense a prescription", id: "dispense") { Self.scanForm().write(&$0) }
+            html.section("Dispense a prescription", id: "dispense") { Self.scanForm.write(&$0) }
             html.section(
                 "Recent dispenses", id: "dispenses", listing: recent,
                 empty: "What your pharmacy dispenses appears here.")
         }
-    }
-
-    func pharmacyPage() async throws -> Response {
-        try requireNoQuery()
-        return try await answer(form: Self.scanForm()) { values in
-            let token: PrescriptionToken
-            var view: PrescriptionView
-            do {
-                token = try PrescriptionToken(text: values["token"] ?? "")
-                view = try await pharmacy.redeem(token, as: pharmacist()).view
-            } catch let error as NodeError
-                where [.badRequest, .notFound, .gone].contains(error.code)
-            {
-                throw FormError("token", Self.sentences(error))
-            }
-            guard values["quantity"] != nil || values["step"] != nil else {
-                return await counter(view, token)
-            }
-            guard let quantity = values["quantity"].flatMap(Amount.init(text:)) else {
-                return await counter(
-                    view, token, values, "Enter a quantity above 0, such as 30 or 2.5.")
-            }
-            do {
-                let outcome = try await pharmacy.dispense(
-                    token, quantity, pack: values["pack"], key: values.idempotencyKey,
-                    as: pharmacist())
-                return .saved(next: "/pharmacy/dispenses/\(DispenseRecord.id(of: outcome.fill))")
-            } catch let error as NodeError where [.badRequest, .conflict].contains(error.code) {
-                view.entry = try ledger.entry(view.id) ?? view.entry
-                var page = await counter(view, token, values, Self.sentences(error))
-                page.status = ProblemTable.status(error.code)
-                return page
-            }
-        }
-    }
-
-    private static func sentences(_ error: NodeError) -> String {
-        [error.message, error.hint].compactMap { $0 }.map(ConsolePage.sentence).joined(
-            separator: " ")
-    }
-
-    /// A prescription, with the form to dispense from it if that is possible.
-    private func counter(
-        _ view: PrescriptionView, _ token: PrescriptionToken, _ draft: FormValues? = nil,
-        _ problem: String? = nil
-    ) async -> Response {
-        let details: PageSection = { html in
-            html.styleSheet("prescriptions.css")
-            html.prescription(view)
-        }
-        guard view.status.isDispensable else {
-            return await page(title: view.medicine) { html in
-                html.alert(
-                    problem ?? "This prescription cannot be dispensed: it is \(view.status.words).")
-                details(&html)
-                html.buttonRow("Scan another", "/pharmacy")
-            }
-        }
-        let fields = [
-            Field("token", "", .hidden, initial: token.text),
-            Field("step", "", .hidden, initial: "dispense"),
-            Field(
-                "quantity", "Quantity", isRequired: true,
-                hint: "At most \(view.words(view.entry.available)) now.",
-                initial: "\(Amount(view.entry.available))"),
-            Field("pack", "Pack code", hint: "Scan the DataMatrix code, if the pack has one."),
-        ]
-        let form = Form(
-            view.medicine, action: "/pharmacy", fields: fields, button: "Dispense",
-            cancel: "/pharmacy", introduction: details)
-        return await page(
-            form: form, draft: draft, errors: problem.map { [FormError(nil, $0)] } ?? [])
     }
 
     func dispensePage() async throws -> Response {
@@ -150,7 +69,13 @@ extension PrescriptionHandler {
             html.element(
                 "p", [("class", "verdict"), ("id", "dispense-state")],
                 (fill.undoneMs == 0 ? "Dispensed: " : "Undone: ") + quantity)
+            html.overrides(json.overrides)
+            for note in json.items("note").compactMap({ $0["text"]?.string }) {
+                html.alert(note, style: "incomplete")
+            }
             html.prescriptionFacts([
+                ("Prescribed", redeemed?.view.medicine),
+                ("Substituted because", json.substitutionReason),
                 ("When", FHIRTime.minute(Int64(clamping: fill.atMs))),
                 ("Pharmacist", json["performer"]?.first?.reference("actor")?.display),
                 ("GTIN", json.pack("gtin")), ("Serial number", json.pack("serial")),

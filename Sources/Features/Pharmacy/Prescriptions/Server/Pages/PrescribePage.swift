@@ -1,3 +1,7 @@
+import Formulary
+import Terminology
+import SearchIndex
+import Contracts
 import AccessPolicy
 import CivilTime
 import ConsoleKit
@@ -11,7 +15,7 @@ import NodeSupport
 import PrescriptionsContract
 import RecordStore
 
-/// /prescribe/{id}: the form, then its warnings and the signature.
+/// /prescribe/{id}: the form, then the safety check and the signature.
 ///
 /// The second step posts the same values again, with the seed and time from which browser and node
 /// derive one intent. A browser without a key leaves the signature to the node, as for other forms.
@@ -21,28 +25,45 @@ extension PrescriptionHandler {
     /// How far the ledger's clock may be behind this node's.
     private static let skewMs = Duration.minutes(1).ms
 
-    private var fields: [Field] {
-        [
+    /// The identifier system by which a repeated submission finds what the first one stored.
+    private static let draftSystem = "urn:cairn:prescription-form"
+
+    private func fields(_ former: FormerPrescription?) async -> [Field] {
+        let order = former?.order
+        var fields =
             Field(
                 "medication", "Medicine", isRequired: true,
-                hint: "Active substance, strength and form, such as Amoxicillin 500 mg capsules."),
+                hint: "Active substance, strength and form, such as Amoxicillin 500 mg capsules."
+            ).typeAhead(.medicine, initial: former?.medicine.map { Term(display: $0) })
+            + Dosage.fields(from: order?.json)
+        fields += [
             Field(
-                "dosage", "Directions", isRequired: true, hint: "Such as one capsule every 8 hours."
-            ),
-            Field("quantity", "Quantity of one supply", isRequired: true),
-            Field("unit", "Unit", initial: "tablets"),
+                "quantity", "Quantity of one supply", isRequired: true,
+                initial: order?.quantity?.digits ?? ""),
+            Field("unit", "Unit", initial: order.map { $0.unit ?? "" } ?? "tablets"),
             Field(
                 "repeats", "Repeats", .integer(0...Int(PrescriptionContract.repeatsMax)),
-                hint: "Supplies after the first.", initial: "0"),
+                hint: "Supplies after the first.",
+                initial: order?.json["dispenseRequest"]?["numberOfRepeatsAllowed"]?.numberText
+                    ?? "0"),
             Field(
-                "until", "Valid until", .date,
+                "until", "Valid until", .date, hint: "At the latest, it ends with the course.",
                 initial: FHIRTime.date(Int64(clamping: ledger.nowMs) + Self.validityMs)),
-            Field("reason", "Diagnosis", hint: "The pharmacy does not see this."),
+            Field(
+                "reason", "Diagnosis", hint: "The pharmacy does not see this.",
+                initial: order?.json["reasonCode"]?.first?.concept ?? ""),
         ]
+        if former?.isChange == true {
+            fields.append(Field("changeReason", "Reason for the change", isRequired: true))
+        }
+        if await name(of: caller.person, isOwn: false) == nil {
+            let hint = "Your account has no name, and a prescription must name its prescriber."
+            fields.append(Field("prescriber", "Your name", isRequired: true, hint: hint))
+        }
+        return fields
     }
 
     func prescribePage() async throws -> Response {
-        try requireNoQuery()
         let patient = try await reader.read(type: "Patient", id: try call.resourceID(0))
         guard patient.sidecar.origin == nil else {
             throw NodeError(
@@ -50,30 +71,40 @@ extension PrescriptionHandler {
                 hint: "open the patient's page and register them here first")
         }
         try ledger.requireActive()
-        let person = try patient.parsed()
-        let findings = try await findings(of: patient)
+        let former = try await former(for: patient)
+        guard try !issuer.isDeceased(patient.row.record) else {
+            let isPost = call.head.method == .post
+            return await page(title: "Prescribe", status: isPost ? .conflict : .ok) { html in
+                html.styleSheet("prescriptions.css")
+                html.alert(Issuer.deceased.sentences)
+            }
+        }
+        let profile = try await medicationProfile(of: patient)
         let form = Form(
-            "Prescribe", action: "/prescribe/\(patient.row.fhirID)", fields: fields,
-            button: "Review", cancel: "/patients/\(patient.row.fhirID)"
+            former.map { $0.isChange ? "Change a prescription" : "Renew a prescription" }
+                ?? "Prescribe",
+            action: "/prescribe/\(patient.row.fhirID)" + (former?.query ?? ""),
+            fields: await fields(former), button: "Review",
+            cancel: "/patients/\(patient.row.fhirID)"
         ) { html in
             html.styleSheet("prescriptions.css")
-            html.patientLine(person)
-            func list(_ kind: PrescriptionWarning.Kind) -> String {
-                let names = Set(findings.filter { $0.kind == kind }.map(\.name)).sorted()
-                return names.isEmpty
-                    ? "None in the records that you can read" : names.joined(separator: "; ")
-            }
+            let names = Set(profile.medicines.map(\.name)).sorted().joined(separator: "; ")
             html.prescriptionFacts([
-                ("Allergies", list(.allergy)), ("Current medicines", list(.duplicateTherapy)),
+                (
+                    "Current medicines",
+                    names.isEmpty ? "None in the records that you can read" : names
+                ),
+                ("Replaces", former?.consequence),
             ])
         }
         return try await answer(form: form) { values in
-            try await submit(values, patient, person, form)
+            guard values["back"] == nil else { return await page(form: form, draft: values) }
+            return try await submit(values, patient, former, form)
         }
     }
 
     private func submit(
-        _ values: FormValues, _ patient: StoredVersion, _ person: JSONView, _ form: Form
+        _ values: FormValues, _ patient: StoredVersion, _ former: FormerPrescription?, _ form: Form
     ) async throws -> Response {
         let text = String((values["quantity"] ?? "").map { $0 == "," ? "." : $0 })
         // In "1,000" the comma may separate thousands.
@@ -85,43 +116,79 @@ extension PrescriptionHandler {
             throw FormError("until", "Enter today or a later day.")
         }
         let windowMs = records.committer.windowMaxMs
-        var draft = Draft(values: values, quantity: quantity, patient: patient)
+        var random = SystemRandomNumberGenerator()
+        var draft = Draft(
+            values: values, quantity: quantity, dosage: try Dosage(values), patient: patient,
+            former: former,
+            seed: .sha256(Identifier(using: &random).bytes + Identifier(using: &random).bytes),
+            atMs: ledger.nowMs)
+        var isReviewed = false
         if let seed = values["seed"].flatMap({ Digest(hex: $0) }),
             let atMs = values["at"].flatMap({ UInt64($0) }), atMs <= ledger.nowMs,
             ledger.nowMs - atMs + Self.skewMs < windowMs
         {
-            (draft.seed, draft.atMs) = (seed, atMs)
-            if values["warned"] == nil || values["acknowledged"] != nil {
-                return try await save(draft)
-            }
-            return try await review(draft, person, form, isUnacknowledged: true)
+            (draft.seed, draft.atMs, isReviewed) = (seed, atMs, true)
         }
-        var random = SystemRandomNumberGenerator()
-        draft.seed = .sha256(Identifier(using: &random).bytes + Identifier(using: &random).bytes)
-        draft.atMs = ledger.nowMs
-        return try await review(draft, person, form, isUnacknowledged: false)
+        let key = TokenMatch.exact(system: Self.draftSystem, code: draft.key)
+        let query = IndexQuery(
+            type: "MedicationRequest", clauses: [.token(parameter: "identifier", anyOf: [key])],
+            limit: 1)
+        let saved = try records.index.rows(query, in: .whole).first?.row
+        if let former, former.isChange, former.order.isEnded, saved == nil {
+            throw FormError(nil, "The prescription that you are changing has ended meanwhile.")
+        }
+        let order = try MedicationOrder(await content(draft))
+        let report = try await safetyCheck(
+            ProposedMedicine(resource: order.json), for: patient,
+            except: Set([saved?.record, former?.row.record].compactMap(\.self)))
+        let open = OpenAlerts(report)
+        guard isReviewed, open.isEmpty || open.reason(in: values.override) != nil else {
+            return try await review(draft, order, report, form)
+        }
+        return try await save(draft, overriding: open)
     }
 
     private struct Draft {
         let values: FormValues
         let quantity: Amount
+        let dosage: Dosage
         let patient: StoredVersion
-        var seed = Digest.zero
-        var atMs: UInt64 = 0
+        let former: FormerPrescription?
+        var seed: Digest
+        var atMs: UInt64
+
+        var key: String { "\(Digest.sha256(seed.bytes))" }
+
+        /// A finished course is in no check, so it must not be dispensed either.
+        var until: String? {
+            let end = dosage.endMs(startMs: Int64(clamping: atMs)).map { FHIRTime.date($0) }
+            return [values["until"], end].compactMap(\.self).min()
+        }
     }
 
     private func content(_ draft: Draft) async throws -> [UInt8] {
-        let (values, atMs) = (draft.values, Int64(clamping: draft.atMs))
+        let (values, atMs, former) = (draft.values, Int64(clamping: draft.atMs), draft.former)
+        let same = former?.medicine == values["medication"] ? former : nil
+        let medicine =
+            try same?.concept.map { JSONObject(copying: $0) }
+            ?? term("medication", .medicine, in: values)?.concept
+        let author = try await author().parsed()
         return JSONObject([
-            "resourceType": "MedicationRequest", "status": "active", "intent": "order",
-            "medicationCodeableConcept": JSONObject(["text": values["medication"]]),
+            "resourceType": "MedicationRequest",
+            "meta": AlertOverride.meta(former?.source.found.data.sensitivity.codes ?? []),
+            "identifier": [JSONObject.identifier(Self.draftSystem, draft.key)],
+            "status": "active", "intent": "order", "medicationCodeableConcept": medicine,
             "subject": JSONObject.reference(draft.patient.row.reference),
-            "authoredOn": Instant.format(atMs), "requester": try await author(),
+            "authoredOn": Instant.format(atMs),
+            "requester": author.setting([
+                "display": author["display"]?.string ?? values["prescriber"]
+            ]),
             "reasonCode": values["reason"].map { [JSONObject(["text": $0])] },
-            "dosageInstruction": [JSONObject(["text": values["dosage"]])],
+            "dosageInstruction": [draft.dosage.json(startMs: atMs)],
+            "substitution": same?.order.json["substitution"],
+            "priorPrescription": former.map { JSONObject.reference($0.row.reference) },
             "dispenseRequest": JSONObject([
-                "validityPeriod": JSONObject(["start": FHIRTime.date(atMs), "end": values["until"]]
-                ),
+                "validityPeriod": JSONObject(["start": FHIRTime.date(atMs), "end": draft.until]),
                 "numberOfRepeatsAllowed": values["repeats"].flatMap { Int($0) },
                 "quantity": JSONObject(["value": draft.quantity, "unit": values["unit"]]),
             ]),
@@ -152,43 +219,51 @@ extension PrescriptionHandler {
         return Intent.id(of: intent.bytes)
     }
 
-    private func review(_ draft: Draft, _ person: JSONView, _ first: Form, isUnacknowledged: Bool)
-        async throws -> Response
-    {
-        let values = draft.values
-        let warnings = try await warnings(
-            about: Substances(concepts: [], names: values.list("medication")), for: draft.patient,
-            except: nil)
-        var hidden = first.fields.map { ($0.name, values[$0.name] ?? "") }
-        hidden += [("seed", "\(draft.seed)"), ("at", "\(draft.atMs)"), ("stamp", "")]
-        hidden.append(("intent", "\(try await intent(draft))"))
-        var fields = hidden.map { Field($0.0, "", .hidden, initial: $0.1) }
-        if warnings.contains(where: { $0.kind != .incomplete }) {
-            fields.append(Field("warned", "", .hidden, initial: "yes"))
-            fields.append(Field("acknowledged", "Prescribe despite these warnings", .checkbox))
+    private func review(
+        _ draft: Draft, _ order: MedicationOrder, _ report: SafetyReport, _ first: Form
+    ) async throws -> Response {
+        func hidden(_ pairs: [(String, String)]) -> [Field] {
+            pairs.map { Field($0.0, "", .hidden, initial: $0.1) }
         }
+        let (values, open) = (draft.values, OpenAlerts(report))
+        let typed = first.fields.map { ($0.name, values[$0.name] ?? "") }
+        let signing = [
+            ("seed", "\(draft.seed)"), ("at", "\(draft.atMs)"), ("stamp", ""),
+            ("intent", "\(try await intent(draft))"),
+        ]
         let stamping = try Stamping(try handlers.ledgerPerson(call), node)
-        let form = Form(
-            "Review and sign", action: first.action, fields: fields, button: "Sign and save",
-            cancel: first.action
+        let errors = open.errors(in: values)
+        return await page(
+            title: "Review and sign", kind: "form",
+            status: errors.isEmpty ? .ok : .unprocessableContent
         ) { html in
             html.styleSheet("prescriptions.css")
-            html.patientLine(person)
-            html.warnings(warnings)
+            html.safetyReport(report)
+            let mark = order.concept?["coding"] == nil ? " (uncoded)" : ""
             html.prescriptionFacts([
-                ("Medicine", values["medication"]), ("Directions", values["dosage"]),
+                ("Medicine", order.medicine.map { $0 + mark }), ("Directions", order.dosage),
                 ("Quantity", draft.quantity.words(values["unit"])), ("Repeats", values["repeats"]),
-                ("Valid until", values["until"].map(FHIRTime.words) ?? "No end date"),
-                ("Diagnosis", values["reason"]),
+                ("Valid until", draft.until.map(FHIRTime.words) ?? "No end date"),
+                ("Diagnosis", values["reason"]), ("Prescriber", order.requester?.display),
+                ("Replaces", draft.former?.consequence),
             ])
             stamping.write(&html)
             html.script("prescribe.js")
+            Form(
+                "", action: first.action, fields: hidden(typed + signing) + open.fields,
+                button: "Sign and save", cancel: first.cancel
+            ).write(&html, errors: errors)
+            html.element("div", [("class", "rx-back")]) { html in
+                Form(
+                    "", action: first.action, fields: hidden(typed + [("back", "yes")]),
+                    button: "Edit the prescription"
+                ).write(&html)
+            }
         }
-        let errors = [FormError("acknowledged", "Tick this box to continue.")]
-        return await page(form: form, errors: isUnacknowledged ? errors : [])
     }
 
-    private func save(_ draft: Draft) async throws -> Response {
+    /// Each step can be repeated, and the token comes last.
+    private func save(_ draft: Draft, overriding open: OpenAlerts) async throws -> Response {
         var signed: StampedRequest?
         if let text = draft.values["stamp"] {
             guard let bytes = Hex.decode(text),
@@ -202,10 +277,18 @@ extension PrescriptionHandler {
         }
         let request = WriteRequest(
             caller: caller, stamp: signed,
-            idempotencyKey: "prescribe-\(Digest.sha256(draft.seed.bytes))",
+            idempotencyKey: "prescribe-\(draft.key)",
             base: call.serverBase, reader: reader)
         let outcome = try await records.create(
             type: "MedicationRequest", body: try await content(draft), request)
-        return .saved(next: "/prescriptions/\(outcome.row?.fhirID ?? "")")
+        guard let row = outcome.row, let source = try await issuer.source(row.record) else {
+            throw NodeError(.gone, "this prescription is no longer here")
+        }
+        if let reason = open.reason(in: draft.values.override) {
+            try await override(open, of: source, reason: reason)
+        }
+        if let former = draft.former { try await end(former, reason: draft.values["changeReason"]) }
+        try await issuer.synchronize(row.record, issuing: !source.isEnded)
+        return .saved(next: "/prescriptions/\(row.fhirID)")
     }
 }

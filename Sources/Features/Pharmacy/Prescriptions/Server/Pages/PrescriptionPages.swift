@@ -1,3 +1,4 @@
+import Formulary
 import AccessAudit
 import AccessPolicy
 package import ConsoleAssets
@@ -10,7 +11,7 @@ package import Identity
 import LedgerCore
 import NodeSupport
 import PrescriptionsContract
-import RecordStore
+package import RecordStore
 import SearchIndex
 
 extension PrescriptionsFeature: PageContributor {
@@ -37,9 +38,6 @@ extension PrescriptionsFeature: PageContributor {
             return try await PrescriptionHandler(RouteContext(handlers, call)).pharmacyHome()
         case .home where caller.holds(.patient) || caller.holds(.guardian):
             return try await PrescriptionHandler(RouteContext(handlers, call)).patientHome()
-        case .patientActions(let patient)
-        where caller.holds(.practitioner) && patient.sidecar.origin == nil:
-            return { $0.linkButton("Prescribe", "/prescribe/\(patient.row.fhirID)") }
         case .record(let stored, _)
         where stored.row.type == "MedicationRequest" && stored.sidecar.origin == nil
             && !holders.isDisjoint(with: caller.roles):
@@ -47,6 +45,18 @@ extension PrescriptionsFeature: PageContributor {
             return { $0.buttonRow("Open the prescription", "/prescriptions/\(stored.row.fhirID)") }
         default: return nil
         }
+    }
+}
+
+extension PrescriptionsFeature: ChartContributor {
+    package static func actions(for patient: StoredVersion, _ context: RouteContext) throws
+        -> [PatientAction]
+    {
+        let caller = try context.caller
+        guard caller.member == context.node.identity.member, caller.holds(.practitioner),
+            patient.sidecar.origin == nil
+        else { return [] }
+        return [.init("Prescribe", "/prescribe/\(patient.row.fhirID)", group: .medication, rank: 2)]
     }
 }
 
@@ -103,7 +113,7 @@ extension PrescriptionHandler {
             guard order.quantity != nil, let source = try await issuer.source(stored.row.record)
             else { continue }
             var entry = try ledger.entry(source.id) ?? WirePrescriptionState()
-            if order.isEnded {
+            if source.isEnded {
                 entry.cancelledMs = UInt64(clamping: stored.row.lastUpdatedMs)
             } else if let terms = try issuer.dispensableTerms(of: source) {
                 entry.terms = terms
@@ -113,7 +123,8 @@ extension PrescriptionHandler {
             let status = entry.status(atMs: ledger.nowMs)
             let details: [String?] = [
                 namesPatient ? try await patientName(order) : nil,
-                status.isDispensable ? Amount(entry.remaining).words(order.unit) + " left" : nil,
+                status.isDispensable
+                    ? Amount(entry.remaining).words(order.unit) + " left" : source.ending,
                 FHIRTime.day(stored.row.lastUpdatedMs),
             ]
             let referred = try await records.medicine(of: stored)?.name
@@ -149,16 +160,35 @@ extension PrescriptionHandler {
 
     func prescriptionPage() async throws -> Response {
         try requireNoQuery()
-        let own = try await prescription(try await record(named: try call.resourceID(0)))
+        let values = call.head.method == .post ? try await FormValues(call) : nil
+        let isDoctor = caller.holds(.practitioner)
+        let own = try await prescription(
+            try await record(named: try call.resourceID(0)), rechecks: isDoctor,
+            overriding: values?.override)
         let (view, row) = (own.view, own.source.found.row)
+        let path = "/prescriptions/\(row.fhirID)"
+        if values != nil, own.blocking == nil { return .saved(next: path) }
         let dispenses = try await open(
             DispenseRecord.query(
                 DispenseRecord.prescriptionSystem, ["\(view.id)"], limit: Self.listMax)
-        ).map { $0.json.dispenseItem(path: nil) }
+        ).map(\.json)
+        let overrides = try await overrides(of: own.source) + dispenses.flatMap(\.overrides)
         let isOpen = ![.dispensed, .cancelled, .expired].contains(view.status)
-        let token = isOpen && mayHoldToken(of: own.source.found) ? own.source.token.text : nil
+        let token =
+            isOpen && own.blocking == nil && mayHoldToken(of: own.source.found)
+            ? own.source.token.text : nil
         return await page(title: view.medicine) { html in
             html.styleSheet("prescriptions.css")
+            html.overrides(overrides)
+            if isDoctor, isOpen, let report = own.report {
+                html.safetyReport(report)
+                if let open = own.blocking {
+                    Form("", action: path + "/override", fields: open.fields, button: "Override")
+                        .write(&html, errors: values.map(open.errors) ?? [])
+                }
+            } else if isOpen, own.blocking != nil {
+                html.alert(Self.awaitsReview.sentences)
+            }
             html.element("div", [("class", "rx")]) { html in
                 if let token {
                     html.element("figure", [("class", "rx-code")]) { html in
@@ -172,13 +202,12 @@ extension PrescriptionHandler {
                 }
                 html.element("div", [("class", "rx-details")]) { html in
                     html.prescription(view)
-                    guard isOpen, caller.holds(.practitioner) else { return }
-                    html.postButton(
-                        "Cancel prescription", action: "/prescriptions/\(row.fhirID)/cancel")
+                    guard isOpen, isDoctor else { return }
+                    html.postButton("Cancel prescription", action: path + "/cancel")
                 }
             }
             html.section(
-                "Dispenses", id: "dispenses", listing: dispenses,
+                "Dispenses", id: "dispenses", listing: dispenses.map { $0.dispenseItem(path: nil) },
                 empty: view.entry.dispensed == 0
                     ? "Nothing has been dispensed yet."
                     : "The pharmacy's record goes to the prescriber and the patient.")

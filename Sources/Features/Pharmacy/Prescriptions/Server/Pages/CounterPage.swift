@@ -1,0 +1,156 @@
+import ConsoleKit
+import Formulary
+import HTTPKit
+import Hummingbird
+import LedgerCore
+import NodeSupport
+import PrescriptionsContract
+
+/// /pharmacy: the prescription behind a token, and dispensing from it.
+///
+/// A pack that matches is dispensed at once. Any other is named on the page first.
+extension PrescriptionHandler {
+    /// The pharmacist has something to read or to explain.
+    private struct Interruption: Error {
+        let supply: Supply
+    }
+
+    static var scanForm: Form {
+        let token = Field(
+            "token", "Prescription token", isRequired: true,
+            hint: "Scan the patient's QR code, or paste the text below it.")
+        return Form("Dispense", action: "/pharmacy", fields: [token], button: "Show prescription")
+    }
+
+    func pharmacyPage() async throws -> Response {
+        try requireNoQuery()
+        return try await answer(form: Self.scanForm) { values in
+            let token: PrescriptionToken
+            var redeemed: Pharmacy.Redeemed
+            do {
+                token = try PrescriptionToken(text: values["token"] ?? "")
+                redeemed = try await pharmacy.redeem(token, as: pharmacist())
+            } catch let error as NodeError
+                where [.badRequest, .notFound, .gone].contains(error.code)
+            {
+                throw FormError("token", error.sentences)
+            }
+            guard values["quantity"] != nil || values["step"] != nil else {
+                return try await counter(redeemed, token, values)
+            }
+            guard let quantity = values["quantity"].flatMap(Amount.init(text:)) else {
+                return try await counter(
+                    redeemed, token, values, "Enter a quantity above 0, such as 30 or 2.5.")
+            }
+            do {
+                let fill = try await dispense(token, quantity, values)
+                return .saved(next: "/pharmacy/dispenses/\(DispenseRecord.id(of: fill))")
+            } catch let interruption as Interruption {
+                var page = try await counter(redeemed, token, values, supply: interruption.supply)
+                page.status = .conflict
+                return page
+            } catch let error as NodeError where [.badRequest, .conflict].contains(error.code) {
+                redeemed.view.entry = try ledger.entry(redeemed.view.id) ?? redeemed.view.entry
+                var page = try await counter(redeemed, token, values, error.sentences)
+                page.status = ProblemTable.status(error.code)
+                return page
+            }
+        }
+    }
+
+    private func dispense(_ token: PrescriptionToken, _ quantity: Amount, _ values: FormValues)
+        async throws -> Identifier
+    {
+        try Reason.require(["the product": values["product"], "a reason": values["substitution"]])
+        return try await pharmacy.dispense(
+            token, quantity, pack: values["pack"], product: values["product"],
+            key: values.idempotencyKey, as: pharmacist()
+        ) { redeemed, supply in
+            var supply = supply
+            // A reason is for the product that the page named, not for one scanned since.
+            let wasNamed = values["named"] == supply.title
+            if wasNamed, supply.isSubstitute { supply.substitutionReason = values["substitution"] }
+            guard wasNamed || supply.uncompared.isEmpty, supply.refusal(for: redeemed.view) == nil
+            else { throw Interruption(supply: supply) }
+            let check = try await self.check(redeemed, token, supply)
+            guard check.open.isEmpty || check.open.reason(in: values.override) != nil else {
+                throw Interruption(supply: supply)
+            }
+            return try clearing(supply, check, by: values.override)
+        }.fill
+    }
+
+    /// A prescription, with the form to dispense from it if that is possible.
+    private func counter(
+        _ redeemed: Pharmacy.Redeemed, _ token: PrescriptionToken, _ values: FormValues,
+        _ problem: String? = nil, supply: Supply? = nil
+    ) async throws -> Response {
+        let view = redeemed.view
+        guard view.status.isDispensable else {
+            return await page(title: view.medicine) { html in
+                html.styleSheet("prescriptions.css")
+                let cause = view.ending ?? "it is \(view.status.words)"
+                html.alert(problem ?? "This prescription cannot be dispensed: \(cause).")
+                html.prescription(view)
+                html.buttonRow("Scan another", "/pharmacy")
+            }
+        }
+        let check = try await self.check(redeemed, token, supply)
+        var fields = fields(view, token, values, supply) + check.open.fields
+        if let reason = check.open.reason(in: values.override) {
+            fields[fields.count - 1].initial = reason
+        }
+        let form = Form(
+            view.medicine, action: "/pharmacy", fields: fields,
+            button: supply?.isSubstitute == true ? "Dispense as a substitute" : "Dispense",
+            cancel: "/pharmacy"
+        ) { html in
+            html.styleSheet("prescriptions.css")
+            if let supply { html.supply(supply, for: view) }
+            html.overrides(check.overrides)
+            if check.report.notChecked.contains(Self.unreadOverride) {
+                html.alert(Self.unreadOverride)
+            }
+            html.safetyReport(check.report)
+            html.prescription(view)
+        }
+        var errors = problem.map { [FormError(nil, $0)] } ?? check.open.errors(in: values)
+        if let supply, values["named"] == supply.title, supply.refusal(for: view) != nil,
+            view.order.allowsSubstitution
+        {
+            errors.append(FormError("substitution", Reason.request))
+        }
+        return await (check.patient.map(about) ?? context).page(form: form, errors: errors)
+    }
+
+    private func fields(
+        _ view: PrescriptionView, _ token: PrescriptionToken, _ values: FormValues,
+        _ supply: Supply?
+    ) -> [Field] {
+        let substitution = Field(
+            "substitution", "Reason for the substitution", isRequired: true,
+            hint: "Or scan the prescribed pack instead.", initial: supply?.substitutionReason ?? "")
+        return [
+            Field("token", "", .hidden, initial: token.text),
+            Field("step", "", .hidden, initial: "dispense"),
+            Field("named", "", .hidden, initial: supply?.title ?? ""),
+            Field(
+                "quantity", "Quantity", isRequired: true,
+                hint: "At most \(view.words(view.entry.available)) now.",
+                initial: values["quantity"] ?? "\(Amount(view.entry.available))"),
+            Field(
+                "pack", "Pack code", hint: "Scan the DataMatrix code, if the pack has one.",
+                initial: values["pack"] ?? ""),
+            Field(
+                "product", "Product", hint: "For a pack without a code: name, strength and form.",
+                initial: values["product"] ?? ""),
+        ] + (supply?.isSubstitute == true && view.order.allowsSubstitution ? [substitution] : [])
+    }
+}
+
+extension NodeError {
+    /// Message and hint, for a page.
+    var sentences: String {
+        [message, hint].compactMap { $0 }.map(ConsolePage.sentence).joined(separator: " ")
+    }
+}

@@ -1,0 +1,56 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import HTTPKit
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// The prescription that a new one renews or changes.
+struct FormerPrescription {
+    let source: Issuer.Source
+    let concept: JSONView?
+    let isChange: Bool
+
+    var order: MedicationOrder { source.order }
+    var row: VersionRow { source.found.row }
+    var medicine: String? { concept?.concept ?? order.medicine }
+    var query: String { "?\(isChange ? "change" : "renew")=\(row.fhirID)" }
+
+    /// For the prescriber, before signing.
+    var consequence: String? {
+        guard !order.isEnded else { return nil }
+        let name = [medicine, order.dosage].compactMap { $0 }.filter { !$0.isEmpty }
+        return name.joined(separator: ", ") + ". That prescription ends, with what is left of it."
+    }
+}
+
+extension PrescriptionHandler {
+    /// What `?renew=ID` or `?change=ID` names.
+    func former(for patient: StoredVersion) async throws -> FormerPrescription? {
+        let changed = parameters.value("change")
+        try parameters.requireOnly([changed == nil ? "renew" : "change"])
+        guard let id = changed ?? parameters.value("renew") else { return nil }
+        guard let source = try await issuer.source(await record(named: id).row.record),
+            let subject = source.found.data.subject,
+            try reader.combined(patient.row.record).subjects.contains(subject)
+        else {
+            throw NodeError(
+                .conflict, "this prescription is for another patient",
+                hint: "choose one from the patient's medication list")
+        }
+        return FormerPrescription(
+            source: source, concept: try await issuer.concept(of: source), isChange: changed != nil)
+    }
+
+    /// Stops it, in the record and on the ledger.
+    func end(_ former: FormerPrescription, reason: String?) async throws {
+        guard !former.order.isEnded else { return }
+        let nowMs = Int64(clamping: ledger.nowMs)
+        let stop = try MedicationEntry(former.source.stored, nowMs: nowMs).stopping(
+            reason: former.isChange ? "Changed: \(reason ?? "")" : "Renewed",
+            by: try await author(), nowMs: nowMs)
+        try await write([stop])
+        try await issuer.synchronize(former.row.record)
+    }
+}

@@ -1,0 +1,142 @@
+import ConsoleKit
+import Contracts
+import FHIR
+import Formulary
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// A clinician's decision to go ahead despite one severe alert: a DetectedIssue.
+struct AlertOverride: Codable, Sendable {
+    let alert, reason: String
+    let author: String?
+
+    static let type = "DetectedIssue"
+    /// The identifier system of `Issuer.Source.overrideKey`.
+    static let system = "urn:cairn:override"
+    private static let actCodes = "http://terminology.hl7.org/CodeSystem/v3-ActCode"
+    private static let codes: [SafetyAlert.Kind: String] = [
+        .allergy: "ALGY", .interaction: "DRG", .duplicate: "DUPTHPY", .dose: "DOSE",
+    ]
+
+    init(_ issue: JSONView) {
+        let mitigation = issue["mitigation"]?.first
+        alert = issue["detail"]?.string ?? ""
+        reason = mitigation?["action"]?.concept ?? ""
+        author = mitigation?.reference("author")?.display
+    }
+
+    var sentence: String { "\(alert) Overridden\(author.map { " by \($0)" } ?? ""): \(reason)" }
+
+    /// The elements of the DetectedIssue that do not depend on where it is stored.
+    static func elements(_ alert: SafetyAlert, reason: String, by author: JSONObject, atMs: UInt64)
+        -> JSONObject
+    {
+        JSONObject([
+            "status": "final", "code": codes[alert.kind].map { JSONObject.concept(actCodes, $0) },
+            "severity": "high", "identifiedDateTime": Instant.format(Int64(clamping: atMs)),
+            "detail": alert.text,
+            "mitigation": [JSONObject(["action": JSONObject(["text": reason]), "author": author])],
+        ])
+    }
+
+    /// A resource's `meta` with sensitivity classes as labels.
+    static func meta(_ classes: [String]) -> JSONObject {
+        let labels = Set(classes).sorted().map { JSONObject.coding(actCodes, $0.uppercased()) }
+        return JSONObject(["security": labels])
+    }
+}
+
+/// The severe alerts that nobody has overridden.
+struct OpenAlerts: Sendable {
+    let alerts: [SafetyAlert]
+
+    /// Enough against accidents, and short enough to type.
+    private static let codeDigits = 8
+
+    init(_ report: SafetyReport, overridden: [AlertOverride] = []) {
+        alerts = report.alerts.filter { alert in
+            alert.severity == .severe && !overridden.contains { $0.alert == alert.text }
+        }
+    }
+
+    var isEmpty: Bool { alerts.isEmpty }
+
+    /// Stands for exactly these alerts, so that an override covers none that was not shown.
+    var code: String {
+        let text = alerts.map(\.text).sorted().joined(separator: "\n")
+        return String("\(Digest.sha256(Array(text.utf8)))".prefix(Self.codeDigits))
+    }
+
+    /// The reason of an override that covers them. Nothing covers a death.
+    func reason(in given: PrescriptionAPI.Override?) -> String? {
+        given?.alerts == code && !isFinal && !isEmpty ? given?.reason : nil
+    }
+
+    var isFinal: Bool { alerts.contains { $0.kind == .deceased } }
+
+    /// - Parameter outcome: such as "nothing was dispensed".
+    func refusal(_ outcome: String) -> NodeError {
+        NodeError(
+            .conflict, "\(outcome): " + alerts.map(\.text).joined(separator: " "),
+            hint: isFinal
+                ? Issuer.deceased.hint
+                : "to go ahead, repeat with --override REASON --alerts \(code) (in the API, "
+                    + "override.reason and override.alerts)")
+    }
+
+    /// What a form adds to ask for an override.
+    var fields: [Field] {
+        guard !isEmpty, !isFinal else { return [] }
+        return [
+            Field("alerts", "", .hidden, initial: code),
+            Field(
+                "override", "Reason for overriding", isRequired: true,
+                hint: "Kept in the record. Prescriber and pharmacist see it with the alert."),
+        ]
+    }
+
+    /// Why a form's values do not override them; nothing if no alert was shown before.
+    func errors(in values: FormValues) -> [FormError] {
+        guard let shown = values["alerts"], !fields.isEmpty else { return [] }
+        guard shown == code else {
+            return [FormError(nil, "The alerts have changed. Read them again.")]
+        }
+        return values.override != nil ? [] : [FormError("override", Reason.request)]
+    }
+}
+
+/// Why a clinician overrides an alert or substitutes a medicine.
+enum Reason {
+    /// As for any line of a form.
+    private static let charactersMax = 500
+    static let rule = "one line of words, at most \(charactersMax) characters"
+    static let request = "Give a reason: \(rule)."
+
+    static func isValid(_ text: String) -> Bool {
+        text.unicodeScalars.count <= charactersMax && text.contains(where: \.isLetter)
+            && text.utf8.allSatisfy { $0 >= 0x20 }
+    }
+
+    /// Checks the texts of a request, by the names of their fields.
+    static func require(_ texts: KeyValuePairs<String, String?>) throws {
+        for case (let name, let text?) in texts where !isValid(text) {
+            throw NodeError(.badRequest, "\(name) must be \(rule)")
+        }
+    }
+}
+
+extension FormValues {
+    /// What was entered in `OpenAlerts.fields`, if that is a reason.
+    var override: PrescriptionAPI.Override? {
+        guard let reason = self["override"], Reason.isValid(reason) else { return nil }
+        return self["alerts"].map { .init(reason: reason, alerts: $0) }
+    }
+}
+
+extension Records {
+    /// The records that an alert tells of. Whatever quotes it is as sensitive as they are.
+    func sources(of alert: SafetyAlert) throws -> [FoundRecord] {
+        try alert.records.compactMap { try index.found(record: $0) }
+    }
+}

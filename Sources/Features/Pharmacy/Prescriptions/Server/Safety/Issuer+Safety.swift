@@ -1,0 +1,124 @@
+import AccessPolicy
+import Contracts
+import FHIR
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import SearchIndex
+import Sharing
+
+extension Issuer.Source {
+    /// What overrides are filed under. Another medicine or dose needs new ones.
+    var overrideKey: String {
+        let parts =
+            [order.json.reference("medicationReference")?.literal, order.medicine, order.dosage]
+            + (order.concept?.items("coding") ?? []).map { $0["code"]?.string }
+        let text = parts.map { $0 ?? "" }.joined(separator: "\n")
+        return "\(Digest.sha256(token.bytes + Array(text.utf8)))"
+    }
+
+    /// Why nothing more is dispensed, in lower case.
+    var ending: String? {
+        if isDeceased { return "the patient has died" }
+        return [
+            "stopped": "the medicine was stopped", "completed": "the course is completed",
+            "entered-in-error": "it was entered in error",
+        ][order.status]
+    }
+}
+
+/// Death, overrides and the prescriber's name.
+extension Issuer {
+    static let deceased = NodeError(
+        .conflict, "the patient has died, so nothing can be prescribed",
+        hint: "if the death was recorded in error, correct the patient's record first")
+
+    /// Whether a Patient, or any that is linked to it here, is recorded as dead. It opens no record
+    /// and does not depend on who asks.
+    func isDeceased(_ patient: Identifier) throws -> Bool {
+        let linked = try linkSources.flatMap { try $0.linked(to: patient) }.map(\.record)
+        let dead = SearchEntry("deceased", .token(system: nil, code: "true"))
+        return try ([patient] + linked).contains { record in
+            try records.index.ask { try $0.entries(record) }.contains(dead)
+        }
+    }
+
+    /// The DetectedIssues by which practitioners have overridden a prescription's alerts.
+    func overrides(of source: Source) async throws -> [FoundRecord] {
+        guard let subject = source.found.data.subject else { return [] }
+        let key = TokenMatch.exact(system: AlertOverride.system, code: source.overrideKey)
+        let query = IndexQuery(
+            type: AlertOverride.type, clauses: [.token(parameter: "identifier", anyOf: [key])],
+            limit: .max)
+        var valid = [FoundRecord]()
+        for found in try records.index.rows(query, in: .whole)
+        where found.data.share == nil && found.data.subject == subject {
+            let stored = try await records.open(found.row)
+            guard try isPractitioner(stored.sidecar.author),
+                try stored.parsed()["status"]?.string == "final"
+            else { continue }
+            valid.append(found)
+        }
+        return valid
+    }
+
+    /// Shares overrides with the pharmacists of the member to which the patient has taken her
+    /// token. As with an order's attachments, one that is more sensitive than the prescription
+    /// needs her consent.
+    ///
+    /// - Returns: those that are shared.
+    func share(_ overrides: [FoundRecord], of source: Source, with member: Identifier) async throws
+        -> [FoundRecord]
+    {
+        guard member != access.member else { return overrides }
+        var shared = [FoundRecord]()
+        for found in overrides {
+            var disclosure = Disclosure(
+                [found.row.record], to: .role(Role.pharmacist.rawValue), at: member, for: .treat,
+                on: .agreement, topic: source.found.row.record)
+            if try disclosures.obstacle(to: found, in: disclosure) == .needsConsent,
+                found.data.sensitivity.isPermitted(by: source.found.data.sensitivity)
+            {
+                disclosure.ground = .required
+            }
+            let shares = await FailureLog.attempt("sharing an override") {
+                try await disclosures.open(disclosure)
+            }
+            if shares?.isEmpty == false { shared.append(found) }
+        }
+        return shared
+    }
+
+    func isPractitioner(_ person: Identifier) throws -> Bool {
+        try PeopleDirectory(state: ledger.state).person(person)?.knownRoles.contains(.practitioner)
+            == true
+    }
+
+    /// Who prescribed: the signer, and the requester if the record names somebody else. Stopping or
+    /// holding a prescription makes nobody its prescriber.
+    func prescriberName(of source: Source) async throws -> String {
+        func name(_ person: Identifier) async throws -> String {
+            try await records.practitionerName(person) ?? "user \(person)"
+        }
+        let (author, requester) = (source.stored.sidecar.author, source.order.requester)
+        let signer = try await name(author)
+        if author != source.firstAuthor,
+            try source.order.status != "active" || !isPractitioner(author)
+        {
+            let first = try await name(source.firstAuthor)
+            return "\(requester?.display ?? first) (last changed by \(signer))"
+        }
+        var stated = requester?.display
+        if stated == nil, let id = requester?.id(ofType: "Practitioner"),
+            let row = try records.index.current(type: "Practitioner", fhirID: id), !row.deleted
+        {
+            stated = await FailureLog.attempt("reading a requester's name") {
+                try await records.open(row).parsed()["name"]?.humanName
+            }
+        }
+        guard let stated, !signer.contains(stated) else { return signer }
+        return "\(stated) (signed by \(signer))"
+    }
+}

@@ -1,0 +1,79 @@
+import AccessPolicy
+import Contracts
+import FHIR
+import Formulary
+import HTTPKit
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// What a pharmacist must know before handing something over.
+struct DispenseCheck: Sendable {
+    var report: SafetyReport
+    /// The prescriber's.
+    let overrides: [AlertOverride]
+    let open: OpenAlerts
+    /// The Patient, if this pharmacist may read it here.
+    let patient: VersionRow?
+}
+
+/// The safety check on the pharmacy's side.
+extension PrescriptionHandler {
+    /// A share takes a block and a round trip. The first lookup waits up to five seconds for it.
+    private static let (polls, pollInterval) = (100, Duration.milliseconds(50))
+
+    /// Checks the prescribed medicine or its substitute against what the pharmacist may read.
+    func check(_ redeemed: Pharmacy.Redeemed, _ token: PrescriptionToken, _ supply: Supply? = nil)
+        async throws -> DispenseCheck
+    {
+        let (view, answer) = (redeemed.view, redeemed.answer)
+        let isSubstitute = supply?.isSubstitute == true
+        let medicine = try view.order.proposed(
+            isSubstitute ? JSONObject(["text": supply?.title]).parsed() : view.concept)
+        let patient = try await open(readable(present([answer.patient]))).first?.stored
+        var report =
+            if let patient {
+                try await safetyCheck(medicine, for: patient, except: [token.record])
+            } else {
+                try safetyCheck(withoutRecords: medicine)
+            }
+        let shared = answer.overrides ?? []
+        for _ in 0..<Self.polls {
+            if try present(shared).count == shared.count { break }
+            try await Task.sleep(for: Self.pollInterval)
+        }
+        let overrides = try await open(readable(present(shared))).map { AlertOverride($0.json) }
+        if overrides.count < answer.overrideCount ?? 0 {
+            report.notChecked.insert(Self.unreadOverride, at: 0)
+        }
+        return DispenseCheck(
+            report: report, overrides: overrides,
+            open: OpenAlerts(report, overridden: isSubstitute ? [] : overrides),
+            patient: patient?.row)
+    }
+
+    static let unreadOverride =
+        "The prescriber overrode a severe alert that you cannot read here. Ask the prescriber."
+
+    private func present(_ ids: [String]) throws -> [FoundRecord] {
+        try ids.compactMap { Identifier(hex: $0) }
+            .compactMap { try records.index.found(record: $0) }
+    }
+
+    /// A supply with the pharmacist's override.
+    ///
+    /// - Throws: `NodeError.conflict` for a severe alert that it does not cover.
+    func clearing(_ supply: Supply, _ check: DispenseCheck, by given: PrescriptionAPI.Override?)
+        throws -> Supply
+    {
+        guard !check.open.isEmpty else { return supply }
+        guard let reason = check.open.reason(in: given) else {
+            throw check.open.refusal("nothing was dispensed")
+        }
+        var supply = supply
+        (supply.overridden, supply.overrideReason) = (check.open.alerts, reason)
+        supply.sensitivity = try check.open.alerts.flatMap(records.sources)
+            .flatMap(\.data.sensitivity.codes)
+        return supply
+    }
+}

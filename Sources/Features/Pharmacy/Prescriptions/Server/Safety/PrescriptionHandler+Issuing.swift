@@ -1,0 +1,62 @@
+import AccessPolicy
+import ConsoleKit
+import Contracts
+import FHIR
+import Formulary
+import HTTPKit
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// The safety check on the prescriber's side.
+extension PrescriptionHandler {
+    /// For a patient whose prescription has an open alert.
+    static let awaitsReview = NodeError(
+        .conflict, "the prescriber must review a safety alert before this can be dispensed",
+        hint: "contact the prescriber")
+
+    /// Checks a stored prescription against what the caller may read.
+    func review(_ source: Issuer.Source) async throws -> (report: SafetyReport, open: OpenAlerts) {
+        let report = try await safetyCheck(
+            source.order.proposed(try await issuer.concept(of: source)),
+            for: try await issuer.patient(of: source), except: [source.found.row.record])
+        guard report.interrupts else { return (report, OpenAlerts(report)) }
+        return (report, OpenAlerts(report, overridden: try await overrides(of: source)))
+    }
+
+    func overrides(of source: Issuer.Source) async throws -> [AlertOverride] {
+        try await open(readable(await issuer.overrides(of: source))).map { AlertOverride($0.json) }
+    }
+
+    /// Stores a DetectedIssue for each alert, once.
+    func override(_ open: OpenAlerts, of source: Issuer.Source, reason: String) async throws {
+        let known = try await overrides(of: source).map(\.alert)
+        let (author, patient) = (try await author(), try await issuer.patient(of: source))
+        let entries = try open.alerts.filter { !known.contains($0.text) }.map { alert in
+            let about = try [source.found] + records.sources(of: alert)
+            let issue = AlertOverride.elements(
+                alert, reason: reason, by: author, atMs: ledger.nowMs
+            ).adding([
+                "meta": AlertOverride.meta(about.flatMap(\.data.sensitivity.codes)),
+                "identifier": [JSONObject.identifier(AlertOverride.system, source.overrideKey)],
+                "patient": JSONObject.reference(patient.row.reference),
+                "implicated": about.map { JSONObject.reference($0.row.reference) },
+            ])
+            return JSONObject.creating(AlertOverride.type, issue)
+        }
+        try await write(entries)
+    }
+
+    /// Writes a transaction as the caller.
+    func write(_ entries: [JSONObject]) async throws {
+        guard !entries.isEmpty else { return }
+        _ = try await records.bundle(
+            JSONObject.transaction(entries).bytes,
+            WriteRequest(caller: caller, base: call.serverBase, reader: reader))
+    }
+
+    func readable(_ found: [FoundRecord]) throws -> [FoundRecord] {
+        try found.filter { try !$0.row.deleted && reader.judge($0, .read).decision.isPermitted }
+    }
+}
