@@ -72,6 +72,8 @@ extension PermissionTests {
         ("GET /orders/{id}/cancel", "D"),
         ("POST /orders/{id}/cancel", "D"),
         ("POST /orders/{id}/acknowledge", "DN"),
+        ("POST /api/v1/prescriptions/check", "DP"),
+        ("POST /prescriptions/{id}/override", "D"),
         ("POST /api/v1/prescriptions/token", "DG"),
         ("POST /api/v1/prescriptions/status", "DGP"),
         ("POST /api/v1/prescriptions/cancel", "D"),

@@ -331,7 +331,7 @@ struct Question: Sendable {
         "prescriptionToken", "prescriptionStatus", "cancelPrescription", "dispensePrescription",
         "undoDispense", "prescriptionsPage", "prescriptionPage", "cancelPrescriptionSubmit",
         "prescribeForm", "prescribeFormSubmit", "pharmacyForm", "pharmacyFormSubmit",
-        "dispensePage", "undoDispenseSubmit",
+        "dispensePage", "undoDispenseSubmit", "checkPrescription", "overrideAlertsSubmit",
         // Terminology, and what the caller sent: about no patient.
         "validate", "expand", "expandByPost", "expandInstance", "expandInstanceByPost",
         "validateValueSetCode", "validateValueSetCodeByPost", "validateValueSetCodeInstance",

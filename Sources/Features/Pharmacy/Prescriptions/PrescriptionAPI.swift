@@ -20,14 +20,26 @@ enum PrescriptionAPI {
     struct CheckRequest: Codable {
         let patient, medicine: String
         let dose: String?
+        /// Asks for `Check.notes`.
+        let notes: Bool?
     }
 
     struct Check: Codable {
         let recognised: Bool
         let alerts: [SafetyAlert]
         let notChecked: [String]
+        /// How the medicine was read, by which formulary, and what no check covers.
+        let notes: [String]?
 
-        init(_ report: SafetyReport) {
+        init(_ report: SafetyReport, withNotes: Bool) {
+            let reading = report.checkedAs.joined(separator: " + ")
+            notes =
+                !withNotes
+                ? nil
+                : [
+                    report.recognised ? "read as \(reading)" : "the medicine was not recognised",
+                    "formulary: \(report.source)", report.scope,
+                ]
             (recognised, alerts) = (report.recognised, report.alerts)
             notChecked = report.notChecked
         }
@@ -104,6 +116,8 @@ enum PrescriptionAPI {
         var dispenses: [String]?
         var warnings: [Warning]?
         var check: Check?
+        /// The code of the alerts that need an override.
+        var alerts: String?
         var overrides: [AlertOverride]?
         /// What was handed over, and why if it is a substitute.
         var product, substitution: String?
@@ -112,7 +126,7 @@ enum PrescriptionAPI {
         enum CodingKeys: String, CodingKey {
             case state, summary, medication, dosage, unit, repeats, quantity, total, dispensed
             case remaining, patient, prescriber, token, prescription, dispense, replay, dispenses
-            case warnings, check, overrides, product, substitution, resource
+            case warnings, check, alerts, overrides, product, substitution, resource
             case validFrom = "valid_from"
             case validUntil = "valid_until"
             case dispenseQuantity = "dispense_quantity"

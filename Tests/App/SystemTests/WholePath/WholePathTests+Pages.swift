@@ -52,6 +52,9 @@ extension WholePathTests {
         try await desk.fill(["token": token])
         try await desk.click("Show prescription")
         try await desk.see("Solberg")
+        try await desk.fill(["pack": "(01)09528731000034(21)SB11871003"])
+        try await desk.click("Dispense")
+        try await desk.see("the pack is Salbutamol")
         try await desk.fill(["pack": "(01)09528731000027(21)IG77301001"])
         try await look("counter", desk.browser)
         try await desk.click("Dispense")
@@ -101,14 +104,15 @@ extension WholePathTests {
     /// The clinic has recorded an allergy to penicillin, which the hospital has refuted.
     private func prescribe(_ desk: ConsoleDesk) async throws {
         let patient = try #require(try FullDemo.current.person("patient").patient)
-        try await desk.open("/prescribe/\(patient)", until: "Allergies")
+        try await desk.open("/prescribe/\(patient)", until: "Current medicines")
         try await desk.fill([
             "medication": "Amoxicillin 500 mg", "dosage": "Daily", "quantity": "7",
         ])
         try await desk.click("Review")
+        try await desk.see("Reason for overriding")
         try await desk.see("Harbour Clinic")
         try await look("prescribe", desk.browser)
-        try await desk.click("despite these warnings")
+        try await desk.fill(["override": "Tolerated last year"])
         try await desk.click("Sign and save")
         try await desk.browser.wait("location.pathname.startsWith('/prescriptions/')")
     }

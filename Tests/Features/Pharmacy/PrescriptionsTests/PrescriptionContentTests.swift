@@ -28,17 +28,4 @@ struct PrescriptionContentTests {
         disclosure.pieces[place].element.replace("30", with: "90")
         #expect(throws: (any Error).self) { try OrderDisclosure.open(disclosure, signed: signed) }
     }
-
-    @Test(arguments: [
-        ("Amoxicillin 250 MG Oral Capsule", "Allergy to penicillins", true),
-        ("Ibuprofen 400 mg", "Aspirin (substance)", true),
-        ("Paracetamol", "Acetaminophen 325 MG", true),
-        ("Cefuroxime", "Cephalosporins", true), ("Nystatin", "Atorvastatin", false),
-        ("Metformin hydrochloride oral tablets", "Sertraline hydrochloride oral tablet", false),
-    ])
-    func matchesMedicinesBySubstanceAndClass(_ one: String, _ other: String, _ matches: Bool) {
-        let overlap = Substances(concepts: [], names: [one]).overlap(
-            with: Substances(concepts: [], names: [other]))
-        #expect((overlap != nil) == matches)
-    }
 }

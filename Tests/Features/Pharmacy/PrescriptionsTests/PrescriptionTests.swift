@@ -351,13 +351,13 @@ struct PrescriptionTests {
             ]
             let review = try await doctor.post("/prescribe/7", form: form)
             #expect(
-                review.shows("Allergy: Penicillin V is recorded at Clinic", "Duplicate therapy"))
-            for name in ["seed", "at", "warned"] { form[name] = try review.value(name) }
+                review.shows("Penicillin V", "recorded at Clinic", "Duplicate therapy"))
+            for name in ["seed", "at", "alerts"] { form[name] = try review.value(name) }
             #expect(try await doctor.post("/prescribe/7", form: form).status == 422)
             let stamp = try EStamp(
                 intent: try #require(Digest(hex: try review.value("intent"))), purpose: .author,
                 signingWith: doctor.wallet.defaultKey.signingKey)
-            (form["acknowledged"], form["stamp"]) = ("yes", Hex.encode(Wire.encode(stamp.wire)))
+            (form["override"], form["stamp"]) = ("Mild", Hex.encode(Wire.encode(stamp.wire)))
             let changed = form.merging(["quantity": "200"]) { $1 }
             #expect(try await doctor.post("/prescribe/7", form: changed).status == 403)
             let path = try await doctor.save("/prescribe/7", form)

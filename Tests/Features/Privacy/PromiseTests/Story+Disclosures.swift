@@ -3,9 +3,11 @@ import NodeSupport
 import FHIRAPI
 import Contracts
 import FHIR
+import Formulary
 import Foundation
 import LedgerCore
 @testable import NodeTestSupport
+@testable import Prescriptions
 import RecordStore
 import StudiesContract
 import Testing
@@ -39,6 +41,7 @@ extension Story {
                 ).at("dispense"))
             let copy = try self[.office].node.records.index.current(
                 type: "MedicationDispense", fhirID: dispense.id)
+            try await leavePendingSupply(of: "\(medicine)", token ?? "")
             add(note, in: record)
             // What a pharmacy has handed out is its own record.
             let pharmacy = Set.clinicians(at: .office, and: [.pharmacist])
@@ -57,6 +60,14 @@ extension Story {
             paths += ["/fhir/MedicationDispense/\(dispense.id)", "/bill-dispense/\(dispense.id)"]
         }
         paths.append("/prescribe/\(ada)")
+    }
+
+    /// What stays if a pharmacy's node dies just before a fill.
+    private func leavePendingSupply(of medicine: String, _ token: String) async throws {
+        let record = "\(try PrescriptionToken(text: token).record)"
+        let supply = Supply(name: medicine, gtin: nil, for: medicine, try .starter())
+        try await self[.office].node.services[Pharmacy.self].pending.put(
+            PendingSupply(fill: record, prescription: record, supply: supply))
     }
 
     private func insure() async throws -> String {

@@ -63,7 +63,7 @@ struct PrescriptionCommand: ParsableCommand {
     private static func lines(_ check: PrescriptionAPI.Check?) -> [String] {
         guard let check else { return [] }
         return check.alerts.map { "\($0.severity.rawValue) \($0.kind.rawValue) alert: \($0.text)" }
-            + check.notChecked.map { "not checked: \($0)" }
+            + check.notChecked.map { "not checked: \($0)" } + (check.notes ?? [])
     }
 
     private static func isToken(_ text: String) -> Bool {
@@ -113,14 +113,9 @@ struct PrescriptionCommand: ParsableCommand {
 
         func run() async throws {
             let call = try PrescriptionAPI.check.call(
-                body: .init(patient: patient, medicine: medicine, dose: dose))
-            try await options.server.show(call, options.output) { check in
-                let verdict =
-                    !check.recognised
-                    ? ["the medicine was not recognised"]
-                    : check.alerts.isEmpty ? ["no alert in what was checked"] : []
-                return verdict + lines(check)
-            }
+                body: .init(
+                    patient: patient, medicine: medicine, dose: dose, notes: !options.output.json))
+            try await options.server.show(call, options.output, lines)
         }
     }
 

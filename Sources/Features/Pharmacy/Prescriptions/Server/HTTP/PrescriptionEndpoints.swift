@@ -15,7 +15,7 @@ extension PrescriptionsFeature: EndpointProvider {
     private static let api: [Endpoint] = [
         Endpoint(
             PrescriptionAPI.check, name: "checkPrescription",
-            permission: .roles([.practitioner, .nurse, .pharmacist]), traits: .onRecords,
+            permission: .roles([.practitioner, .pharmacist]), traits: .onRecords,
             documentation: .json(
                 "Checks a medicine against the records of a patient that the caller may read.",
                 PrescriptionAPI.check, problems: problems)

@@ -32,7 +32,7 @@ extension PrescriptionHandler {
         let report = try await safetyCheck(
             ProposedMedicine(text: request.medicine, dose: request.dose),
             for: try await reader.read(type: type, id: id))
-        return try .json(encoding: PrescriptionAPI.Check(report))
+        return try .json(encoding: PrescriptionAPI.Check(report, withNotes: request.notes == true))
     }
 
     func token() async throws -> Response {
@@ -66,7 +66,7 @@ extension PrescriptionHandler {
             let own = try await prescription(stored)
             var reply = own.view.reply
             reply.add(own.blocking == nil ? nil : own.report, try await overrides(of: own.source))
-            reply.prescription = stored.row.reference
+            (reply.prescription, reply.alerts) = (stored.row.reference, own.blocking?.code)
             return try .json(encoding: reply)
         }
         let token = try PrescriptionToken(text: text)
@@ -77,6 +77,7 @@ extension PrescriptionHandler {
         if view.status != .cancelled {
             let check = try await self.check(redeemed, token)
             reply.add(check.report, check.overrides)
+            reply.alerts = check.open.isEmpty ? nil : check.open.code
         }
         reply.dispenses = own.isEmpty ? nil : own.map { DispenseRecord.reference(of: $0.id) }
         let json = try JSONDocument(parsing: Response.jsonBytes(reply)).root
@@ -144,7 +145,7 @@ extension PrescriptionHandler {
 
 extension PrescriptionAPI.Reply {
     fileprivate mutating func add(_ report: SafetyReport?, _ overrides: [AlertOverride]) {
-        check = report.map(PrescriptionAPI.Check.init)
+        check = report.map { .init($0, withNotes: true) }
         self.overrides = overrides.isEmpty ? nil : overrides
     }
 }

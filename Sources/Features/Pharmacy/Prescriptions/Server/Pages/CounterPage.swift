@@ -102,7 +102,7 @@ extension PrescriptionHandler {
         }
         let form = Form(
             view.medicine, action: "/pharmacy", fields: fields,
-            button: supply?.isSubstitute == true ? "Dispense as a substitute" : "Dispense",
+            button: "Dispense",
             cancel: "/pharmacy"
         ) { html in
             html.styleSheet("prescriptions.css")

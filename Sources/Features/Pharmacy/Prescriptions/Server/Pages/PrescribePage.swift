@@ -171,7 +171,7 @@ extension PrescriptionHandler {
         let same = former?.medicine == values["medication"] ? former : nil
         let medicine =
             try same?.concept.map { JSONObject(copying: $0) }
-            ?? term("medication", .medicine, in: values)?.concept
+            ?? node.terms.term("medication", .medicine, in: values)?.concept
         let author = try await author().parsed()
         return JSONObject([
             "resourceType": "MedicationRequest",

@@ -1,0 +1,154 @@
+import FHIR
+import FeatureKit
+import Foundation
+import LedgerCore
+import PrescriptionsContract
+import Synchronization
+import Testing
+
+@testable import NodeTestSupport
+@testable import Prescriptions
+
+struct PrescriptionSafetyTests {
+    @Test func overridesSubstitutesChangesAndDeath() async throws {
+        try await PrescriptionStage.with(["Linden"]) { stage in
+            try await stage.overrideWhatWasShown()
+            try await stage.substitute()
+            try await stage.change()
+            try await stage.dieElsewhere()
+        }
+    }
+}
+
+private func expect(
+    _ reply: TestReply, _ texts: String..., without hidden: String = "\0",
+    sourceLocation: SourceLocation = #_sourceLocation
+) {
+    let text = reply.text
+    #expect(
+        texts.allSatisfy { text.contains($0) } && !text.contains(hidden),
+        "\(text.components(separatedBy: "<main").last ?? "")", sourceLocation: sourceLocation)
+}
+
+extension PrescriptionStage {
+    private func allergy(_ name: String, _ more: String = "") async throws {
+        try await net[0].put(
+            "AllergyIntolerance", name,
+            #","patient":{"reference":"Patient/41"},"code":{"text":"\#(name)"}"# + more)
+    }
+
+    private func token(_ id: String) async throws -> String {
+        let reply = try await doctor.ask("token", ["prescription": id])
+        return try #require(try reply.json.at("token"), "\(reply.text)")
+    }
+
+    /// Reviews and signs in the console; returns the prescription's id.
+    private func sign(_ path: String, _ more: [String: String] = [:]) async throws -> String {
+        var form = [
+            "medication": "Ramipril 5 mg tablet", "dose": "1", "doseUnit": "tablet",
+            "route": "26643006", "frequency": "QD", "quantity": "28",
+        ].merging(more) { $1 }
+        let review = try await doctor.post(path, form: form)
+        expect(review, "by mouth once a day", "Dr Okafor", without: "Duplicate")
+        for name in ["seed", "at"] { form[name] = try review.value(name) }
+        let saved = try await doctor.save(path, form)
+        #expect(try await doctor.save(path, form) == saved)
+        return String(saved.dropFirst("/prescriptions/".count))
+    }
+
+    fileprivate func overrideWhatWasShown() async throws {
+        try await allergy("Penicillin")
+        try await write("a")
+        expect(try await patient.ask("token", ["prescription": "a"]), "must review")
+        expect(try await patient.get("/prescriptions/a"), "must review", without: "RX1")
+        let path = "/prescriptions/a/override"
+        var form = ["alerts": try await doctor.get("/prescriptions/a").value("alerts")]
+        expect(try await doctor.post(path, form: form), "Give a reason", without: "RX1")
+        let label = #"{"system":"http://terminology.hl7.org/CodeSystem/v3-ActCode","code":"HIV"}"#
+        try await allergy("Ampicillin", #","meta":{"security":[\#(label)]}"#)
+        form["override"] = "Tolerated <b>in May"
+        let changed = try await doctor.post(path, form: form)
+        expect(changed, "alerts have changed", without: "RX1")
+        form["alerts"] = try changed.value("alerts")
+        for _ in 0..<2 { _ = try await doctor.save(path, form) }
+        #expect(try await doctor.find("DetectedIssue?implicated=MedicationRequest/a").count == 2)
+
+        // The override that tells of a labelled record stays at the hospital.
+        let token = try await token("a")
+        expect(
+            try await pharmacists[1].post("/pharmacy", form: ["token": token]), "Penicillin",
+            "Dr Okafor: Tolerated &lt;b", "cannot read here", without: "Ampicillin")
+        #expect(try await pharmacists[1].find("DetectedIssue").count == 1)
+        expect(try await pharmacists[0].dispense(token, "1"), "dispense_quantity")
+        try await allergy("Amoxil")
+        expect(try await pharmacists[0].dispense(token, "1"), "nothing was dispensed", "Amoxil")
+        try await write("a", status: "stopped", by: pharmacists[0])
+        expect(
+            try await pharmacists[1].post("/pharmacy", form: ["token": token]), "was stopped",
+            "Dr Okafor (last changed by Ada)")
+    }
+
+    fileprivate func substitute() async throws {
+        let id = try await sign("/prescribe/41", ["medication": "Doxycycline 100 mg tablet"])
+        let (own, text) = (pharmacists[0], try await token(id))
+        var form = ["token": text, "quantity": "1", "product": "Doxycycline"]
+        expect(try await own.post("/pharmacy", form: form), "could not be compared", "strength")
+        (form["product"], form["substitution"]) = ("Amoxicillin 250 mg tablet", "Out of stock")
+        let named = try await own.post("/pharmacy", form: form)
+        expect(named, "the pack is Amoxicillin", "Penicillin")
+        for name in ["named", "alerts"] { form[name] = try named.value(name) }
+        expect(try await own.post("/pharmacy", form: form), "Give a reason")
+        form["override"] = "Prescriber agrees"
+        expect(try await own.get(own.save("/pharmacy", form)), "Out of stock", "Prescriber agrees")
+        expect(try await doctor.get("/prescriptions/\(id)"), "Amoxicillin 250", "Prescriber agrees")
+
+        // What a request leaves behind if its node dies right after the fill.
+        let (pharmacy, caller) = (net[1].pharmacy, pharmacists[1].caller)
+        let token = try PrescriptionToken(text: text)
+        let fill = token.fill(by: net[1].id, key: "k")
+        let redeemed = try await pharmacy.redeem(token, as: caller)
+        var supply = try await pharmacy.supply(gtin: nil, named: "Minocycline", redeemed.view)
+        supply.substitutionReason = "Shortage"
+        try await pharmacy.pending.put(
+            .init(fill: "\(fill)", prescription: "\(token.record)", supply: supply))
+        _ = try await pharmacy.ledger.submit(
+            .fill(pharmacy.command(fill, token, Amount(1_000), nil, redeemed, caller)))
+        _ = try await doctor.wait("/prescriptions/\(id)", for: "Minocycline", "Shortage")
+        #expect(try await pharmacy.pending.all().isEmpty)
+    }
+
+    fileprivate func change() async throws {
+        let first = try await sign("/prescribe/41")
+        let old = try await token(first)
+        let path = "/prescribe/41?change=\(first)"
+        expect(try await doctor.get(path), #"value="Ramipril 5 mg tablet""#, #"value="28""#)
+        let second = try await sign(path, ["dose": "2", "changeReason": "Still high"])
+        expect(try await pharmacists[1].dispense(old, "1"), "was stopped")
+        expect(try await doctor.get("/prescriptions/\(first)"), "was stopped", without: "RX1")
+        _ = try await sign("/prescribe/41?renew=\(second)")
+        expect(try await doctor.get("/fhir/MedicationRequest/\(second)"), first, "Renewed")
+        try await net[0].put("Patient", "42", "")
+        expect(try await doctor.get("/prescribe/42?renew=\(first)"), "another patient")
+    }
+
+    fileprivate func dieElsewhere() async throws {
+        let person = """
+            ,"name":[{"family":"Ibe","given":["Nora"]}],"birthDate":"1970-01-02",
+            "identifier":[{"system":"http://hl7.org/fhir/sid/us-ssn","value":"999-41-7302"}]
+            """
+        try await net[0].put("Patient", "7", person + #","deceasedBoolean":false"#)
+        let id = try await sign("/prescribe/7")
+        let token = try await token(id)
+        try await net[1].put("Patient", "7", person + #","deceasedBoolean":true"#)
+        _ = try await net[1].share(patient: "7", with: net[0])
+        _ = try await doctor.wait("/prescribe/7", for: "nothing can be prescribed")
+        expect(try await pharmacists[1].post("/pharmacy", form: ["token": token]), "has died")
+        expect(try await doctor.get("/prescriptions/\(id)"), "Cancelled: the patient has died")
+
+        let unasked = try PrescriptionToken(text: await self.token(sign("/prescribe/42")))
+        try await net[0].put("Patient", "42", #","deceasedDateTime":"2020""#)
+        try await net.eventually("the ledger follows the death") {
+            try net[0].pharmacy.ledger.entry(unasked.id(issuer: net[0].id))?.cancelledMs != 0
+        }
+    }
+}
