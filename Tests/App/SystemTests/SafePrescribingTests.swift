@@ -78,6 +78,11 @@ import Testing
         try await dispense(token, reason + ["--pack", pack], says: "handed over: Salbutamol")
         let record = try await client.get("/fhir/MedicationDispense?code=\(gtin)").text
         #expect(record.contains("Agreed by phone") && !record.contains("Insulin"), "\(record)")
+        try await run(["pack", "recall", gtin, "--lot", "SB1187", "--reason", "Valve"])
+        let own = HTTPClient(
+            url: server.url, token: try await run(["token", "--wallet", pharmacist]))
+        let home = try await own.get("/home").text
+        #expect(home.contains("patients to contact") && !home.contains("Insulin"))
     }
 
     private func death() async throws {

@@ -103,7 +103,7 @@ extension PrescriptionStage {
         expect(try await doctor.get("/prescriptions/\(id)"), "Amoxicillin 250", "Prescriber agrees")
 
         // What a request leaves behind if its node dies right after the fill.
-        let (pharmacy, caller) = (net[1].pharmacy, pharmacists[1].caller)
+        let (pharmacy, caller) = (net[1].pharmacy, try pharmacists[1].caller)
         let token = try PrescriptionToken(text: text)
         let fill = token.fill(by: net[1].id, key: "k")
         let redeemed = try await pharmacy.redeem(token, as: caller)

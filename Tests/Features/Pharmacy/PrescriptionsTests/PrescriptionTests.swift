@@ -310,9 +310,9 @@ struct PrescriptionTests {
 
             try await step { $0.recall = PackToken.lot(gtin, "L7").bytes.field }
             #expect(try await dispense("S2").shows("recalled"))
-            #expect(try await pharmacist.get("/home").shows("patients to contact", "lot L7"))
+            #expect(try await pharmacist.get("/home").shows("Castellanos", "Unnamed", "lot L7"))
             let path = "/pharmacy/dispenses/\(reference.dropFirst("MedicationDispense/".count))"
-            #expect(try await pharmacist.get(path).shows("Contact the patient", "Castellanos"))
+            #expect(try await pharmacist.get(path).shows("patient, Castellanos", "not be compared"))
             #expect(try await pharmacist.get("/inbox").shows(path))
             _ = try await stage.patient.wait(
                 "/prescriptions", for: "(lot L7) has been recalled", "Contact Linden")

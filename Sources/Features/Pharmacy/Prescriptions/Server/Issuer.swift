@@ -46,7 +46,7 @@ struct PrescriptionAnswer: Codable, Sendable {
     var patientName, birthDate, phone: String?
     /// `Issuer.Source.ending`.
     var ending: String?
-    /// The records of the overrides that are shared with the pharmacy, and how many there are in all.
+    /// The records of the overrides that are shared with the pharmacy, and the number of all.
     var overrides: [String]?
     var overrideCount: Int?
 }

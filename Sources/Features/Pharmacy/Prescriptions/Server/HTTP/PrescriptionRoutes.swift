@@ -22,14 +22,14 @@ extension PrescriptionHandler {
         else {
             throw NodeError(
                 .badRequest,
-                "medicine must not be empty, and it and dose have at most \(Self.textBytesMax) bytes"
+                "medicine must not be empty; it and dose have at most \(Self.textBytesMax) bytes"
             )
         }
         let name = "Patient/" + request.patient.trimmingPrefix("Patient/")
         guard case .relative(let type, let id, nil) = ReferenceTarget(name) else {
             throw NodeError(.badRequest, "patient must be an id, or Patient/ID")
         }
-        let report = try await safetyCheck(
+        let report = try await SafetyHandler(context).safetyCheck(
             ProposedMedicine(text: request.medicine, dose: request.dose),
             for: try await reader.read(type: type, id: id))
         return try .json(encoding: PrescriptionAPI.Check(report, withNotes: request.notes == true))

@@ -28,6 +28,7 @@ struct FormerPrescription {
 extension PrescriptionHandler {
     /// What `?renew=ID` or `?change=ID` names.
     func former(for patient: StoredVersion) async throws -> FormerPrescription? {
+        let parameters = try parameters
         let changed = parameters.value("change")
         try parameters.requireOnly([changed == nil ? "renew" : "change"])
         guard let id = changed ?? parameters.value("renew") else { return nil }

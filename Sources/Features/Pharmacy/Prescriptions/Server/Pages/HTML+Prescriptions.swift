@@ -108,10 +108,10 @@ extension JSONView {
     var pharmacyName: String? { items("performer").last?.reference("actor")?.display }
 
     /// A MedicationDispense as a line of a list.
-    func dispenseItem(path: String?, badge: String? = nil) -> WorkItem {
+    func dispenseItem(path: String?, badge: String? = nil, patient: String? = nil) -> WorkItem {
         let amount = [quantity("quantity")?.digits, quantity("quantity")?.unitText]
         let details: [String?] = [
-            amount.compactMap { $0 }.joined(separator: " "), pharmacyName,
+            patient, amount.compactMap { $0 }.joined(separator: " "), pharmacyName,
             self["whenHandedOver"]?.string.flatMap { FHIRTime.range($0) }.map {
                 FHIRTime.day($0.lowMs)
             },

@@ -17,19 +17,25 @@ extension PrescriptionHandler {
     private static let recentMax = 10
 
     func pharmacyHome() async throws -> PageSection {
-        func item(_ stored: StoredVersion, _ json: JSONView, badge: String? = nil) -> WorkItem {
-            json.dispenseItem(path: "/pharmacy/dispenses/\(stored.row.fhirID)", badge: badge)
-        }
+        func path(_ stored: StoredVersion) -> String { "/pharmacy/dispenses/\(stored.row.fhirID)" }
         let affected = try Recalls.affecting(reader, upTo: ledger.nowMs).map(\.found)
             .filter { $0.data.share == nil }
-        let recalled = try await open(affected).map { item($0.stored, $0.json, badge: "Recalled") }
+        var (recalled, asks) = ([WorkItem](), true)
+        for (stored, json) in try await open(affected) {
+            // Only the prescriber's member has the name, and each lookup is a round trip.
+            let redeemed = asks ? try await prescription(ofDispense: stored.row) : nil
+            recalled.append(
+                json.dispenseItem(
+                    path: path(stored), badge: "Recalled", patient: redeemed?.view.patientName))
+            asks = redeemed != nil && recalled.count < Self.recentMax
+        }
         let query = IndexQuery(
             type: DispenseRecord.type,
             clauses: [
                 .token(parameter: "identifier", anyOf: [.system(DispenseRecord.prescriptionSystem)])
             ], sort: .lastUpdatedDescending, limit: Self.recentMax)
         let recent = try await open(query).filter { $0.stored.sidecar.origin == nil }
-            .map { item($0.stored, $0.json) }
+            .map { $0.json.dispenseItem(path: path($0.stored)) }
         return { html in
             html.section(
                 "Recalls: patients to contact", id: "recalled-dispenses", listing: recalled)
@@ -40,20 +46,24 @@ extension PrescriptionHandler {
         }
     }
 
+    /// `nil` if the prescriber's member does not supply it.
+    private func prescription(ofDispense row: VersionRow) async throws -> Pharmacy.Redeemed? {
+        guard let id = DispenseRecord.fill(of: row.fhirID), let fill = try ledger.fill(id),
+            let memo = WireFillMemo(decrypting: fill.memo, of: id, records),
+            let token = PrescriptionToken(bytes: [UInt8](memo.token))
+        else { return nil }
+        return await FailureLog.attempt("fetching a dispense's prescription") {
+            try await pharmacy.redeem(token, as: pharmacist(), version: memo.version, for: id)
+        }
+    }
+
     func dispensePage() async throws -> Response {
         try requireNoQuery()
         let stored = try await reader.read(type: DispenseRecord.type, id: try call.resourceID(0))
         guard let id = DispenseRecord.fill(of: stored.row.fhirID), let fill = try ledger.fill(id)
         else { throw Pharmacy.unknownDispense }
         let json = try stored.parsed()
-        var redeemed: Pharmacy.Redeemed?
-        if let memo = WireFillMemo(decrypting: fill.memo, of: id, records),
-            let token = PrescriptionToken(bytes: [UInt8](memo.token))
-        {
-            redeemed = await FailureLog.attempt("fetching a dispense's prescription") {
-                try await pharmacy.redeem(token, as: pharmacist(), version: memo.version, for: id)
-            }
-        }
+        let redeemed = try await prescription(ofDispense: stored.row)
         let recalledMs = try Identifier(fill.pack).flatMap {
             try Packs.recall(ofPack: $0, ledger.state.overlay)
         }
@@ -63,7 +73,8 @@ extension PrescriptionHandler {
             html.styleSheet("prescriptions.css")
             if let recalledMs, fill.undoneMs == 0 {
                 let day = FHIRTime.day(Int64(clamping: recalledMs))
-                html.alert("This pack's lot was recalled on \(day). Contact the patient.")
+                let name = redeemed?.view.patientName.map { ", \($0)" } ?? ""
+                html.alert("This pack's lot was recalled on \(day). Contact the patient\(name).")
             }
             let quantity = Amount(fill.quantity).words(json.quantity("quantity")?.unitText)
             html.element(

@@ -79,7 +79,7 @@ extension PrescriptionHandler {
                 html.alert(Issuer.deceased.sentences)
             }
         }
-        let profile = try await medicationProfile(of: patient)
+        let profile = try await SafetyHandler(context).medicationProfile(of: patient)
         let form = Form(
             former.map { $0.isChange ? "Change a prescription" : "Renew a prescription" }
                 ?? "Prescribe",
@@ -88,12 +88,15 @@ extension PrescriptionHandler {
             cancel: "/patients/\(patient.row.fhirID)"
         ) { html in
             html.styleSheet("prescriptions.css")
-            let names = Set(profile.medicines.map(\.name)).sorted().joined(separator: "; ")
+            func list(_ entries: [MedicationProfile.Entry]) -> String {
+                entries.isEmpty
+                    ? "None in the records that you can read"
+                    : Set(entries.map(\.name)).sorted().joined(separator: "; ")
+            }
             html.prescriptionFacts([
-                (
-                    "Current medicines",
-                    names.isEmpty ? "None in the records that you can read" : names
-                ),
+                ("Allergies", list(profile.allergies)),
+                ("Current medicines", list(profile.medicines)),
+                ("Missing", profile.gaps.isEmpty ? nil : profile.gaps.joined(separator: " ")),
                 ("Replaces", former?.consequence),
             ])
         }
@@ -138,7 +141,7 @@ extension PrescriptionHandler {
             throw FormError(nil, "The prescription that you are changing has ended meanwhile.")
         }
         let order = try MedicationOrder(await content(draft))
-        let report = try await safetyCheck(
+        let report = try await SafetyHandler(context).safetyCheck(
             ProposedMedicine(resource: order.json), for: patient,
             except: Set([saved?.record, former?.row.record].compactMap(\.self)))
         let open = OpenAlerts(report)

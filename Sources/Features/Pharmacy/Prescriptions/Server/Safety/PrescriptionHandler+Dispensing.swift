@@ -33,9 +33,10 @@ extension PrescriptionHandler {
         let patient = try await open(readable(present([answer.patient]))).first?.stored
         var report =
             if let patient {
-                try await safetyCheck(medicine, for: patient, except: [token.record])
+                try await SafetyHandler(context).safetyCheck(
+                    medicine, for: patient, except: [token.record])
             } else {
-                try safetyCheck(withoutRecords: medicine)
+                try SafetyHandler(context).safetyCheck(withoutRecords: medicine)
             }
         let shared = answer.overrides ?? []
         for _ in 0..<Self.polls {

@@ -18,7 +18,7 @@ extension PrescriptionHandler {
 
     /// Checks a stored prescription against what the caller may read.
     func review(_ source: Issuer.Source) async throws -> (report: SafetyReport, open: OpenAlerts) {
-        let report = try await safetyCheck(
+        let report = try await SafetyHandler(context).safetyCheck(
             source.order.proposed(try await issuer.concept(of: source)),
             for: try await issuer.patient(of: source), except: [source.found.row.record])
         guard report.interrupts else { return (report, OpenAlerts(report)) }
