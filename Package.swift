@@ -173,12 +173,15 @@ let features = [
     Feature(
         .privacy, "Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
     Feature(
-        .care, "Care", uses: ["Directory", "PatientIdentity", "Terminology"], [.assets, .tests],
+        .care, "Care", uses: ["Directory", "Orders", "PatientIdentity", "Terminology"],
+        [.assets, .tests],
         settings: unoptimised),
     Feature(.care, "Corrections", uses: ["Consent", "Erasure", "Orders", "Sharing"]),
     Feature(.care, "Directory", [.tests], settings: unoptimised),
     Feature(.care, "Inbox", uses: ["BreakGlass", "Consent", "Erasure"], [.tests]),
-    Feature(.care, "Orders", uses: ["Directory"], [.assets, .tests], settings: unoptimised),
+    Feature(
+        .care, "Orders", uses: ["Directory", "Terminology"], [.assets, .tests],
+        settings: unoptimised),
     Feature(.care, "PatientIdentity", uses: ["Consent"], [.assets, .tests]),
     Feature(.pharmacy, "EPCIS", [.tests]),
     Feature(.pharmacy, "Formulary", [.assets, .tests]),

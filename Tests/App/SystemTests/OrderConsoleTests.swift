@@ -3,10 +3,9 @@ import Testing
 
 /// A doctor at the clinic and a technician at the hospital, each in a session of one browser.
 @Suite("Orders in the console") struct OrderConsoleTests {
-    /// Enrols somebody with a name, and logs them in.
-    private func logIn(
-        _ role: String, _ name: String, at server: RunningServer, _ browser: Browser
-    ) async throws {
+    /// Enrols somebody with a name, and returns their wallet.
+    @discardableResult
+    func enrol(_ role: String, _ name: String, at server: RunningServer) async throws -> String {
         let wallet = "\(server.data)-\(role).wallet"
         let made = try await server.run(["wallet", "new", "--out", wallet, "--json"])
         let person = try #require(try JSONText(Data(made.stdout.utf8))["person"]?.text, "\(made)")
@@ -17,6 +16,13 @@ import Testing
             #"{"resourceType":"Practitioner","name":[{"text":"\#(name)"}],"#
             + #""identifier":[{"system":"urn:cairn:person","value":"\#(person)"}]}"#
         _ = try await server.client().send("POST", "/fhir/Practitioner", Data(practitioner.utf8))
+        return wallet
+    }
+
+    private func logIn(
+        _ role: String, _ name: String, at server: RunningServer, _ browser: Browser
+    ) async throws {
+        let wallet = try await enrol(role, name, at: server)
         let link = try await server.run(["link", "--wallet", wallet]).stdout
         try await browser.open(link.trimmingCharacters(in: .whitespacesAndNewlines))
         try await browser.wait("location.pathname === '/home'")
@@ -45,7 +51,10 @@ import Testing
             try await technician.open(path, until: "Acknowledged by Dr. Miriam Lindqvist, Clinic")
             try await technician.look("orders-acknowledged")
         }
-        // The refused form is the only complaint.
+        let doctor = ConsoleDesk(browser: browser, url: clinic.url, width: 360)
+        try await impossibleVitalSignsAreRefused(doctor, at: clinic)
+        try await aHeadCTGoesOnlyToItsPerformers(doctor, at: clinic)
+        // Refused forms are the only complaints.
         #expect(try await browser.complaints().filter { !$0.contains("422") } == [])
         try await browser.quit()
     }
@@ -53,11 +62,7 @@ import Testing
     private func order(_ patient: String, by doctor: ConsoleDesk) async throws {
         try await doctor.open("/patients/\(doctor.width)", until: patient)
         try await doctor.click("Order a test")
-        for (test, needsName) in [("radiology", 1.0), ("24321-2", 0)] {
-            try await doctor.fill(["test": test])
-            try await doctor.browser.wait(
-                "document.getElementById('field-other').getClientRects().length === \(needsName)")
-        }
+        try await doctor.fill(["test": "Basic metabolic panel"])
         try await doctor.fill(["indication": "Weakness <u>since Monday</u>"])
         try await doctor.browser.run("document.getElementById('field-performer').selectedIndex = 1")
         try await doctor.click("Urgent")
@@ -78,7 +83,10 @@ import Testing
         try await technician.click("Save and send")
         try await technician.see("Enter a number")
         try await technician.look("orders-entry")
-        try await technician.fill(["value-2823-3": "6.5"])
+        try await technician.fill(["value-2823-3": ">10", "value-2951-2": "1400"])
+        try await technician.click("Save and send")
+        try await technician.see("Sodium 1400 mmol/L is not possible")
+        try await technician.fill(["value-2951-2": "133"])
         try await technician.click("Save and send")
         try await technician.see("Telephone the requester")
     }
@@ -89,7 +97,7 @@ import Testing
         try await doctor.click(patient)
         try await doctor.see("Performer")
         let path = try await doctor.browser.text("location.pathname")
-        for text in ["Not <u>hemolyzed</u>", "133 mmol/L", "6.5 mmol/L", "1.10 mg/dL"] {
+        for text in ["Not <u>hemolyzed</u>", "133 mmol/L", ">10 mmol/L", "1.10 mg/dL"] {
             try await doctor.open(path, until: text)
         }
         try await doctor.look("orders-result")
@@ -97,10 +105,11 @@ import Testing
         try await doctor.see("Acknowledged by Dr. Miriam Lindqvist")
 
         try await doctor.open("/new-order/\(doctor.width)", until: patient)
-        try await doctor.fill(["test": "24321-2"])
+        try await doctor.fill(["test": "BMP"])
+        try await doctor.browser.run("document.getElementById('field-performer').selectedIndex = 1")
         try await doctor.click("Order")
         try await doctor.see("was done recently")
-        try await doctor.see("6.5 mmol/L")
+        try await doctor.see(">10 mmol/L")
         try await doctor.look("orders-repeat")
     }
 }

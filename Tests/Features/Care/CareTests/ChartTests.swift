@@ -217,7 +217,8 @@ import Testing
             ("mode", "remote"),
         ]
         let mistakes: [(form: String, values: [(String, String)], error: String)] = [
-            ("vitals", [("temperature", "98.6"), ("weight", markup)], "from 20 to 46 °C"),
+            ("vitals", [("temperature", "98.6"), ("weight", markup)], "Enter a number"),
+            ("vitals", [("weight", "31"), ("height", "210")], "Body mass index 7"),
             ("vitals", [("systolic", "80"), ("diastolic", "120")], "below the systolic"),
             ("vitals", [("systolic", "121")], "needs this value too"),
             ("vitals", [("pulse", "61"), ("time", moment(inMinutes: 90))], "not be in the future"),

@@ -24,6 +24,7 @@ import Testing
             let colleague = try await stage.hospital.staff(.practitioner, "Dr. Okafor")
             let ownLaboratory = try await stage.hospital.staff(.laboratoryTechnician, "Wilk")
             let technician = try await stage.clinic.staff(.laboratoryTechnician, "De Wit")
+            try await doctor.wait("/new-order/41", for: "\(stage.clinic.id)")
             let placed = try await doctor.order(
                 "24321-2", at: stage.clinic, ["priority": "urgent", "indication": markup])
             let order = try #require(placed.location, "\(placed.text)")
@@ -219,28 +220,6 @@ import Testing
             }
             #expect(try await clerk.get("/orders/stat").status == 403)
             #expect(try await doctor.get("/orders/referral").status == 404)
-        }
-    }
-
-    @Test(arguments: [
-        ("3.5", Flag?.some(.normal)), ("5.10", .normal), ("05.2", .high), ("3.4", .low),
-        ("6.2", .high), ("6.21", .criticalHigh), ("2.7", .criticalLow), (">6.2", .criticalHigh),
-        ("< 2", .criticalLow), ("<4", nil),
-    ])
-    func potassiumIsFlagged(typed: String, flag: Flag?) throws {
-        let potassium = try #require(Catalogue.entry("2823-3")?.analytes.first)
-        let range = potassium.range(gender: nil, years: 40)
-        #expect(potassium.flag(try #require(MeasuredValue(typed)), in: range) == flag)
-    }
-
-    @Test func rangesFollowSexAndAgeAndOddNumbersAreRefused() throws {
-        let ferritin = try #require(Catalogue.entry("2276-4")?.analytes.first)
-        #expect(ferritin.range(gender: "male", years: 40)?.text == "30–400")
-        #expect(ferritin.range(gender: "female", years: 40)?.text == "15–150")
-        #expect(ferritin.range(gender: nil, years: 40) == nil)
-        #expect(ferritin.range(gender: "male", years: 9) == nil)
-        for typed in ["", "<", "-1", "1,250", "1e3", "nan", "1.", "1.2.3", "1234567", "٤"] {
-            #expect(MeasuredValue(typed) == nil, "\(typed)")
         }
     }
 }

@@ -135,6 +135,7 @@ import Testing
     private func otherMember(_ stage: OrderStage, _ doctor: TestPerson) async throws {
         let colleague = try await stage.hospital.staff(.practitioner, "Dr. Okafor")
         let radiographer = try await stage.clinic.staff(.radiographer, "Tamura")
+        _ = try await stage.hospital.enrol(.radiographer)
         let order = try #require(try await doctor.order("30745-4", at: stage.clinic).location)
         try await radiographer.wait("/home", for: order, "Ada")
         let report = ["status": "final", "taken": stage.now, "conclusion": "Lungs clear"]

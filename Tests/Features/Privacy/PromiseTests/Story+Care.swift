@@ -186,6 +186,17 @@ extension Story {
             paths += [order + "/result", order + "/cancel"]
         }
         paths.append("/new-order/\(ada)")
+        let marker = marker("a critical result")
+        let result = try await create(
+            "Observation",
+            subject + #","status":"final","code":{"text":"\#(marker)"},"#
+                + #""interpretation":[{"coding":[{"code":"HH"}]}]"#)
+        let page = "/results/\(result)"
+        try await doctor.save(page + "/acknowledge", ["seen": doctor.get(page).value("seen")])
+        add(
+            Promise(
+                marker: marker, record: result, readers: .readers(of: "Observation"),
+                shown: [(.doctor, page)]))
     }
 
     /// Staff who may correct the record read what she wrote.

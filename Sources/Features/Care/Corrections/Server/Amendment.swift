@@ -17,12 +17,12 @@ struct Amendment {
     private static let interpretationSystem =
         "http://terminology.hl7.org/CodeSystem/v3-ObservationInterpretation"
 
-    init(_ resource: JSONView, type: String) {
+    init(_ resource: JSONView, type: String, _ plausibility: Plausibility) {
         self.resource = resource
         values = EditableValue.all(in: resource, type: type)
         takesNote = TypeLayout(resourceType: type)?.element(named: "note")?.isList ?? false
         let given = resource["interpretation"]
-        let hasLimits = resource["referenceRange"] != nil || CriticalLimits(resource) != nil
+        let hasLimits = resource["referenceRange"] != nil || plausibility.needsFlag(resource)
         if type == "Observation", given != nil || hasLimits {
             let known = Amendment.interpretations.first { given?.hasCode([$0.value]) ?? false }
             interpretation = known?.value ?? (given == nil ? "none" : "other")
@@ -58,7 +58,7 @@ struct Amendment {
         }
         operations += outdated.sorted().map { .set($0, nil) }
         if let chosen = typed["interpretation"], let interpretation {
-            try requireFitting(chosen, typed.number("valueQuantity-value"))
+            try requireFitting(chosen, typed["valueQuantity-value"])
             let label = Amendment.interpretations.first { $0.value == chosen }?.label
             let concept = JSONObject.concept(Amendment.interpretationSystem, chosen, label)
             if chosen != interpretation {
@@ -97,17 +97,21 @@ struct Amendment {
     }
 
     /// Refuses a flag that the new value has made wrong: alerts go by the flag.
-    private func requireFitting(_ code: String, _ number: DecimalText?) throws {
+    private func requireFitting(_ code: String, _ typed: String?) throws {
         let ranges = resource.items("referenceRange")
-        guard let number, number.text != resource.quantity("valueQuantity")?.digits,
+        guard let (comparator, number) = typed.flatMap(EditableValue.bounded),
+            comparator != nil || number.text != resource.quantity("valueQuantity")?.digits,
             ranges.count == 1
         else { return }
         let bounds = ["low", "high"].map { ranges[0].quantity($0)?.value }
         guard bounds.contains(where: { $0 != nil }) else { return }
+        let value =
+            comparator == "<"
+            ? number.value.nextDown : comparator == ">" ? number.value.nextUp : number.value
         let (place, fitting): (String, Set<String>) =
-            number.value < bounds[0] ?? -.infinity
+            value < bounds[0] ?? -.infinity
             ? ("below", ["L", "LL", "A", "AA"])
-            : number.value > bounds[1] ?? .infinity
+            : value > bounds[1] ?? .infinity
                 ? ("above", ["H", "HH", "A", "AA"]) : ("within", ["N", "none"])
         guard !fitting.contains(code) else { return }
         throw FormError(

@@ -87,9 +87,12 @@ struct Corrector {
 
     /// Whether the record, or one of its results, is flagged as critical.
     func isCritical() async throws -> Bool {
-        try await withResults().contains {
-            try $0.parsed()["interpretation"]?.hasCode(["HH", "LL", "AA"]) == true
-        }
+        let plausibility = try await plausibility()
+        return try await withResults().contains { plausibility.isCritical(try $0.parsed()) }
+    }
+
+    func plausibility() async throws -> Plausibility {
+        Plausibility(node.access, patient: try await node.records.open(patient).parsed())
     }
 
     /// Refuses a correction of a version that is no longer the newest.
@@ -154,7 +157,7 @@ struct Corrector {
     private func plan(_ change: Change) async throws -> (Correction, [Version], VersionRow) {
         switch change {
         case .amend(let next):
-            return (.amend, [(stored.row, try amended(next))], patient)
+            return (.amend, [(stored.row, try await amended(next))], patient)
         case .error:
             guard !resource.isEnteredInError else { throw Corrector.retracted }
             let all = try await withResults().filter { try !$0.parsed().isEnteredInError }
@@ -198,7 +201,7 @@ struct Corrector {
     private static let retracted = NodeError(
         .conflict, "this record is marked as entered in error", hint: "enter a new record instead")
 
-    private func amended(_ next: JSONView) throws -> JSONObject {
+    private func amended(_ next: JSONView) async throws -> JSONObject {
         guard !resource.isEnteredInError else { throw Corrector.retracted }
         guard PatientCompartment.subject(of: next) == PatientCompartment.subject(of: resource),
             !next.isEnteredInError
@@ -207,8 +210,10 @@ struct Corrector {
                 .unprocessable, "an amendment cannot change the patient or retract the record",
                 hint: "use the action move or error")
         }
-        let numbers = [resource, next].map { $0.quantity("valueQuantity")?.digits }
-        if numbers[0] != numbers[1], let flag = CriticalLimits(next)?.missingFlag {
+        let numbers = [resource, next].map {
+            $0.quantity("valueQuantity")?.displayText ?? $0["valueString"]?.string
+        }
+        if numbers[0] != numbers[1], let flag = try await plausibility().missingFlag(next) {
             throw NodeError(
                 .unprocessable, "the new value is beyond a critical limit",
                 hint:

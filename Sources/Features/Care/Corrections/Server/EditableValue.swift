@@ -97,10 +97,10 @@ struct EditableValue {
             !text.utf8.contains(where: { $0 < 0x20 && $0 != 0x09 && $0 != 0x0a })
         else { return nil }
         let isLong = text.count > EditableValue.lineCharactersMax || text.contains("\n")
+        var label = label
         var (control, hint): (Field.Kind, String) = (isLong ? .lines : .text, "")
         switch kind {
-        case .decimal where DecimalText(typed: String(text)).map { abs($0.value) <= 1e9 } ?? false:
-            control = .number(-1e9...1e9, unit: QuantityView(parent)?.unitText ?? "")
+        case .decimal: label += QuantityView(parent)?.unitText.map { " (\($0))" } ?? ""
         case .integer: control = .integer(Int(Int32.min)...Int(Int32.max))
         case .time where text.contains("T"): control = .dateTime
         case .time where text.count == "2000-01-01".count: control = .date
@@ -113,7 +113,7 @@ struct EditableValue {
         }
         let comparator = parent["comparator"]?.string
         if let comparator {
-            hint = "Recorded as \(comparator)\(text). A new number counts as exact."
+            hint = "Recorded as \(comparator)\(text). A new number counts as exact without < or >."
         }
         isBound = comparator != nil
         let isNote = if case .note = kind { true } else { false }
@@ -136,6 +136,13 @@ struct EditableValue {
         }
     }
 
+    /// Reads "4.2" or ">10".
+    static func bounded(_ typed: String) -> (comparator: String?, number: DecimalText)? {
+        let sign = ["<=", ">=", "<", ">"].first(where: typed.hasPrefix)
+        return DecimalText(typed: String(typed.dropFirst(sign?.count ?? 0).drop { $0 == " " }))
+            .map { (sign, $0) }
+    }
+
     /// The operations of a JSON Patch that store an answer; none if it is unchanged.
     func operations(_ typed: String?) throws -> [JSONObject] {
         guard typed != field.initial else { return [] }
@@ -146,12 +153,13 @@ struct EditableValue {
         case .note: return [.replace(pointer + "/text", typed)]
         case .worded: return [.replace(pointer, JSONObject(["text": typed]))]
         case .decimal, .integer:
-            guard let number = DecimalText(typed: typed) else {
-                throw FormError(field.name, "Enter a number.")
+            guard let (sign, number) = EditableValue.bounded(typed) else {
+                throw FormError(field.name, "Enter a number such as 4.2, <0.1 or >500.")
             }
-            guard number.text != field.initial else { return [] }
+            guard sign != nil || number.text != field.initial else { return [] }
             let comparator = "/" + (path.dropLast() + ["comparator"]).joined(separator: "/")
-            return [.replace(pointer, number)] + (isBound ? [.set(comparator, nil)] : [])
+            return [.replace(pointer, number)]
+                + (isBound || sign != nil ? [.set(comparator, sign)] : [])
         case .time:
             guard let new = FHIRTime.range(typed) else {
                 throw FormError(field.name, "Enter a date such as 1980-05-17.")

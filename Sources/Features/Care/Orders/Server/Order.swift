@@ -6,6 +6,7 @@ import RecordStore
 struct Order {
     let stored: StoredVersion
     let resource: JSONView
+    let entry: CatalogueEntry?
 
     /// On an order, once for each time that its results were acknowledged.
     static let acknowledgementURL = "urn:cairn:acknowledgement"
@@ -16,9 +17,10 @@ struct Order {
     /// Referrals and consultations in SNOMED CT: a doctor answers these.
     static let referralCodes: Set<String> = ["3457005", "11429006"]
 
-    init(_ stored: StoredVersion) throws {
+    init(_ stored: StoredVersion, _ catalogue: Catalogue) throws {
         self.stored = stored
         resource = try stored.parsed()
+        entry = catalogue.entry(for: resource["code"])
     }
 
     var id: String { stored.row.fhirID }
@@ -30,7 +32,6 @@ struct Order {
     /// The member that placed it; `nil` for this one.
     var custodian: Identifier? { stored.sidecar.origin?.custodian }
     var patientID: String? { resource.reference("subject")?.id(ofType: "Patient") }
-    var entry: CatalogueEntry? { Catalogue.entry(for: resource["code"]) }
 
     var orderedMs: Int64 {
         resource["authoredOn"]?.string.flatMap { FHIRTime.range($0)?.lowMs }
@@ -45,15 +46,15 @@ struct Order {
 
     /// Whose worklists it belongs on. Without a category or a known code that is both, so that it
     /// is not overlooked; with another category, neither.
-    var departments: [Department] { Order.departments(of: resource) }
+    var departments: [Department] { Order.departments(of: resource, entry) }
 
-    static func departments(of resource: JSONView) -> [Department] {
+    static func departments(of resource: JSONView, _ entry: CatalogueEntry?) -> [Department] {
         let category = resource["category"]
         let named = Department.allCases.filter {
             category?.hasCode([$0.category.code, $0.section, $0.observationCategory]) == true
         }
         if !named.isEmpty { return named }
-        if let entry = Catalogue.entry(for: resource["code"]) { return [entry.department] }
+        if let entry { return [entry.department] }
         let isOther = category != nil || resource["code"]?.hasCode(Order.referralCodes) == true
         return isOther ? [] : Department.allCases
     }
@@ -78,13 +79,5 @@ enum Priority: String, Sendable, CaseIterable {
         case .urgent: "Urgent"
         case .routine: "Routine"
         }
-    }
-}
-
-extension Catalogue {
-    /// The entry that a CodeableConcept names.
-    static func entry(for concept: JSONView?) -> CatalogueEntry? {
-        CodeableConceptView(concept)?.codings.filter { $0.system == loinc }
-            .compactMap { $0.code.flatMap { entry($0) } }.first
     }
 }

@@ -31,11 +31,11 @@ extension IndexClause {
     }
 
     /// Each shows that an order is for one of these departments.
-    static func marks(of departments: [Department]) -> [IndexClause] {
+    static func marks(of departments: [Department], _ catalogue: Catalogue) -> [IndexClause] {
         let categories = departments.flatMap {
             [$0.category.code, $0.section, $0.observationCategory]
         }
-        let codes = Catalogue.entries.filter { departments.contains($0.department) }.map(\.code)
+        let codes = catalogue.entries.filter { departments.contains($0.department) }.map(\.code)
         return [.codes("category", categories), .codes("code", codes)]
     }
 

@@ -7,6 +7,9 @@ import RecordStore
 struct ResultPart {
     let stored: StoredVersion
     let resource: JSONView
+    /// Its gravest flag: the sender's, or else by the ranges.
+    let flag: Flag?
+    let interpretation: Interpretation
 
     static let types = ["DiagnosticReport", "Observation"]
     /// The statuses of a result that changed after it was final.
@@ -14,15 +17,12 @@ struct ResultPart {
     static let finalStatuses = ["final"] + revisedStatuses
     static let withdrawnStatuses = ["cancelled", "entered-in-error"]
 
-    init(_ stored: StoredVersion) throws {
-        self.stored = stored
-        resource = try stored.parsed()
-    }
-
     /// Names a version in the same way at every member.
     static func key(_ row: VersionRow) -> String { "\(row.record)/\(row.version)" }
 
     var key: String { ResultPart.key(stored.row) }
+    var path: String { "/results/\(stored.row.reference)" }
+    var patientID: String? { resource.reference("subject")?.id(ofType: "Patient") }
     var isReport: Bool { stored.row.type == "DiagnosticReport" }
     var title: String { Reading(resource: resource).title }
     var status: String { resource["status"]?.string ?? "unknown" }
@@ -37,15 +37,6 @@ struct ResultPart {
     /// The Observations that a report names.
     var valueIDs: [String] {
         resource.references("result").compactMap { $0.id(ofType: "Observation") }
-    }
-
-    /// Its gravest flag. R4 gives a report no interpretation, so its conclusion code carries one.
-    var flag: Flag? {
-        let codes =
-            resource.codes("interpretation") + resource.codes("conclusionCode")
-            + resource.items("component").flatMap { $0.codes("interpretation") }
-        let flags = codes.compactMap(Flag.init)
-        return flags.first(where: \.isCritical) ?? flags.first { $0 != .normal } ?? flags.first
     }
 
     /// A quantity's number with all the digits that were reported.
@@ -63,9 +54,13 @@ struct ResultPart {
     }
 
     var range: String? {
-        guard let range = resource["referenceRange"]?.first else { return nil }
-        return ValueRange.text(range.quantity("low")?.digits, range.quantity("high")?.digits)
-            ?? range["text"]?.filled
+        let parts = interpretation.components.map(\.range)
+        guard interpretation.range == nil, parts.contains(where: { $0 != nil }) else {
+            return interpretation.range
+        }
+        return zip(resource.items("component"), parts).map {
+            "\($0["code"]?.concept ?? "Component") \($1 ?? "no range")"
+        }.joined(separator: ", ")
     }
 }
 

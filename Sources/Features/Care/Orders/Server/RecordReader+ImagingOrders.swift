@@ -15,13 +15,15 @@ extension RecordReader {
     package func forEachImagingOrder(
         _ visit: (FoundRecord, StoredVersion, String?) async throws -> Void
     ) async throws -> Bool {
+        let catalogue = access.testCatalogue
         let found = try find(
-            "ServiceRequest", IndexClause.waiting + [.any(IndexClause.marks(of: [.radiology]))],
+            "ServiceRequest",
+            IndexClause.waiting + [.any(IndexClause.marks(of: [.radiology], catalogue))],
             sort: .lastUpdatedDescending, limit: Self.imagingOrdersMax)
         var isWhole = found.count < Self.imagingOrdersMax
         for one in found.reversed() {
             do {
-                let order = try Order(try await records.open(one.row, isDecided: true))
+                let order = try Order(try await records.open(one.row, isDecided: true), catalogue)
                 guard order.departments.contains(.radiology), try isPerformedHere(order) else {
                     continue
                 }

@@ -36,7 +36,8 @@ extension RecordReader {
     ///
     /// - Throws: `NodeError.notFound` alike where it is unknown or hidden.
     func result(ofOrder id: String) async throws -> OrderResult {
-        try await result(of: try Order(await read(type: "ServiceRequest", id: id)))
+        try await result(
+            of: try Order(await read(type: "ServiceRequest", id: id), access.testCatalogue))
     }
 
     /// What is based on an order, and the values that its reports name.
@@ -44,7 +45,7 @@ extension RecordReader {
         let found = try ResultPart.types.flatMap {
             try find($0, [.basedOn([order.id])], limit: RecordReader.partsMax)
         }
-        var parts = try await opened(all: found).map(ResultPart.init)
+        var parts = try await access.parts(opened(all: found))
         let named = parts.flatMap(\.valueIDs)
         var known = Set(parts.filter { !$0.isReport }.map(\.stored.row.fhirID))
         for report in parts.filter(\.isReport) {
@@ -65,9 +66,9 @@ extension RecordReader {
         let found = try ids.prefix(RecordReader.partsMax).compactMap {
             try referenced(type: "Observation", id: $0)
         }
-        return try await opened(all: found).filter {
-            $0.sidecar.patient == report.stored.sidecar.patient
-        }.map(ResultPart.init)
+        return try await access.parts(opened(all: found)).filter {
+            $0.stored.sidecar.patient == report.stored.sidecar.patient
+        }
     }
 
     /// Whether an order that another member placed is addressed to this one. It may also be here

@@ -20,17 +20,17 @@ struct RequestedTest {
         )
     }
 
-    init(text: String, _ department: Department) {
-        (name, codings, repeatDays) = (text, [], department.repeatDays)
+    init(text: String, codings: [(system: String?, code: String)], _ department: Department) {
+        (name, self.codings, repeatDays) = (text, codings, department.repeatDays)
     }
 
     /// Of a draft ServiceRequest; `nil` where it names no test.
-    init?(draft: JSONView) {
-        let departments = Order.departments(of: draft)
+    init?(draft: JSONView, _ catalogue: Catalogue) {
+        let entry = catalogue.entry(for: draft["code"])
+        let departments = Order.departments(of: draft, entry)
         guard let code = draft["code"], let text = code.concept, !departments.isEmpty else {
             return nil
         }
-        let entry = Catalogue.entry(for: code)
         name = entry?.name ?? text
         codings = code.items("coding").prefix(RequestedTest.codingsMax).compactMap { coding in
             coding["code"]?.filled.map { (coding["system"]?.filled, $0) }
@@ -39,13 +39,15 @@ struct RequestedTest {
     }
 
     /// The search parameter for it, and for panels that include it if asked.
-    fileprivate func criterion(withPanels: Bool) -> (name: String, value: String) {
+    fileprivate func criterion(withPanels: Bool, _ catalogue: Catalogue) -> (
+        name: String, value: String
+    ) {
         guard !codings.isEmpty else { return ("code:text", RequestedTest.escaped(name)) }
         var tokens = codings.map { system, code in
             (system.map { RequestedTest.escaped($0) + "|" } ?? "") + RequestedTest.escaped(code)
         }
         for (system, code) in codings where withPanels && system == Catalogue.loinc {
-            tokens += Catalogue.panels(including: code).map { "\(Catalogue.loinc)|\($0.code)" }
+            tokens += catalogue.panels(including: code).map { "\(Catalogue.loinc)|\($0.code)" }
         }
         return ("code", tokens.joined(separator: ","))
     }
@@ -88,6 +90,7 @@ struct RepeatCheck {
     init(
         _ test: RequestedTest, patient: String, _ reader: RecordReader, except draft: String? = nil
     ) async throws {
+        let catalogue = reader.access.testCatalogue
         let sinceMs = DateMatch.within(days: test.repeatDays, of: reader.access.clock()).lowMs
         func find(
             _ type: String, _ statuses: [String], sinceMs: Int64
@@ -96,7 +99,7 @@ struct RepeatCheck {
                 type: type,
                 parameters: [
                     ("patient", "Patient/\(patient)"), ("status", statuses.joined(separator: ",")),
-                    test.criterion(withPanels: type == "ServiceRequest"),
+                    test.criterion(withPanels: type == "ServiceRequest", catalogue),
                 ])
             let found = try await reader.list(matching: query).filter { $0.data.dataMs >= sinceMs }
                 .sorted { $0.data.dataMs > $1.data.dataMs }
@@ -118,7 +121,7 @@ struct RepeatCheck {
             let named = Set(results.flatMap(\.part.valueIDs))
             for (stored, atMs) in try await find(type, statuses, sinceMs: sinceMs)
             where !named.contains(stored.row.fhirID) {
-                let part = try ResultPart(stored)
+                let part = try await reader.access.part(stored)
                 let values = try await reader.values(part.valueIDs, of: part).filter {
                     !$0.isWithdrawn
                 }
@@ -131,7 +134,7 @@ struct RepeatCheck {
         if results.isEmpty {
             found += try await find("ServiceRequest", ["completed"], sinceMs: sinceMs)
         }
-        for order in try found.map({ try Order($0.stored) })
+        for order in try found.map({ try Order($0.stored, catalogue) })
         where order.isActionable && order.id != draft && !answered.contains(order.id) {
             // Other software may leave an order active long after its result.
             guard try await !reader.result(of: order).isFinal else { continue }

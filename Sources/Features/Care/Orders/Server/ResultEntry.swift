@@ -8,15 +8,18 @@ import RecordStore
 struct ResultEntry {
     let result: OrderResult
     let department: Department
-    /// Reference ranges depend on these.
-    let gender: String?
-    let years: Int?
+    /// Ranges depend on their age and sex.
+    let patient: JSONView?
+    let catalogue: Catalogue
+    /// The day for which the form's hints hold.
+    let today: String
 
     /// The narrative findings of a radiology study, in LOINC.
     static let findingsCode = "18782-3"
     /// By so much a workstation's clock may be ahead.
     private static let clockSkewMs = Duration.minutes(10).signedMs
 
+    private var plausibility: Plausibility { Plausibility(catalogue, patient: patient) }
     private var order: Order { result.order }
     private var analytes: [Analyte] { order.entry?.analytes ?? [] }
 
@@ -31,11 +34,15 @@ struct ResultEntry {
     var fields: [Field] {
         let report = earlier(result.reports)
         var fields = analytes.map { analyte in
-            let range = analyte.range(gender: gender, years: years)?.text
+            let range = analyte.rule(.reference, RangeSubject(patient, at: today))?.range.text
+            let hints = [
+                range.map { "Reference \($0)" } ?? "No reference range for this patient",
+                plausibility.gap(analyte.code, unit: analyte.ucum, at: today),
+            ]
             return Field(
                 "value-\(analyte.code)",
                 analyte.unit.isEmpty ? analyte.name : "\(analyte.name) (\(analyte.unit))",
-                hint: range.map { "Reference \($0)" } ?? "No reference range for this patient",
+                hint: hints.compactMap { $0 }.joined(separator: ". "),
                 initial: earlier(result.values, code: analyte.code)?.number ?? "")
         }
         let isImaging = department == .radiology
@@ -48,6 +55,7 @@ struct ResultEntry {
             Field(
                 "conclusion", isImaging ? "Conclusion" : analytes.isEmpty ? "Result" : "Comment",
                 .lines, isRequired: analytes.isEmpty,
+                hint: analytes.isEmpty && !isImaging ? "Not checked against any range." : "",
                 initial: report?.resource["conclusion"]?.string ?? ""),
             Field(
                 "taken", isImaging ? "Examined" : "Specimen collected", .dateTime, isRequired: true,
@@ -95,6 +103,16 @@ struct ResultEntry {
             errors.append(FormError("taken", "Enter a time that is not in the future."))
         }
         return errors
+    }
+
+    /// What needs confirmation.
+    ///
+    /// - Throws: `FormError` for an impossible value.
+    func warnings(_ values: FormValues) throws -> [String] {
+        let dated = try observations(values).map {
+            try $0.members.adding(["effectiveDateTime": values["taken"]]).parsed()
+        }
+        return try plausibility.warnings(dated) { "value-\($0)" }
     }
 
     /// The entries of a transaction: the values, then their report.
@@ -153,19 +171,24 @@ struct ResultEntry {
                 "code": Catalogue.concept(code, name),
             ])
         }
+        let source = JSONObject(["url": Catalogue.sourceURL, "valueString": catalogue.source])
         var all = [(code: String, members: JSONObject, isCritical: Bool)]()
         for analyte in analytes {
             guard let value = values["value-\(analyte.code)"].flatMap(MeasuredValue.init) else {
                 continue
             }
-            let range = analyte.range(gender: gender, years: years)
-            let flag = analyte.flag(value, in: range)
+            let subject = RangeSubject(patient, at: values["taken"])
+            let range = analyte.rule(.reference, subject)?.range
+            let flag =
+                analyte.rule(.critical, subject)?.range.criticalFlag(value) ?? range?.flag(value)
             var members = observation(analyte.code, analyte.name)
             members.add("valueQuantity", analyte.quantity(value.digits, value.comparator))
             members.add("interpretation", flag.map { [$0.concept] })
             if let range {
                 let (low, high) = (analyte.quantity(range.low), analyte.quantity(range.high))
-                members.add("referenceRange", [JSONObject(["low": low, "high": high])])
+                members.add(
+                    "referenceRange",
+                    [JSONObject(["extension": [source], "low": low, "high": high])])
             }
             all.append((analyte.code, members, flag?.isCritical == true))
         }

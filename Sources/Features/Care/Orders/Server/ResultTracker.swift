@@ -47,6 +47,8 @@ final class ResultTracker: Sendable {
         var orders: [String: OrderFacts] = [:]
         var results: [String: ResultFacts] = [:]
         var pending: [PendingResult] = []
+        /// The digest of the catalogue by which the facts were judged.
+        var catalogue: Digest?
         var freshUntil = ContinuousClock.now
         /// Why a version could not be read.
         var failure: (any Error)?
@@ -92,9 +94,11 @@ final class ResultTracker: Sendable {
     func pending() async throws -> [PendingResult] {
         let turn = await turns.take(["look"])
         defer { turn.end() }
-        let (before, start) = (last.withLock { $0 }, ContinuousClock.now)
+        var (before, next) = (last.withLock { $0 }, Snapshot())
+        let start = ContinuousClock.now
         guard start >= before.freshUntil else { return before.pending }
-        var next = Snapshot()
+        next.catalogue = access.testCatalogue.digest
+        if next.catalogue != before.catalogue { (before.orders, before.results) = ([:], [:]) }
         let orders = try candidates(beside: before.pending)
         for first in stride(from: 0, to: orders.count, by: ResultTracker.batchOrders) {
             let batch = orders[first...].prefix(ResultTracker.batchOrders)
@@ -206,7 +210,7 @@ final class ResultTracker: Sendable {
             next.results[key] = known
         } else {
             next.results[key] = await reading(&next) {
-                let part = try ResultPart(await records.open(row, isDecided: true))
+                let part = try await access.part(records.open(row, isDecided: true))
                 return ResultFacts(
                     orderIDs: part.orderIDs, valueIDs: part.valueIDs, isCritical: part.isCritical,
                     isPlaceholder: part.isPlaceholder)
@@ -223,7 +227,8 @@ final class ResultTracker: Sendable {
             next.orders[key] = known
         } else {
             next.orders[key] = await reading(&next) {
-                let order = try Order(await records.open(found.row, isDecided: true))
+                let order = try Order(
+                    await records.open(found.row, isDecided: true), access.testCatalogue)
                 return try OrderFacts(
                     requester: await records.requester(of: order), acknowledged: order.acknowledged,
                     isTest: !order.departments.isEmpty,

@@ -1,6 +1,8 @@
+import AccessPolicy
 import ConsoleKit
 import FHIR
 import LedgerCore
+import Orders
 
 /// One number of FHIR's vital-signs profile.
 private struct VitalSign {
@@ -9,29 +11,41 @@ private struct VitalSign {
     let loinc: String
     let unit: String
     let ucum: String
-    /// Wide enough for a newborn and a patient in shock; it catches slips and wrong units.
-    let plausible: ClosedRange<Double>
 
     init(
-        _ name: String, _ label: String, _ loinc: String, _ plausible: ClosedRange<Double>,
-        _ unit: String, ucum: String? = nil
+        _ name: String, _ label: String, _ loinc: String, _ unit: String, ucum: String? = nil
     ) {
         (self.name, self.label, self.loinc) = (name, label, loinc)
-        (self.plausible, self.unit, self.ucum) = (plausible, unit, ucum ?? unit)
+        (self.unit, self.ucum) = (unit, ucum ?? unit)
     }
 
     static let pressure = [
-        VitalSign("systolic", "Systolic pressure", "8480-6", 30...300, "mmHg", ucum: "mm[Hg]"),
-        VitalSign("diastolic", "Diastolic pressure", "8462-4", 10...200, "mmHg", ucum: "mm[Hg]"),
+        VitalSign("systolic", "Systolic pressure", "8480-6", "mmHg", ucum: "mm[Hg]"),
+        VitalSign("diastolic", "Diastolic pressure", "8462-4", "mmHg", ucum: "mm[Hg]"),
     ]
     static let single = [
-        VitalSign("pulse", "Heart rate", "8867-4", 10...350, "/min"),
-        VitalSign("breathing", "Respiratory rate", "9279-1", 1...120, "/min"),
-        VitalSign("temperature", "Temperature", "8310-5", 20...46, "°C", ucum: "Cel"),
-        VitalSign("saturation", "Oxygen saturation", "2708-6", 30...100, "%"),
-        VitalSign("weight", "Weight", "29463-7", 0.2...650, "kg"),
-        VitalSign("height", "Height", "8302-2", 20...275, "cm"),
+        VitalSign("pulse", "Heart rate", "8867-4", "/min"),
+        VitalSign("breathing", "Respiratory rate", "9279-1", "/min"),
+        VitalSign("temperature", "Temperature", "8310-5", "°C", ucum: "Cel"),
+        VitalSign("saturation", "Oxygen saturation", "2708-6", "%"),
+        VitalSign("weight", "Weight", "29463-7", "kg"),
+        VitalSign("height", "Height", "8302-2", "cm"),
     ]
+
+    static let all = pressure + single
+    /// What a field takes at all. The test catalogue has each sign's limits.
+    static let numbers = 0.0...9_999
+
+    /// Not stored: it shows that a weight and a height do not belong together.
+    static func bodyMassIndex(_ values: FormValues) -> JSONObject? {
+        guard let kg = values.number("weight")?.value, let cm = values.number("height")?.value,
+            cm >= 1
+        else { return nil }
+        return JSONObject([
+            "code": JSONObject.concept(Systems.loinc, "39156-5"),
+            "valueQuantity": JSONObject(["value": Int(kg / cm / cm * 10_000), "unit": "kg/m²"]),
+        ])
+    }
 
     /// `code` and `valueQuantity`; `nil` if it was not measured.
     func members(_ values: FormValues) -> JSONObject? {
@@ -116,20 +130,19 @@ extension EntryForm {
     static let vitals = EntryForm(
         name: "vitals", label: "Vital signs", title: "Record vital signs",
         roles: CareRoles.clinicians,
-        fields: { _ in
-            (VitalSign.pressure + VitalSign.single).map {
-                Field($0.name, $0.label, .number($0.plausible, unit: $0.unit))
+        fields: { chart in
+            let plausibility = Plausibility(
+                chart.handler.reader.access, patient: chart.patient.json)
+            return VitalSign.all.map {
+                Field(
+                    $0.name, $0.label, .number(VitalSign.numbers, unit: $0.unit),
+                    hint: plausibility.gap($0.loinc, unit: $0.ucum, at: chart.handler.now) ?? "")
             } + [.time("Measured")]
         },
         entries: { chart, values in
             let pressure = try panel(
                 "Blood pressure", "85354-9",
                 VitalSign.pressure.map { ($0.name, $0.members(values)) })
-            if let high = values.number("systolic"), let low = values.number("diastolic"),
-                low.value >= high.value
-            {
-                throw FormError("diastolic", "This must be below the systolic pressure.")
-            }
             let meta = JSONObject([
                 "profile": ["http://hl7.org/fhir/StructureDefinition/vitalsigns"]
             ])
@@ -175,6 +188,13 @@ extension Chart {
     ) throws -> [JSONObject] {
         let (given, time) = (findings.compactMap { $0 }, try handler.past("time", values))
         guard !given.isEmpty else { throw FormError(nil, "Enter at least one value.") }
+        let dated = try (findings + [VitalSign.bodyMassIndex(values)]).compactMap {
+            try $0?.adding(["effectiveDateTime": time]).parsed()
+        }
+        confirm(
+            try Plausibility(handler.reader.access, patient: patient.json).warnings(dated) { code in
+                VitalSign.all.first { $0.loinc == code }?.name
+            })
         return given.map { finding in
             .creating(
                 "Observation",

@@ -6,6 +6,7 @@ import HTTPKit
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Orders
 import RecordStore
 
 /// What a doctor asks of another member. Both kinds are orders, so the sharing feature delivers
@@ -94,8 +95,11 @@ extension Chart {
     ]
 
     fileprivate func recipients(_ kind: RequestKind) async throws -> [Recipient] {
+        let performers = try Performers(handler.node.people)
         let members = try handler.node.peers.members()
-            .filter { $0.id != handler.caller.member && $0.until == nil }
+            .filter {
+                $0.id != handler.caller.member && $0.until == nil && performers.treats($0.id)
+            }
         guard kind == .opinion else {
             return members.map { Recipient(member: $0.id, memberName: $0.name) }
         }

@@ -5,6 +5,7 @@ import FeatureKit
 import HTTPKit
 import Hummingbird
 import NodeSupport
+import Orders
 import RecordStore
 
 /// The forms by which staff correct a record.
@@ -23,7 +24,8 @@ extension CorrectionHandler {
         let heading = try await RecordHeading(corrector.stored, reader)
         let requests = try await node.access.correctionRequests.waiting(about: [row.record])
         try reader.noteRead(of: requests)
-        let amendment = Amendment(corrector.resource, type: row.type)
+        let plausibility = try await corrector.plausibility()
+        let amendment = Amendment(corrector.resource, type: row.type, plausibility)
         let words = parameters.value("q") ?? ""
         let patients = try await otherPatients(words, than: corrector.patient, reader)
         let introduction: PageSection = { html in
@@ -52,7 +54,13 @@ extension CorrectionHandler {
         return try await answer(form: form) { values in
             try corrector.requireNewest(values["version"].flatMap { UInt32($0) } ?? 0)
             var (change, next) = (Corrector.Change.error, heading.path)
-            if correction == .amend { change = .amend(try amendment.applying(values)) }
+            if correction == .amend {
+                let amended = try amendment.applying(values)
+                let warnings = try plausibility.warnings(
+                    row.type == "Observation" ? [amended] : [], amending: corrector.resource)
+                if let page = await confirmation(of: warnings, form, values) { return page }
+                change = .amend(amended)
+            }
             if correction == .move, let id = values["patient"] {
                 let patient = try await reader.read(type: "Patient", id: id).row
                 (change, next) = (.move(to: patient), RecordHeading.path(row, patient))

@@ -1,11 +1,15 @@
 import AccessAudit
 import AccessPolicy
 import ConsoleKit
+import Contracts
 import FHIR
 import FeatureKit
 import HTTPKit
 import Hummingbird
+import LedgerCore
+import NodeSupport
 import Notifications
+import RecordStore
 
 /// GET /inbox: what awaits somebody, and what happened lately that concerns them. Mails send people
 /// here who have no `cairn`.
@@ -14,9 +18,10 @@ extension InboxHandler {
         try requireNoQuery()
         let reader = try reader
         let notices = try await reader.notices(sinceMs: nil)
-        let lines = try InboxLine.all(notices, node.access.recordNoticeSources) {
+        var lines = try InboxLine.all(notices, node.access.recordNoticeSources) {
             try address(ofRecord: $0)
         }
+        try await namePatients(&lines, reader)
         let patients = try reader.request.own.compactMap { try node.reference(ofSubject: $0) }
             .sorted()
         return await page(title: "Inbox", kind: "inbox") { html in
@@ -43,6 +48,48 @@ extension InboxHandler {
         }
     }
 
+    /// Names a notice's patient if the caller may read both its record and the Patient. Notices
+    /// themselves, which also go out by mail, name nobody.
+    private func namePatients(_ lines: inout [InboxLine], _ reader: RecordReader) async throws {
+        var names = [Identifier: String?]()
+        for (place, line) in lines.enumerated() where line.address != nil {
+            guard let found = try record(of: line), let subject = found.data.subject,
+                try reader.judge(found, .read).decision.isPermitted
+            else { continue }
+            if names[subject] == nil { names[subject] = try await .some(label(subject, reader)) }
+            lines[place].patient = names[subject] ?? nil
+        }
+    }
+
+    private func label(_ subject: Identifier, _ reader: RecordReader) async throws -> String? {
+        guard let id = try node.reference(ofSubject: subject)?.dropFirst("Patient/".count),
+            let found = try reader.referenced(type: "Patient", id: String(id))
+        else { return nil }
+        do {
+            let patient = try await reader.opened(found.row).parsed()
+            let born = patient["birthDate"]?.filled.map { ", born \(FHIRTime.words($0))" }
+            return (patient["name"]?.humanName ?? "Unnamed patient") + (born ?? "")
+        } catch is NodeError {
+            return "Patient not available"
+        }
+    }
+
+    /// A notice names its record by `Type/id`, by its ledger id, or by an id whose type is implied.
+    private func record(of line: InboxLine) throws -> FoundRecord? {
+        let implied = [
+            "result-awaits": "ServiceRequest", "critical-result": "ServiceRequest",
+            "device-alert": "Task", "dispense-recalled": "MedicationDispense",
+            "medicine-recalled": "MedicationDispense",
+        ]
+        let parts =
+            implied[line.kind.rawValue].map { [$0, line.about] }
+            ?? line.about.split(separator: "/").map(String.init)
+        if parts.count == 2 { return try records.index.found(type: parts[0], fhirID: parts[1]) }
+        // A correction gives the ledger id of a record that may now be another patient's.
+        guard line.kind.isAwaited else { return nil }
+        return try Identifier(hex: line.about).flatMap { try records.index.found(record: $0) }
+    }
+
     /// Where the console shows a record; `nil` where its patient is not here.
     private func address(ofRecord reference: String) throws -> String? {
         guard let patient = try node.patient(ofRecord: reference) else { return nil }
@@ -56,6 +103,9 @@ struct InboxLine {
     let kind: Notice.Kind
     /// When it was last, in ms since 1970.
     let lastMs: UInt64
+    /// `Notice.about`.
+    let about: String
+    var patient: String?
     var count = 1
     /// Where it is to be seen.
     var address: String?
@@ -74,7 +124,7 @@ struct InboxLine {
     ) rethrows -> [InboxLine] {
         var (awaited, told) = ([InboxLine](), [InboxLine]())
         for notice in notices {
-            var line = InboxLine(kind: notice.kind, lastMs: notice.atMs)
+            var line = InboxLine(kind: notice.kind, lastMs: notice.atMs, about: notice.about)
             if let page = sources.compactMap({ $0.address(of: notice) }).first {
                 line.address = page
                 if notice.kind.isAwaited { awaited.append(line) } else { told.append(line) }
@@ -98,7 +148,7 @@ struct InboxLine {
     func write(to html: inout HTML) {
         html.element("li") { html in
             html.element("strong", kind.headline + ".")
-            html.text(" ")
+            html.text(patient.map { " \($0). " } ?? " ")
             if let address {
                 html.link("View", address)
             } else if let command {

@@ -37,7 +37,7 @@ extension OrderHandler {
                 hint: "send Content-Type: \(APIOperation.json)")
         }
         let body = try await call.body.collect(limitBytes: OrderSignRequest.bodyBytesMax) { $0 }
-        let cards = try await cards(try OrderSignRequest(body), call.origin)
+        let cards = try await cards(try OrderSignRequest(body, catalogue), call.origin)
         // Unlike any other array, this one is required even when it is empty.
         return .json(JSONObject(["cards": JSONValue.keeping(cards)]).bytes, isFHIR: false)
     }

@@ -3,7 +3,9 @@ import FHIR
 
 extension HTML {
     /// Results: a table of the values, then narrative findings and conclusions.
-    mutating func parts(_ parts: [ResultPart]) {
+    ///
+    /// - Parameter label: the catalogue's.
+    mutating func parts(_ parts: [ResultPart], label: String) {
         let isNarrative = { (part: ResultPart) in
             part.isReport || part.resource["code"]?.hasCode([ResultEntry.findingsCode]) == true
         }
@@ -16,6 +18,11 @@ extension HTML {
                 }
             }
         }
+        let labels = values.compactMap {
+            $0.interpretation.isFromCatalogue
+                ? label : Catalogue.source(of: $0.resource).map(Catalogue.label)
+        }
+        for label in Set(labels).sorted() { paragraph(label, style: "quiet") }
         let texts = parts.filter(isNarrative)
         for part in texts.filter({ !$0.isReport }) + texts.filter(\.isReport) {
             let text = part.isReport ? part.resource["conclusion"]?.filled : part.finding
@@ -25,6 +32,13 @@ extension HTML {
                 html.revision(part)
             }
             if let text { paragraph(text, style: "typed") }
+        }
+    }
+
+    mutating func criticalAlert(_ advice: String?) {
+        element("p", [("class", "alert order-alert"), ("id", "critical")]) { html in
+            html.element("strong", "Critical result, not yet acknowledged.")
+            if let advice { html.text(" " + advice) }
         }
     }
 
@@ -41,10 +55,12 @@ extension HTML {
                 if let flag {
                     let badge = flag.isCritical ? "badge urgent" : "badge"
                     html.element("span", [("class", badge)], flag.display)
+                } else if value.flag == nil, value.interpretation.word != Interpretation().word {
+                    html.element("span", [("class", "badge")], value.interpretation.word)
                 }
                 html.revision(value)
             }
-            html.element("td", [("class", "quiet figures")], value.range ?? "")
+            html.element("td", [("class", "quiet figures")], value.range ?? "No range")
         }
     }
 

@@ -23,22 +23,25 @@ extension OrderHandler {
                 result.isFinal ? "this order has a final result" : "this order is not active",
                 hint: "to correct a result, amend it in the patient's record")
         }
-        let patient = try await patient(of: order)
-        let years = patient?["birthDate"]?.string.flatMap {
-            FHIRTime.years(from: $0, to: FHIRTime.date(nowMs))
-        }
         let entry = ResultEntry(
-            result: result, department: department, gender: patient?["gender"]?.string, years: years
-        )
+            result: result, department: department, patient: try await patient(order.patientID),
+            catalogue: catalogue, today: FHIRTime.date(nowMs))
+        let label = order.entry?.analytes.isEmpty == false ? catalogue.label : nil
         let heading = try await heading(of: order)
         let form = Form(
             order.title, action: order.path + "/result", fields: entry.fields,
             button: "Save and send", cancel: "/worklist",
-            introduction: { $0.element("div", [("class", "result-entry")], heading) })
+            introduction: { html in
+                html.element("div", [("class", "result-entry")], heading)
+                if let label { html.paragraph(label, style: "quiet") }
+            })
         return try await answer(form: form) { values in
             let errors = entry.errors(in: values, nowMs: nowMs)
             guard errors.isEmpty else {
                 return await page(form: form, draft: values, errors: errors)
+            }
+            if let page = await confirmation(of: try entry.warnings(values), form, values) {
+                return page
             }
             let author = try await author()
             try await change(order, seen: values["seen"], values) { _ in

@@ -1,12 +1,14 @@
 import AccessPolicy
 import ConsoleKit
 import FHIR
+import FeatureKit
 import HTTPKit
 import Hummingbird
 import LedgerCore
 import NodeSupport
 import RecordStore
 import SearchIndex
+import Terminology
 
 /// GET and POST /new-order/{id}, for the Patient with this id.
 extension OrderHandler {
@@ -24,8 +26,10 @@ extension OrderHandler {
         }
         let label = OrderHandler.label(try patient.parsed())
         let gaps = try await gaps(about: patient.row.record)
+        let performers = try Performers(node.people)
         let form = Form(
-            "Order a test or image", action: "/new-order/\(patient.row.fhirID)", fields: fields,
+            "Order a test or image", action: "/new-order/\(patient.row.fhirID)",
+            fields: fields(performers),
             button: "Order", cancel: "/patients/\(patient.row.fhirID)",
             introduction: { html in
                 html.styleSheet("orders.css")
@@ -37,8 +41,8 @@ extension OrderHandler {
                 }
             })
         return try await answer(form: form) { values in
-            let choice = try Choice(values)
-            let performer = members.first { "\($0.id)" == values["performer"] } ?? members[0]
+            let choice = try choice(values)
+            let performer = try performer(of: choice, values["performer"], performers)
             let repeats = try await RepeatCheck(choice.test, patient: patient.row.fhirID, reader)
             let problem = OrderHandler.problem(withReason: values["reason"])
             if !repeats.isEmpty, let problem {
@@ -55,24 +59,29 @@ extension OrderHandler {
         }
     }
 
-    private var fields: [Field] {
-        let tests = Department.allCases.flatMap { department -> [Field.Option] in
-            Catalogue.entries.filter { $0.department == department }.map { ($0.code, $0.name) }
-                + [(department.rawValue, "Other \(department.observationCategory) order")]
+    private func fields(_ performers: Performers) -> [Field] {
+        let named = Set(catalogue.entries.flatMap { $0.performers ?? [] })
+        let able =
+            Department.allCases.flatMap { performers.of($0, among: members) }
+            + performers.of(.laboratory, named: Array(named), among: members)
+        let places = members.filter { member in able.contains { $0.id == member.id } }.map {
+            ("\($0.id)", $0.name + ($0.id == reader.access.member ? " (here)" : ""))
         }
-        let performers = members.map { member -> Field.Option in
-            ("\(member.id)", member.name + (member.id == reader.access.member ? " (here)" : ""))
-        }
+        let isObvious = places.count == 1 || able.contains { $0.id == reader.access.member }
         let priorities = [Priority.routine, .urgent, .stat].map { ($0.rawValue, $0.title) }
-        return [
-            Field("test", "Test or image", .select(tests), isRequired: true),
-            Field("other", "Name of the test or image"),
+        return Field("test", "Test or image", isRequired: true).typeAhead(.test) + [
+            Field("other", "", .hidden),
+            Field(
+                "department", "Department",
+                .radio(Department.allCases.map { ($0.rawValue, $0.title) })),
             Field("indication", "Indication", hint: "The performer sees this."),
             Field("priority", "Priority", .radio(priorities), isRequired: true, initial: "routine"),
             Field(
-                "performer", "Performed at", .select(performers), isRequired: true,
-                hint: "Another member receives the order and the patient's demographics.",
-                initial: "\(reader.access.member)"),
+                "performer", "Performed at", .select(places), isRequired: true,
+                hint: places.isEmpty
+                    ? "No member has a laboratory technician or a radiographer."
+                    : "Another member receives the order and the patient's demographics.",
+                initial: isObvious ? places[0].0 : ""),
         ]
     }
 
@@ -81,22 +90,45 @@ extension OrderHandler {
         let test: RequestedTest
         let department: Department
         let code: JSONObject
+        var performers: [String]?
+    }
 
-        init(_ values: FormValues) throws {
-            let listed = values["test"].flatMap(Catalogue.entry)
-            let typed = Catalogue.entries.first {
-                $0.name.lowercased() == values["other"]?.lowercased()
-            }
-            if let entry = listed ?? typed {
-                (test, department) = (RequestedTest(entry), entry.department)
-                code = Catalogue.concept(entry.code, entry.name)
-                return
-            }
-            guard let name = values["other"], let chosen = values["test"].flatMap(Department.init)
-            else { throw FormError("other", "Enter the name of the test or image.") }
-            (test, department) = (RequestedTest(text: name, chosen), chosen)
-            code = JSONObject(["text": name])
+    private func choice(_ values: FormValues) throws -> Choice {
+        // Clients may also send a department as `test`, with the name in `other`.
+        let named = values["test"].flatMap(Department.init)
+        guard let term = try node.terms.term(named == nil ? "test" : "other", .test, in: values)
+        else {
+            throw FormError("test", "Enter the name of the test or image.")
         }
+        let code = term.system == Catalogue.loinc ? term.code : nil
+        if let entry = code.flatMap(catalogue.entry(_:)) ?? catalogue.entry(named: term.display) {
+            return Choice(
+                test: RequestedTest(entry), department: entry.department,
+                code: Catalogue.concept(entry.code, entry.name), performers: entry.performers)
+        }
+        guard let department = named ?? values["department"].flatMap(Department.init) else {
+            throw FormError(
+                "department", "This test is not in the catalogue. Choose who carries it out.")
+        }
+        let codings = term.code.map { [(system: term.system, code: $0)] } ?? []
+        return Choice(
+            test: RequestedTest(text: term.display, codings: codings, department),
+            department: department, code: term.concept)
+    }
+
+    private func performer(of choice: Choice, _ id: String?, _ performers: Performers) throws -> (
+        id: Identifier, name: String
+    ) {
+        let able = performers.of(choice.department, named: choice.performers, among: members)
+        if let chosen = able.first(where: { "\($0.id)" == id }) { return chosen }
+        let names = (able.isEmpty ? choice.performers ?? [] : able.map(\.name))
+            .joined(separator: " or ")
+        let advice =
+            !able.isEmpty
+            ? "Choose \(names)."
+            : names.isEmpty
+                ? "No member does." : "The catalogue names \(names), which is no member."
+        throw FormError("performer", "This member does not perform \(choice.test.name). \(advice)")
     }
 
     private static func problem(withReason reason: String?) -> String? {
@@ -142,7 +174,7 @@ extension OrderHandler {
                     html.paragraph(
                         "\(ConsolePage.sentence(ages[place])) Status: \(earlier.part.status).",
                         style: "quiet")
-                    html.parts([earlier.part] + earlier.values)
+                    html.parts([earlier.part] + earlier.values, label: self.catalogue.label)
                 }
             }
             html.section("Earlier orders", id: "earlier-orders", listing: orders)

@@ -17,6 +17,7 @@ import Synchronization
 final class OrderHandler: RouteHandler {
     let context: RouteContext
     let reader: RecordReader
+    let catalogue: Catalogue
     /// Those that take part, this one first.
     let members: [(id: Identifier, name: String)]
     private let patients = Mutex<[String: JSONView?]>([:])
@@ -24,6 +25,7 @@ final class OrderHandler: RouteHandler {
     init(context: RouteContext) throws {
         self.context = context
         reader = try context.reader
+        catalogue = reader.access.testCatalogue
         let own = context.node.identity.member
         let all = try context.node.reader.directory.members().filter { $0.until == nil }
             .sorted { $0.name < $1.name }
@@ -47,9 +49,9 @@ final class OrderHandler: RouteHandler {
         try await name(of: person, isOwn: false) ?? reader.access.listings.name(of: person)
     }
 
-    /// An order's Patient; `nil` where the caller may not read it, or it has not arrived.
-    func patient(of order: Order) async throws -> JSONView? {
-        guard let id = order.patientID else { return nil }
+    /// A Patient; `nil` where the caller may not read it, or it has not arrived.
+    func patient(_ id: String?) async throws -> JSONView? {
+        guard let id else { return nil }
         if let known = patients.withLock({ $0[id] }) { return known }
         let found = try reader.referenced(type: "Patient", id: id)
         let patient = try await reader.opened(all: found.map { [$0] } ?? []).first?.parsed()
@@ -58,7 +60,7 @@ final class OrderHandler: RouteHandler {
     }
 
     func patientLabel(of order: Order) async throws -> String {
-        try await patient(of: order).map(OrderHandler.label) ?? "Patient not available"
+        try await patient(order.patientID).map(OrderHandler.label) ?? "Patient not available"
     }
 
     /// "Maren Castellanos, born 3 March 1961".

@@ -25,19 +25,18 @@ extension OrderHandler {
         let awaited =
             order.isOpen && order.acknowledgements.isEmpty
             ? "No result yet, or none that is shared with you." : "No result is shared with you."
-        let (isPending, patient) = (!result.unacknowledged.isEmpty, try await patient(of: order))
+        let (isPending, patient) = (
+            !result.unacknowledged.isEmpty, try await patient(order.patientID)
+        )
         return await page(title: order.title) { html in
             heading(&html)
             if result.unacknowledged.contains(where: \.isCritical) {
-                html.element("p", [("class", "alert order-alert"), ("id", "critical")]) { html in
-                    html.element("strong", "Critical result, not yet acknowledged.")
-                    if !mayAcknowledge { html.text(" Telephone the requester.") }
-                }
+                html.criticalAlert(mayAcknowledge ? nil : "Telephone the requester.")
             }
             html.element("section", [("class", "part result"), ("id", "result")]) { html in
                 html.element("h2", result.heading)
                 html.paragraph(source ?? awaited, style: "quiet")
-                html.parts(result.parts)
+                html.parts(result.parts, label: self.catalogue.label)
                 if result.missingValues > 0 {
                     html.paragraph(
                         "Incomplete: \(result.missingValues) of the report's values are not here. "
@@ -113,7 +112,7 @@ extension OrderHandler {
             type: "ServiceRequest", id: order.id, count: OrderHandler.versionsMax, before: nil)
         var (all, known) = ([(name: String, atMs: Int64)](), Set<String>())
         for stored in history.versions.reversed().compactMap(\.stored) {
-            let version = try Order(stored)
+            let version = try Order(stored, catalogue)
             defer { known = version.acknowledged }
             guard !version.acknowledged.isSubset(of: known) else { continue }
             let author = stored.sidecar.author
@@ -129,7 +128,7 @@ extension OrderHandler {
 }
 
 extension HTML {
-    fileprivate mutating func acknowledgements(
+    mutating func acknowledgements(
         _ all: [(name: String, atMs: Int64)], isPending: Bool
     ) {
         section("Acknowledgement", id: "acknowledgement") { html in

@@ -13,7 +13,7 @@ struct OrderSignRequest {
     /// More than an admission's order set has.
     static let draftsMax = 100
 
-    init(_ body: [UInt8]) throws {
+    init(_ body: [UInt8], _ catalogue: Catalogue) throws {
         let root: JSONView
         do { root = try JSONDocument(parsing: body).root } catch {
             throw NodeError(.badRequest, "the body is not valid JSON: \(error)")
@@ -56,7 +56,7 @@ struct OrderSignRequest {
             if let subject = draft.reference("subject")?.id(ofType: "Patient"), subject != patient {
                 throw refusal("\(field).subject", "the Patient of context.patientId")
             }
-            return RequestedTest(draft: draft).map { (draft["id"]?.filled, $0) }
+            return RequestedTest(draft: draft, catalogue).map { (draft["id"]?.filled, $0) }
         }
     }
 }

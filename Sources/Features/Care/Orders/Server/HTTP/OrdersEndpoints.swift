@@ -20,6 +20,10 @@ extension OrdersFeature: EndpointProvider {
             summary: "An order with its result.", problems: [404, 410]
         ) { try await OrderHandler($0).orderPage() },
         Endpoint.page(
+            "/results/{type}/{id}", name: "result", permission: .roles(Permissions.treating),
+            summary: "A result without an order.", problems: [404, 410]
+        ) { try await OrderHandler($0).resultPage() },
+        Endpoint.page(
             "/escalations", name: "escalations", permission: .roles(staff),
             summary: "Critical results escalated to the caller.", problems: [404, 410]
         ) { try await OrderHandler($0).escalationsPage() },
@@ -42,7 +46,12 @@ extension OrdersFeature: EndpointProvider {
             Endpoint.post(
                 "/orders/{id}/acknowledge", name: "acknowledgeResult",
                 permission: .roles(acknowledging), summary: "Acknowledge the result of an order."
-            ) { try await OrderHandler($0).acknowledge() }
+            ) { try await OrderHandler($0).acknowledge() },
+            Endpoint.post(
+                "/results/{type}/{id}/acknowledge", name: "acknowledgeResultWithoutOrder",
+                permission: .roles([.practitioner]),
+                summary: "Acknowledge a critical result that has no order."
+            ) { try await OrderHandler($0).acknowledgeWithoutOrder() },
         ],
     ].flatMap { $0 }
 

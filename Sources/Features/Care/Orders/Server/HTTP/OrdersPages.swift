@@ -6,7 +6,7 @@ package import HTTPKit
 package import Identity
 import LedgerCore
 import NodeSupport
-import RecordStore
+package import RecordStore
 
 extension OrdersFeature: PageContributor {
     package static let assets = [
@@ -29,9 +29,6 @@ extension OrdersFeature: PageContributor {
         let context = RouteContext(handlers, call)
         switch slot {
         case .home: return try await OrderHandler(context).home()
-        case .patientActions(let patient)
-        where caller.holds(.practitioner) && patient.sidecar.origin == nil:
-            return { $0.linkButton("Order a test", "/new-order/\(patient.row.fhirID)") }
         case .patient(let patient) where isTreating:
             let items = try await OrderHandler(context).openOrders(ofPatient: patient.row.fhirID)
             guard !items.isEmpty else { return nil }
@@ -49,6 +46,19 @@ extension OrdersFeature: PageContributor {
     }
 }
 
+extension OrdersFeature: ChartContributor {
+    package static func actions(for patient: StoredVersion, _ context: RouteContext) async throws
+        -> [PatientAction]
+    {
+        let caller = try context.caller
+        guard caller.holds(.practitioner), caller.member == context.node.identity.member,
+            patient.sidecar.origin == nil
+        else { return [] }
+        let path = "/new-order/\(patient.row.fhirID)"
+        return [PatientAction("Order a test", path, group: .requests, rank: 3)]
+    }
+}
+
 extension OrderHandler {
     fileprivate func home() async throws -> PageSection? {
         var sections = [PageSection]()
@@ -57,6 +67,14 @@ extension OrderHandler {
             sections.append { html in
                 html.section("Escalated critical results", id: "escalations") {
                     OrderHandler.escalationList(escalated, &$0)
+                }
+            }
+        }
+        let unclaimed = caller.holds(.practitioner) ? try await resultsWithoutRequester() : []
+        if !unclaimed.isEmpty {
+            sections.append { html in
+                html.section("Recent critical results without a requester", id: "unrequested") {
+                    $0.limitedList(unclaimed, empty: "")
                 }
             }
         }
@@ -75,12 +93,12 @@ extension OrderHandler {
     fileprivate func orderPath(of stored: StoredVersion) async throws -> String? {
         var order: Order?
         if stored.row.type == "ServiceRequest" {
-            order = try Order(stored)
+            order = try Order(stored, catalogue)
         } else if ResultPart.types.contains(stored.row.type),
-            let id = try ResultPart(stored).orderIDs.first,
+            let id = try await reader.access.part(stored).orderIDs.first,
             let found = try reader.referenced(type: "ServiceRequest", id: id)
         {
-            order = try await reader.opened(all: [found]).first.map(Order.init)
+            order = try await reader.opened(all: [found]).first.map { try Order($0, catalogue) }
         }
         return order?.departments.isEmpty == false ? order?.path : nil
     }

@@ -67,7 +67,9 @@ extension OrderHandler {
             if caller.roles.contains(where: Permissions.treating.contains),
                 try reader.mayRead(result.order)
             {
-                order = try await reader.opened(all: [result.order]).first.map(Order.init)
+                order = try await reader.opened(all: [result.order]).first.map {
+                    try Order($0, catalogue)
+                }
             }
             if let order { detail = "\(try await patientLabel(of: order)) · \(detail)" }
             items.append(

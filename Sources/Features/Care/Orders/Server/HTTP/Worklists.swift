@@ -73,7 +73,7 @@ extension OrderHandler {
         for one in found where items.count < limit {
             do {
                 guard let stored = try await reader.opened(all: [one]).first,
-                    let item = try await line(try Order(stored))
+                    let item = try await line(try Order(stored, catalogue))
                 else { continue }
                 items.append(item)
             } catch let error as NodeError {
@@ -92,7 +92,7 @@ extension OrderHandler {
         _ departments: [Department], _ clauses: [IndexClause], sort: IndexSort = .creation
     ) throws -> [FoundRecord] {
         let theirs = IndexClause.any(
-            IndexClause.marks(of: departments) + [.missing(parameter: "category", true)])
+            IndexClause.marks(of: departments, catalogue) + [.missing(parameter: "category", true)])
         return try reader.find(
             "ServiceRequest", clauses + [theirs], sort: sort, limit: OrderHandler.candidatesMax
         ).filter { try $0.data.share == nil || reader.isAddressedHere(copy: $0) }

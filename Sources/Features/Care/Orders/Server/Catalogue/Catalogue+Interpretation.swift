@@ -1,0 +1,153 @@
+import ConsoleKit
+import FHIR
+
+/// The numeric value of an Observation or of a component, in whichever element it came.
+struct ObservedValue {
+    let value: MeasuredValue
+    /// The unit's code and text, folded; empty if none is stated.
+    let units: [String]
+
+    init?(_ element: JSONView) {
+        var stated = [String?]()
+        if let quantity = element.quantity("valueQuantity"), let digits = quantity.digits,
+            let number = quantity.value
+        {
+            value = MeasuredValue(comparator: quantity.comparator, digits: digits, number: number)
+            stated = [quantity.code, quantity.unit]
+        } else {
+            let text = element["valueString"]?.string ?? element["valueInteger"]?.numberText
+            // Not a titre, a span or a grade, such as "1:160", "5-10" or "2+".
+            guard let (read, unit) = text.flatMap(MeasuredValue.leading),
+                !":-–+".contains(unit.first ?? " "),
+                unit.first != "/" || unit.dropFirst().first?.isNumber != true
+            else { return nil }
+            (value, stated) = (read, [unit])
+        }
+        units = Analyte.folded(stated)
+    }
+}
+
+extension Catalogue: ObservationInterpreter {
+    var label: String { Catalogue.label(source) }
+
+    static func label(_ source: String) -> String { "Ranges: \(source)." }
+
+    /// The source of the catalogue from which a stored result has its range.
+    static func source(of result: JSONView) -> String? {
+        result["referenceRange"]?.first?.extensions(sourceURL).first?["valueString"]?.filled
+    }
+
+    func interpret(_ observation: JSONView, patient: JSONView?) -> Interpretation {
+        assess(observation, RangeSubject(patient, of: observation)).interpretation
+    }
+
+    /// Also for a DiagnosticReport: R4 gives it no interpretation, so its conclusion code has one.
+    func assess(_ element: JSONView, _ subject: RangeSubject) -> (
+        flag: Flag?, interpretation: Interpretation
+    ) {
+        var result = Interpretation()
+        let own = flag(of: element, subject, &result)
+        let parts = element.items("component").map { assess($0, subject) }
+        var flag = Flag.gravest([own] + parts.map(\.flag))
+        let isPartial = parts.contains { $0.flag == nil } || element["valueQuantity"] != nil
+        if own == nil, flag == .normal, isPartial { flag = nil }
+        result.components = parts.map(\.interpretation)
+        if result.components.contains(where: \.isFromCatalogue) { result.isFromCatalogue = true }
+        if let flag {
+            result.level = flag.isCritical ? .critical : flag == .normal ? .normal : .abnormal
+            result.word = flag.display
+        } else if let words = element["interpretation"]?.concept {
+            result.word = words
+        } else if ([result] + result.components).contains(where: { $0.range != nil }) {
+            result.word = "Not interpreted"
+        }
+        return (flag, result)
+    }
+
+    private func flag(of element: JSONView, _ subject: RangeSubject, _ result: inout Interpretation)
+        -> Flag?
+    {
+        let sent = element.items("referenceRange").lazy.compactMap { SentRange($0, subject) }.first
+        result.range = sent?.text
+        result.isFromCatalogue = Catalogue.source(of: element) == source
+        // The catalogue's range beside the sender's flag could contradict it.
+        if let flag = Flag(sentWith: element) { return flag }
+        guard let observed = ObservedValue(element) else { return nil }
+        var flag = sent?.flag(observed)
+        if flag != .normal, let analyte = analyte(for: element["code"]) {
+            let stated = analyte.scale(observed.units.isEmpty ? sent?.units ?? [] : observed.units)
+            if sent == nil, let range = stated?.range(.reference, subject) {
+                (flag, result.range) = (range.flag(observed.value), range.text)
+                result.isFromCatalogue = true
+            }
+            // A guessed unit may raise an alarm, but never reassure.
+            let isRemark =
+                element["valueString"] != nil
+                && !observed.units.joined().contains(where: "/%".contains)
+            let scale = stated ?? (observed.units.isEmpty || isRemark ? analyte.onlyScale : nil)
+            if let critical = scale?.range(.critical, subject)?.criticalFlag(observed.value) {
+                (flag, result.isFromCatalogue) = (critical, true)
+            }
+        }
+        // The sender said something else, in words or codes that are unknown here.
+        return flag == .normal && element["interpretation"] != nil ? nil : flag
+    }
+}
+
+/// One `Observation.referenceRange`.
+private struct SentRange {
+    let text: String
+    private(set) var units: [String]
+    /// `nil` for one in words.
+    private var range: ValueRange?
+
+    private static let sexes = ["female": "248152002", "male": "248153007"]
+
+    /// `nil` unless it says what is normal or aimed at for this patient.
+    init?(_ json: JSONView, _ subject: RangeSubject) {
+        let (low, high) = (json.quantity("low"), json.quantity("high"))
+        guard SentRange.applies(json, to: subject),
+            let text = ValueRange.text(low?.digits, high?.digits) ?? json["text"]?.filled
+        else { return nil }
+        self.text = text
+        units = Analyte.folded([low?.code, low?.unit, high?.code, high?.unit])
+        if low?.value != nil || high?.value != nil {
+            range = ValueRange(low?.value, high?.value)
+        } else if let (first, rest) = MeasuredValue.leading(text) {
+            let limit = first.bound
+            if let comparator = first.comparator {
+                range = comparator.hasPrefix("<") ? ValueRange(nil, limit) : ValueRange(limit, nil)
+                units = Analyte.folded([rest])
+            } else if ["-", "–"].contains(rest.first),
+                let (second, unit) = MeasuredValue.leading(String(rest.dropFirst()))
+            {
+                (range, units) = (ValueRange(limit, second.bound), Analyte.folded([unit]))
+            }
+        }
+    }
+
+    private static func applies(_ json: JSONView, to subject: RangeSubject) -> Bool {
+        let kinds: Set = ["normal", "recommended", "treatment", "therapeutic"]
+        guard json["type"].map({ $0.hasCode(kinds) }) ?? true else { return false }
+        let sex = subject.sex ?? ""
+        let isOfGroup = json.items("appliesTo").allSatisfy {
+            $0.hasCode([sex, sexes[sex] ?? sex]) || $0.concept?.lowercased() == sex
+        }
+        guard isOfGroup, let ages = json["age"] else { return isOfGroup }
+        return ["low", "high"].allSatisfy { end in
+            guard let age = ages.quantity(end), let limit = age.value else { return true }
+            guard let days = subject.days,
+                let length = RangeSubject.unitDays[age.code ?? String(age.unit?.prefix(1) ?? "")]
+            else { return false }
+            return end == "low"
+                ? days.lowerBound + 1 > limit * length : days.upperBound + 1 <= (limit + 1) * length
+        }
+    }
+
+    func flag(_ observed: ObservedValue) -> Flag? {
+        let isComparable =
+            units.isEmpty || observed.units.isEmpty
+            || units.contains(where: observed.units.contains)
+        return isComparable ? range?.flag(observed.value) : nil
+    }
+}

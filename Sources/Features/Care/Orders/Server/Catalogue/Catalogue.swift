@@ -1,0 +1,84 @@
+import FHIR
+import LedgerCore
+
+/// Who carries out an order within a member.
+enum Department: String, Sendable, CaseIterable {
+    case laboratory, radiology
+
+    var title: String { self == .laboratory ? "Laboratory" : "Radiology" }
+    /// The role that works its worklist.
+    var role: Role { self == .laboratory ? .laboratoryTechnician : .radiographer }
+    /// `ServiceRequest.category`, in SNOMED CT.
+    var category: (code: String, display: String) {
+        self == .laboratory ? ("108252007", "Laboratory procedure") : ("363679005", "Imaging")
+    }
+    /// `DiagnosticReport.category`, in HL7 table 0074.
+    var section: String { self == .laboratory ? "LAB" : "RAD" }
+    /// `Observation.category`.
+    var observationCategory: String { self == .laboratory ? "laboratory" : "imaging" }
+    /// The repeat interval of what is not in the catalogue.
+    var repeatDays: Int { self == .laboratory ? 7 : 30 }
+}
+
+/// A test or an examination that the order form offers.
+struct CatalogueEntry: Sendable {
+    /// In LOINC.
+    let code: String
+    let name: String
+    let department: Department
+    /// A result younger than this makes another order a repeat.
+    let repeatDays: Int
+    /// What the laboratory measures; none for imaging.
+    let analytes: [Analyte]
+    let synonyms: [String]
+    /// The names or ids of the members that perform it; `nil` leaves that to `Performers`.
+    let performers: [String]?
+}
+
+/// A site's orderable tests, and its ranges for results and vital signs.
+struct Catalogue: Sendable {
+    static let loinc = "http://loinc.org"
+    static let snomed = "http://snomed.info/sct"
+    /// On a stored reference range: the `source` of the catalogue that it was taken from.
+    static let sourceURL = "urn:cairn:range-source"
+
+    /// Who answers for the ranges.
+    let source: String
+    /// Of its file.
+    let digest: Digest
+    var entries: [CatalogueEntry] = []
+    /// By each of their LOINC codes.
+    var analytes: [String: Analyte] = [:]
+
+    func entry(_ code: String) -> CatalogueEntry? { entries.first { $0.code == code } }
+
+    /// The entry with this code, name or synonym.
+    func entry(named text: String) -> CatalogueEntry? {
+        let text = text.lowercased()
+        return entries.first {
+            ([$0.code, $0.name] + $0.synonyms).contains { $0.lowercased() == text }
+        }
+    }
+
+    /// The entry that a CodeableConcept names.
+    func entry(for concept: JSONView?) -> CatalogueEntry? {
+        Catalogue.codes(concept).compactMap(entry(_:)).first
+    }
+
+    func analyte(for concept: JSONView?) -> Analyte? {
+        Catalogue.codes(concept).compactMap { analytes[$0] }.first
+    }
+
+    func isOrderable(_ analyte: Analyte) -> Bool {
+        entry(analyte.code) != nil || !panels(including: analyte.code).isEmpty
+    }
+
+    /// The panels that include a test.
+    func panels(including code: String) -> [CatalogueEntry] {
+        entries.filter { $0.code != code && $0.analytes.contains { $0.code == code } }
+    }
+
+    private static func codes(_ concept: JSONView?) -> [String] {
+        CodeableConceptView(concept)?.codings.filter { $0.system == loinc }.compactMap(\.code) ?? []
+    }
+}

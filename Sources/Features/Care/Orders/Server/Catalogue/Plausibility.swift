@@ -1,0 +1,119 @@
+package import AccessPolicy
+import ConsoleKit
+package import FHIR
+
+/// Checks what is typed into a form against the catalogue. FHIR and HL7 writes are not checked.
+package struct Plausibility {
+    /// A value that is impossible, or needs confirmation.
+    private struct Doubt: Equatable {
+        let code: String?
+        let isImpossible: Bool
+        let text: String
+    }
+
+    private let catalogue: Catalogue
+    private let patient: JSONView?
+
+    private static let pressures = ["8480-6", "8462-4"]
+
+    package init(_ access: AccessControl, patient: JSONView?) {
+        self.init(access.testCatalogue, patient: patient)
+    }
+
+    init(_ catalogue: Catalogue, patient: JSONView?) {
+        (self.catalogue, self.patient) = (catalogue, patient)
+    }
+
+    /// Says what is not checked of a LOINC code in a unit, for a field's hint.
+    package func gap(_ code: String, unit: String, at time: String) -> String? {
+        let scale = catalogue.analytes[code]?.scale([Analyte.folded(unit)])
+        let subject = RangeSubject(patient, at: time)
+        let range = scale?.range(.plausible, subject) ?? scale?.range(.possible, subject)
+        return range == nil ? "Not checked for plausibility." : nil
+    }
+
+    /// The sentences that the user must confirm before Observations are saved.
+    ///
+    /// - Parameters:
+    ///   - earlier: the version that is amended. What was already doubtful there passes.
+    ///   - field: the name of the form's field for a LOINC code.
+    /// - Throws: `FormError` for an impossible value.
+    package func warnings(
+        _ observations: [JSONView], amending earlier: JSONView? = nil,
+        field: (String) -> String? = { _ in nil }
+    ) throws -> [String] {
+        let known = earlier.map(doubts) ?? []
+        let all = observations.flatMap(doubts).filter { !known.contains($0) }
+        if let doubt = all.first(where: \.isImpossible) {
+            throw FormError(doubt.code.flatMap(field), doubt.text)
+        }
+        return all.isEmpty ? [] : all.map(\.text) + [catalogue.label]
+    }
+
+    private func doubts(_ observation: JSONView) -> [Doubt] {
+        let subject = RangeSubject(patient, of: observation)
+        let parts = [observation] + observation.items("component")
+        var doubts = parts.compactMap { doubt($0, subject) }
+        if subject.isUnborn {
+            let text = "The time is before the patient's birth."
+            doubts.append(Doubt(code: nil, isImpossible: true, text: text))
+        }
+        let pressures = Self.pressures.compactMap { code in
+            parts.first { $0["code"]?.hasCode([code]) == true }.flatMap(ObservedValue.init)?.value
+        }
+        // Both are 0 in cardiac arrest.
+        if pressures.count == 2, pressures[1].bound >= pressures[0].bound, pressures[1].bound > 0 {
+            let text =
+                "\(pressures[0].text)/\(pressures[1].text) is not possible. "
+                + "The diastolic pressure must be below the systolic pressure."
+            doubts.append(Doubt(code: Self.pressures[1], isImpossible: true, text: text))
+        }
+        return doubts
+    }
+
+    private func doubt(_ element: JSONView, _ subject: RangeSubject) -> Doubt? {
+        guard let analyte = catalogue.analyte(for: element["code"]),
+            let observed = ObservedValue(element),
+            let scale = observed.units.isEmpty ? analyte.onlyScale : analyte.scale(observed.units)
+        else { return nil }
+        let stated = element.quantity("valueQuantity")?.unitText
+        let unit = stated.map { $0.hasPrefix("{") ? "" : " \($0)" } ?? ""
+        for kind in [Analyte.Limit.possible, .plausible] {
+            guard let range = scale.range(kind, subject), !range.contains(observed.value.number)
+            else { continue }
+            let isByAge = analyte.rule(kind, subject)?.days != nil
+            return Doubt(
+                code: analyte.code, isImpossible: kind == .possible,
+                text: "\(analyte.name) \(observed.value.text)\(unit) is not \(kind)"
+                    + "\(isByAge ? " at this age" : "") (\(kind): \(range.text ?? "")\(unit)). "
+                    + "Check the number, the unit and the patient.")
+        }
+        return nil
+    }
+
+    /// Whether a result is flagged as critical, or lies beyond a critical limit without a flag.
+    package func isCritical(_ result: JSONView) -> Bool {
+        catalogue.interpret(result, patient: patient).level == .critical
+    }
+
+    /// Whether an amendment must state an Observation's flag. Vital signs are stored without one.
+    package func needsFlag(_ observation: JSONView) -> Bool { criticalRange(observation) != nil }
+
+    /// The critical interpretation that a value calls for and lacks, in words.
+    package func missingFlag(_ observation: JSONView) -> String? {
+        guard Flag(sentWith: observation)?.isCritical != true,
+            let value = ObservedValue(observation)?.value
+        else { return nil }
+        return criticalRange(observation)?.criticalFlag(value)?.display
+    }
+
+    private func criticalRange(_ observation: JSONView) -> ValueRange? {
+        guard let analyte = catalogue.analyte(for: observation["code"]),
+            let units = ObservedValue(observation)?.units,
+            observation["interpretation"] != nil
+                || observation["valueQuantity"] != nil && catalogue.isOrderable(analyte)
+        else { return nil }
+        return (units.isEmpty ? analyte.onlyScale : analyte.scale(units))?
+            .range(.critical, RangeSubject(patient, of: observation))
+    }
+}

@@ -1,0 +1,193 @@
+import AccessPolicy
+import CivilTime
+import ConsoleKit
+import FHIR
+import FeatureKit
+import LedgerCore
+import NodeSupport
+import RecordStore
+import SearchIndex
+import Synchronization
+
+/// A doctor has seen one version of a critical result that has no order at this member.
+struct ResultAcknowledgement: PatientRecordValue {
+    static let kind = "result-acknowledgement"
+
+    let record: String
+    /// Its `ResultPart.key`.
+    let version: String
+    let person: String
+    let atMs: Int64
+
+    var filing: PatientFiling {
+        PatientFiling(
+            name: version, patient: nil, sources: [record].compactMap { Identifier(hex: $0) },
+            keys: [version, record])
+    }
+}
+
+/// Finds critical results, with or without an order, that nobody has acknowledged.
+///
+/// Like `ResultTracker`, it sifts as the node. What it finds is read through the caller's reader.
+final class CriticalResults: ResultSource {
+    private struct Facts: Sendable {
+        /// Of the Patient whose age and sex were used.
+        let patientID: String?
+        let patientVersion: UInt32?
+        let isCritical: Bool
+        /// What was measured; `nil` if it is withdrawn or has no value.
+        let test: String?
+    }
+
+    /// The newest results of one kind that are sifted.
+    static let siftedMax = 2_000
+    /// So long a result without a requester is on every doctor's home page.
+    static let recentDays = 7
+    /// A result that was this old when it arrived is history, once the test has been repeated.
+    private static let historyMs = Duration.days(30).signedMs
+    /// Some tens of megabytes.
+    private static let factsMax = 200_000
+    private static let vitalSigns = IndexClause.codes("category", ["vital-signs"])
+
+    let acknowledgements: PatientRecordStore<ResultAcknowledgement>
+    private let access: AccessControl
+    /// By the locator of a version, so that it is opened once.
+    private let known = Mutex((catalogue: Digest.zero, facts: [Identifier: Facts]()))
+
+    init(_ context: NodeContext) {
+        access = context.access
+        acknowledgements = PatientRecordStore(context)
+    }
+
+    var interpreter: any ObservationInterpreter { access.testCatalogue }
+
+    func unacknowledgedCritical(ofPatient patient: Identifier, _ reader: RecordReader)
+        async throws -> [(stored: StoredVersion, path: String)]
+    {
+        let about = IndexClause.subject(anyOf: try reader.combined(patient).subjects)
+        // Apart, so that a monitor's readings do not displace the laboratory's.
+        let found =
+            try results([about], reader) + newest("Observation", [about, Self.vitalSigns], reader)
+        return try await unacknowledged(among: found, reader) { _ in true }
+    }
+
+    /// This member's recent ones that are on no doctor's or nurse's own list.
+    func withoutRequester(_ reader: RecordReader, isClinician: (Identifier) throws -> Bool)
+        async throws -> [(stored: StoredVersion, path: String)]
+    {
+        let recent = DateMatch.within(days: Self.recentDays, of: access.clock())
+        let clauses: [IndexClause] = [
+            .lastUpdated(anyOf: [recent]), CopyMark.absent,
+            .not(.date(parameter: "date", anyOf: [.before(recent.lowMs - Self.historyMs)])),
+        ]
+        return try await unacknowledged(among: try results(clauses, reader), reader) { order in
+            guard order.custodian == nil else { return false }
+            return try await access.records.requester(of: order).map(isClinician) != true
+        }
+    }
+
+    private func results(_ clauses: [IndexClause], _ reader: RecordReader) throws -> [FoundRecord] {
+        try ResultPart.types.flatMap { try newest($0, clauses + [.not(Self.vitalSigns)], reader) }
+    }
+
+    private func newest(_ type: String, _ clauses: [IndexClause], _ reader: RecordReader) throws
+        -> [FoundRecord]
+    {
+        try reader.find(type, clauses, sort: .lastUpdatedDescending, limit: Self.siftedMax)
+    }
+
+    private func unacknowledged(
+        among found: [FoundRecord], _ reader: RecordReader,
+        where counts: (Order) async throws -> Bool
+    ) async throws -> [(stored: StoredVersion, path: String)] {
+        var (all, parser) = ([(stored: StoredVersion, path: String)](), ResultParser(access))
+        let critical = try await sift(found, &parser)
+        let valueIDs = Set(critical.filter { $0.row.type == "Observation" }.map(\.row.fhirID))
+        for one in critical
+        where try acknowledgements.rows(withKey: ResultPart.key(one.row)).isEmpty {
+            let part = try await parser.part(await access.records.open(one.row, isDecided: true))
+            // A report is critical through these values, which are listed themselves.
+            guard valueIDs.isDisjoint(with: part.valueIDs) else { continue }
+            let order = try await order(of: part, reader)
+            if let order {
+                guard !order.acknowledged.contains(part.key), try await counts(order) else {
+                    continue
+                }
+            }
+            let path = order.flatMap { $0.custodian == nil ? $0.path : nil } ?? part.path
+            all += try await reader.opened(all: [one]).map { ($0, path) }
+        }
+        return all
+    }
+
+    /// The visible order for a test that a result, or its report, answers.
+    func order(of part: ResultPart, _ reader: RecordReader) async throws -> Order? {
+        var ids = part.orderIDs
+        if !part.isReport {
+            let value = ReferenceMatch(type: "Observation", id: part.stored.row.fhirID)
+            let naming = IndexClause.reference(parameter: "result", anyOf: [value])
+            let reports = try newest("DiagnosticReport", [naming], reader)
+            ids += try access.records.index.orderIDs(
+                of: reports.filter { $0.data.subject == part.stored.sidecar.patient })
+        }
+        for id in ids {
+            guard let found = try reader.referenced(type: "ServiceRequest", id: id),
+                let stored = try await access.records.open([found.row], isDecided: true).first
+            else { continue }
+            let order = try Order(stored, access.testCatalogue)
+            if !order.departments.isEmpty { return order }
+        }
+        return nil
+    }
+
+    /// The critical ones, the newest first.
+    private func sift(_ found: [FoundRecord], _ parser: inout ResultParser) async throws
+        -> [FoundRecord]
+    {
+        let digest = parser.catalogue.digest
+        var facts = known.withLock { known in
+            if known.catalogue != digest || known.facts.count > Self.factsMax {
+                known = (digest, [:])
+            }
+            return found.reduce(into: [Identifier: Facts]()) {
+                $0[$1.row.locator] = known.facts[$1.row.locator]
+            }
+        }
+        let unknown = try found.map(\.row).filter { row in
+            guard let old = facts[row.locator] else { return true }
+            return try parser.row(ofPatient: old.patientID)?.version != old.patientVersion
+        }
+        await access.records.bring(unknown)
+        for row in unknown {
+            guard let stored = try await access.records.open([row], isDecided: true).first else {
+                continue
+            }
+            let part = try await parser.part(stored)
+            let isResult = !part.isWithdrawn && part.flag != nil
+            let new = Facts(
+                patientID: part.patientID,
+                patientVersion: try parser.row(ofPatient: part.patientID)?.version,
+                isCritical: part.isCritical && !part.isPlaceholder,
+                test: isResult ? part.resource.codes("code").first : nil)
+            facts[row.locator] = new
+            known.withLock { if $0.catalogue == digest { $0.facts[row.locator] = new } }
+        }
+        var latestMs = [Identifier?: [String: Int64]]()
+        return found.sorted { $0.data.dataMs > $1.data.dataMs }.filter { one in
+            guard let facts = facts[one.row.locator] else { return false }
+            guard let test = facts.test else { return facts.isCritical }
+            let lastMs = latestMs[one.data.subject]?[test] ?? one.data.dataMs
+            latestMs[one.data.subject, default: [:]][test] = lastMs
+            let isHistory =
+                lastMs > one.data.dataMs && one.row.version == 1
+                && one.data.dataMs < one.row.lastUpdatedMs - Self.historyMs
+            return facts.isCritical && !isHistory
+        }
+    }
+}
+
+extension DateMatch {
+    fileprivate static func before(_ ms: Int64) -> DateMatch {
+        DateMatch(.endsBefore, lowMs: ms, highMs: ms)
+    }
+}

@@ -1,0 +1,104 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// Critical results that have no order at this member.
+extension OrderHandler {
+    /// GET /results/{type}/{id}
+    func resultPage() async throws -> Response {
+        let (part, order) = try await namedResult()
+        let values = try await reader.values(part.valueIDs, of: part)
+        let entries = try await node.criticalResults.acknowledgements
+            .all(withKey: "\(part.stored.row.record)").map(\.value)
+        var all = [(name: String, atMs: Int64)]()
+        for entry in entries {
+            guard let person = Identifier(hex: entry.person) else { continue }
+            all.append((try await name(ofPerson: person) ?? "person \(person)", entry.atMs))
+        }
+        let isPending =
+            order == nil && part.isCritical && !entries.contains { $0.version == part.key }
+        let (isDoctor, label) = (caller.holds(.practitioner), catalogue.label)
+        let source = [
+            part.resource.clinicalDate.map { FHIRTime.words($0.text) },
+            name(ofMember: part.stored.sidecar.origin?.custodian), Order.words(status: part.status),
+        ]
+        return await page(title: part.title) { html in
+            html.styleSheet("orders.css")
+            if isPending { html.criticalAlert(isDoctor ? nil : "Tell a doctor now.") }
+            html.element("section", [("class", "part result"), ("id", "result")]) { html in
+                html.paragraph(source.compactMap { $0 }.joined(separator: " · "), style: "quiet")
+                html.parts([part] + values, label: label)
+                if isPending, isDoctor {
+                    html.postButton(
+                        "Acknowledge", action: part.path + "/acknowledge",
+                        values: ["seen": part.key], isPrimary: true)
+                }
+            }
+            if !all.isEmpty { html.acknowledgements(all, isPending: isPending) }
+            if let order { html.buttonRow("Open the order", order.path) }
+        }
+    }
+
+    /// POST /results/{type}/{id}/acknowledge
+    func acknowledgeWithoutOrder() async throws -> Response {
+        let values = try await FormValues(call)
+        let (part, order) = try await namedResult()
+        guard values["seen"] == part.key, order == nil, part.isCritical else {
+            throw NodeError(
+                .conflict, "this result has changed, has an order, or is not critical",
+                hint: "reload the page and review it")
+        }
+        let new = ResultAcknowledgement(
+            record: "\(part.stored.row.record)", version: part.key, person: "\(caller.person)",
+            atMs: nowMs)
+        try await node.criticalResults.acknowledgements.update(part.key) { $0 == nil ? new : nil }
+        return .saved(next: part.path)
+    }
+
+    /// The result in the path, and this member's order for it.
+    private func namedResult() async throws -> (ResultPart, Order?) {
+        try requireNoQuery()
+        guard ResultPart.types.contains(call.argument(0)) else {
+            throw NodeError(.notFound, "a result is an Observation or a DiagnosticReport")
+        }
+        let stored = try await reader.read(type: call.argument(0), id: call.argument(1))
+        let part = try await reader.access.part(stored)
+        let order = try await node.criticalResults.order(of: part, reader)
+        return (part, order?.custodian == nil ? order : nil)
+    }
+
+    /// For a doctor's home page. A failure here must not hide their own results.
+    func resultsWithoutRequester() async throws -> [WorkItem] {
+        var items = [WorkItem]()
+        do {
+            let found = try await node.criticalResults.withoutRequester(reader) {
+                try node.people.person($0)?.knownRoles
+                    .isDisjoint(with: OrdersFeature.acknowledging) == false
+            }
+            for (stored, path) in found.prefix(OrderHandler.linesMax) {
+                let part = try await reader.access.part(stored)
+                let patient = try await patient(part.patientID).map(OrderHandler.label)
+                let detail = [
+                    patient ?? "Patient not available", part.finding, age(stored.row.lastUpdatedMs),
+                ]
+                items.append(
+                    WorkItem(
+                        part.title, path: path,
+                        detail: detail.compactMap { $0 }.joined(separator: " · "),
+                        badge: part.interpretation.word, isUrgent: true))
+            }
+        } catch let error as NodeError where [.damaged, .unavailable].contains(error.code) {
+            let detail = ConsolePage.sentence(error.message)
+            items.append(WorkItem("Results could not be checked", path: nil, detail: detail))
+        }
+        return items
+    }
+}
