@@ -3,8 +3,8 @@
 
 Starts a node in a folder of its own, loads one sample patient with at least RECORDS records, logs a
 browser in, and opens the page again and again with an empty cache. Prints milliseconds since the
-navigation began: first contentful paint; interactive, when the timeline is drawn and takes keys;
-and beside them the same browser's first contentful paint of the log-in page, which needs no data.
+navigation began: first contentful paint; interactive, when the newest records are drawn and take keys;
+complete, when all are drawn; and beside them the same browser's first contentful paint of the log-in page.
 
 With --combined, a clinic holds the records and shares them with a hospital that has the same patient,
 and the page is the hospital's: its own records and the copies together.
@@ -26,6 +26,7 @@ from browser import Browser, driver  # noqa: E402
 
 PAINT = "performance.getEntriesByName('first-contentful-paint')[0]?.startTime"
 INTERACTIVE = "performance.getEntriesByName('interactive')[0]?.startTime"
+COMPLETE = "performance.getEntriesByName('complete')[0]?.startTime"
 SCRIPTS = """performance.getEntriesByType('resource').filter(r => r.name.endsWith('.js'))
              .reduce((sum, r) => sum + r.decodedBodySize, 0)"""
 SHARING_SECONDS_MAX = 600
@@ -115,14 +116,15 @@ def main():
             browser.open(f"{server}/patients")
             browser.wait("document.querySelector('#results a')")
             page = browser.run("return document.querySelector('#results a').href")
-            paints, interactives, frames = [], [], []
+            paints, interactives, completes, frames = [], [], [], []
             for _ in range(runs):
                 browser.devtools("Network.clearBrowserCache", {})
                 browser.open(f"{server}/livez")
                 browser.open(page)
-                browser.wait(f"{INTERACTIVE} && {PAINT}")
+                browser.wait(f"{COMPLETE} && {PAINT}")
                 paints.append(browser.run(f"return {PAINT}"))
                 interactives.append(browser.run(f"return {INTERACTIVE}"))
+                completes.append(browser.run(f"return {COMPLETE}"))
             shown = browser.run("return document.getElementById('lanes-state').textContent")
             scripts = browser.run(f"return {SCRIPTS}")
             browser.devtools("Network.clearBrowserCookies", {})
@@ -138,6 +140,7 @@ def main():
     print(f"shown: {shown.split('.')[0]}; scripts: {scripts} bytes")
     told("first contentful paint", paints)
     told("interactive", interactives)
+    told("complete", completes)
     told("log-in page, first contentful paint", frames)
     bound = statistics.median(frames)
     print(f"ratio of the log-in page to the patient's: paint {bound / statistics.median(paints):.2f}, "

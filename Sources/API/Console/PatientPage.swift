@@ -7,79 +7,95 @@ import FHIRAPI
 import FeatureKit
 import HTTPKit
 import Hummingbird
+import Identity
 import LedgerCore
 import LedgerRuntime
 import RecordStore
 import SignIn
 
-/// GET /patients/{id}: the summary, then the frame that the timeline is drawn into.
+/// GET /patients/{id}: the banner, dangers, summary and results, then the frame of the timeline.
 extension ConsoleHandler {
     func patientPage() async throws -> Response {
         try requireNoQuery()
         let row = try await patientRow()
         let reader = try reader
         let stored = try await reader.opened(row)
-        let document = try JSONDocument(parsing: try stored.served())
         let members = try MemberNames(node)
-        let custodian = stored.sidecar.origin.flatMap { members.names[$0.custodian] }
-        let note = try stored.sidecar.origin.flatMap { origin in
-            try node.records.emergencyNote(of: origin.share)
-        }
-        let patient = document.root
-        let name = patient["name"]?.humanName ?? "No name"
+        let interpret = try interpreting(for: stored)
         async let located = reader.missingMembers(asking: row.record)
-        let summary = try await Summary(of: row.record, in: reader.forPeople())
-        let launches =
-            FailureLog.attempt("listing applications") {
-                try handlers.launches(call, patient: row.fhirID)
-            }
-            ?? []
+        async let summary = Summary(of: row.record, in: reader.forPeople(), interpret: interpret)
+        let treats = try caller.roles.contains(where: Permissions.treating.contains)
+        let results = try await ChartResults(
+            of: row.record, reader, source: treats ? resultSource : nil, interpret: interpret)
         let person = try reader.combined(row.record)
         let main = try await mainPatient(of: person, asked: stored, reader)
         let own = ([main.row] + person.patients.map(\.row)).first { row in
             let subject = person.patients.first { $0.row == row }?.data.subject
             return subject.map(reader.request.own.contains) == true
         }
-        let actions = try await handlers.content(.patientActions(patient: main), call)
+        let notes = try notes(on: stored, person, own: own, members)
+        let menu = try await ActionMenu(for: main, context)
         let sections = try await handlers.content(.patient(main), call)
         let missing = try await located
-        let view = SummaryView(summary, missing: missing, members)
+        let banner = try await PatientBanner(stored, missing: missing, reader)
+        let view = SummaryView(try await summary, missing: missing, members)
         let page = await page(
-            title: name, kind: "patient", preload: "/patients/\(row.fhirID)/timeline")
+            title: banner.name, kind: "patient",
+            preload: "/patients/\(row.fhirID)/timeline?part=newest")
         return Response.page(
             page.html { html in
                 html.element("article", [("data-patient", row.fhirID)]) { html in
-                    html.element("header", [("class", "who")]) { html in
-                        html.element("h1", name)
-                        html.element("p") { html in
-                            let today = FHIRTime.date(Int64(clamping: clock()))
-                            html.text(Person.line(patient, today: today))
-                            PatientPage.identifiers(&html, patient)
-                        }
-                        PatientPage.others(&html, patient, shown: person.patients.map(\.row.fhirID))
-                        if let own { PatientPage.ownLinks(&html, own.fhirID) }
-                        PatientPage.launches(&html, launches)
-                        if person.patients.count > 1 {
-                            html.element("p", PatientPage.words(combining: person, reader, members))
-                        } else if let custodian {
-                            html.element("p", "A copy of records kept by \(custodian)")
-                        }
-                        if let note { html.element("p", PatientPage.words(note)) }
+                    banner.write(to: &html, isHeading: true)
+                    results.writeCritical(to: &html, patient: banner.name)
+                    results.writeVitals(to: &html)
+                    html.element("div", [("class", "who")]) { html in
+                        menu.write(to: &html)
+                        notes(&html)
                     }
                     view.writeConflicts(to: &html)
                     PatientPage.missing(
                         &html, missing, patient: (own ?? main.row).fhirID, isOwn: own != nil)
-                    if !actions.isEmpty {
-                        html.element("div", [("class", "buttons actions")]) { html in
-                            for action in actions { action(&html) }
-                        }
-                    }
                     view.write(to: &html)
+                    results.table.write(to: &html)
+                    if results.usesCatalogue, let label = resultSource?.interpreter.label {
+                        html.paragraph(label, style: "source")
+                    }
                     for section in sections { section(&html) }
                     PatientPage.timeline(&html)
                 }
                 PatientPage.panel(&html)
             })
+    }
+
+    private var resultSource: (any ResultSource)? { services.all((any ResultSource).self).first }
+
+    /// Interprets a patient's Observations.
+    private func interpreting(for stored: StoredVersion) throws -> @Sendable (JSONView) -> Interpretation {
+        let (interpreter, patient) = (resultSource?.interpreter, try stored.parsed())
+        return { interpreter?.interpret($0, patient: patient) ?? Interpretation() }
+    }
+
+    /// Where the records come from, and links to related pages and applications.
+    private func notes(
+        on stored: StoredVersion, _ person: CombinedPatient, own: VersionRow?,
+        _ members: MemberNames
+    ) throws -> PageSection {
+        let (patient, reader, origin) = (try stored.parsed(), try reader, stored.sidecar.origin)
+        let note = try origin.flatMap { try node.records.emergencyNote(of: $0.share) }
+        let launches = FailureLog.attempt("listing applications") {
+            try handlers.launches(call, patient: stored.row.fhirID)
+        }
+        return { html in
+            PatientPage.others(&html, patient, shown: person.patients.map(\.row.fhirID))
+            if let own { PatientPage.ownLinks(&html, own.fhirID) }
+            PatientPage.launches(&html, launches ?? [])
+            if person.patients.count > 1 {
+                html.element("p", PatientPage.words(combining: person, reader, members))
+            } else if let custodian = origin.flatMap({ members.names[$0.custodian] }) {
+                html.element("p", "A copy of records kept by \(custodian)")
+            }
+            if let note { html.element("p", PatientPage.words(note)) }
+        }
     }
 
     /// The Patient that the page's forms write to: the one that was asked for, unless it is a copy
@@ -106,19 +122,6 @@ enum PatientPage {
         return "That organisation's node is not responding. This is its emergency data set "
             + "as of \(FHIRTime.minute(Int64(clamping: note.asOfMs))). The full record "
             + "has \(all)."
-    }
-
-    static func identifiers(_ html: inout HTML, _ patient: JSONView) {
-        var shown = Set<String>()
-        for identifier in FindPage.shownIdentifiers(patient) where shown.count < 2 {
-            guard let value = identifier["value"]?.filled, shown.insert(value).inserted else {
-                continue
-            }
-            html.element("span", [("class", "id")]) { html in
-                html.text((identifier["type"]?.concept ?? "Identifier") + " ")
-                html.element("span", [("class", "figures")], value)
-            }
-        }
     }
 
     /// Links to the patient's other registrations, which may hold an allergy.

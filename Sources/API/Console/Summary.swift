@@ -58,12 +58,12 @@ struct Summary {
         "ImagingStudy",
     ]
 
-    init(of patient: Identifier, in reader: RecordReader) async throws {
+    init(of patient: Identifier, in reader: RecordReader, interpret: (JSONView) -> Interpretation) async throws {
         hiddenTypes = Summary.newsTypes.filter(reader.rolesHide)
         try await readAllergies(patient, reader)
         try await readProblems(patient, reader)
         try await readMedication(patient, reader)
-        try await readNews(patient, reader)
+        try await readNews(patient, reader, interpret)
     }
 
     /// The members that its lines come from.
@@ -197,7 +197,7 @@ struct Summary {
         medication = unread + lines.sorted { $0.key > $1.key }.map(\.line)
     }
 
-    private mutating func readNews(_ patient: Identifier, _ reader: RecordReader) async throws {
+    private mutating func readNews(_ patient: Identifier, _ reader: RecordReader, _ interpret: (JSONView) -> Interpretation) async throws {
         var rows = [VersionRow]()
         for type in Summary.newsTypes {
             rows += try reader.newest(ofPatient: patient, type: type, atMost: Summary.newsReadMax)
@@ -217,8 +217,10 @@ struct Summary {
             // Drop a final period, because the date follows.
             let finding = reading.finding.map { $0.hasSuffix(".") ? String($0.dropLast()) : $0 }
             let ending = reading.ending(nowMs: Int64(clamping: reader.records.clock()))
-            let more = [ending, finding, when].compactMap { $0 }.joined(separator: ", ")
-            lines.append((reading.time.start ?? "", record.line(more)))
+            let meaning = row.type == "Observation" ? interpret(record.resource) : Interpretation()
+            let flag = meaning.level > .normal ? meaning.word.lowercased() : nil
+            let more = [ending, finding, flag, when].compactMap { $0 }.joined(separator: ", ")
+            lines.append((reading.time.start ?? "", record.line(more, isGrave: meaning.level == .critical)))
         }
         let sorted = lines.sorted { ($0.key, $1.line.what) > ($1.key, $0.line.what) }
         news = Summary.unread(unread) + sorted.prefix(Summary.newsMax).map(\.line)

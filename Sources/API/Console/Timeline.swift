@@ -53,6 +53,8 @@ struct Timeline {
 
     /// Records of one type that are drawn; the newest where there are more.
     static let recordsPerTypeMax = 20_000
+    /// Records that the page draws before it asks for all: a few screens of its list.
+    static let newestMax = 200
 
     fileprivate struct Series: Hashable, Sendable {
         let lane: Int
@@ -181,7 +183,7 @@ struct Timeline {
     }
 
     /// The whole answer.
-    mutating func json(birth: String?) -> [UInt8] {
+    mutating func json(birth: String?, hasOlder: Bool) -> [UInt8] {
         items.endArray()
         let series = order.enumerated().map { index, series in
             JSONObject([
@@ -197,7 +199,7 @@ struct Timeline {
             ("birthMs", .keeping(birth.flatMap { FHIRTime.range($0) }?.lowMs)),
             ("lanes", Timeline.lanes.map(\.name).jsonValue), ("types", typeOrder.jsonValue),
             ("sources", names.jsonValue), ("series", series.jsonValue),
-            ("items", .raw(items.bytes[...])),
+            ("items", .raw(items.bytes[...])), ("hasOlder", hasOlder.jsonValue),
         ]).bytes
     }
 
@@ -215,7 +217,7 @@ struct Timeline {
         return APISchema.object([
             ("birthMs", APISchema.nullable(APISchema.signedInteger)), ("lanes", texts),
             ("types", texts), ("sources", texts), ("series", APISchema.list(series)),
-            ("items", APISchema.list(item)),
+            ("items", APISchema.list(item)), ("hasOlder", APISchema.boolean),
         ])
     }
 
@@ -268,31 +270,42 @@ struct Timeline {
 
     /// 1 if the interpretation is abnormal, 2 if critical, otherwise 0.
     private static func flag(_ resource: JSONView) -> Int {
-        guard let said = resource["interpretation"], Reading(resource: resource).mistake == nil
-        else { return 0 }
-        if said.hasCode(["HH", "LL", "AA"]) { return 2 }
-        return said.hasCode(["H", "L", "A", "HU", "LU", "POS"]) ? 1 : 0
+        let said = ([resource] + resource.items("component")).compactMap { $0["interpretation"] }
+        guard !said.isEmpty, Reading(resource: resource).mistake == nil else { return 0 }
+        if said.contains(where: { $0.hasCode(["HH", "LL", "AA"]) }) { return 2 }
+        return said.contains { $0.hasCode(["H", "L", "A", "HU", "LU", "POS"]) } ? 1 : 0
     }
 }
 
 extension ConsoleHandler {
     /// GET /patients/{id}/timeline
     func patientTimeline() async throws -> Response {
-        try requireNoQuery()
+        try parameters.requireOnly(["part"])
+        let part = try parameters.value("part")
+        guard part == nil || part == "newest" else {
+            throw NodeError(.badRequest, "part must be newest", hint: "omit it to get all records")
+        }
         let reader = try reader.forPeople()
         let patient = try await patientRow()
         let stored = try await reader.opened(patient)
         let birth = try stored.parsed()["birthDate"]?.filled
-        var rows = [VersionRow]()
-        for type in Timeline.lanes.flatMap(\.types) {
-            rows += try reader.versions(
-                ofPatient: patient.record, type: type, atMost: Timeline.recordsPerTypeMax)
+        let types = Timeline.lanes.flatMap(\.types)
+        var (rows, hasOlder) = ([VersionRow](), false)
+        if part == nil {
+            rows = try types.flatMap {
+                try reader.versions(
+                    ofPatient: patient.record, type: $0, atMost: Timeline.recordsPerTypeMax)
+            }
+        } else {
+            (rows, hasOlder) = try reader.latest(
+                ofPatient: patient.record, types: types, atMost: Timeline.newestMax)
+            rows.reverse()
         }
         var timeline = Timeline(try MemberNames(node))
         for part in try await points(rows, reader) {
             for point in part { timeline.add(point) }
         }
-        return Response.guarded(Response.json(timeline.json(birth: birth), isFHIR: false))
+        return Response.guarded(Response.json(timeline.json(birth: birth, hasOlder: hasOlder), isFHIR: false))
     }
 
     /// Reads versions on all cores, in order.

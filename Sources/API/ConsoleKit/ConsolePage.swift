@@ -261,6 +261,8 @@ extension RouteHandler {
             hasDoubtedKey: keys.contains { node.passkeys.isDoubted($0.id) }, nowMs: nowMs,
             ledgerMs: node.engine.head.tip.timeMs)
         (page.links, page.path) = (handlers.navigation(for: call.caller), call.path)
+        // The chart writes the banner as its heading.
+        if kind != "patient" { page.banner = await banner() }
         return page
     }
 

@@ -1,5 +1,6 @@
 package import AccessPolicy
 package import FHIR
+import CivilTime
 import FHIRSearch
 import FeatureKit
 package import HTTPKit
@@ -180,9 +181,7 @@ package enum Person {
         if let birth = patient["birthDate"]?.filled {
             let died = patient["deceasedDateTime"]?.filled
             if let years = FHIRTime.years(from: birth, to: died ?? today), years >= 0 {
-                let age = max(months(birth, died ?? today), 0)
-                parts.append(
-                    years > 1 ? "\(years) years" : age == 1 ? "1 month" : "\(age) months")
+                parts.append(years > 1 ? "\(years) years" : infantAge(birth, died ?? today))
             }
             parts.append("born \(FHIRTime.words(birth))")
             if let died { parts.append("died \(FHIRTime.words(died))") }
@@ -193,11 +192,14 @@ package enum Person {
         return parts.joined(separator: ", ")
     }
 
-    private static func months(_ birth: String, _ date: String) -> Int {
-        guard let from = FHIRTime.range(birth)?.lowMs, let to = FHIRTime.range(date)?.lowMs else {
-            return 0
-        }
-        return Int((to - from) / 2_629_800_000)
+    /// In months, or in days during the first month.
+    private static func infantAge(_ birth: String, _ date: String) -> String {
+        let ms = max((FHIRTime.range(date)?.lowMs ?? 0) - (FHIRTime.range(birth)?.lowMs ?? 0), 0)
+        let months = ms / 2_629_800_000
+        let (count, unit) =
+            months == 0 && birth.count == 10
+            ? (ms / Duration.days(1).signedMs, "day") : (months, "month")
+        return "\(count) \(unit)\(count == 1 ? "" : "s")"
     }
 }
 

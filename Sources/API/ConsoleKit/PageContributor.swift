@@ -20,7 +20,7 @@ package enum PageSlot: Sendable {
 package enum ContentSlot: Sendable {
     /// The caller's home page.
     case home
-    /// The row of buttons below a patient's name.
+    /// The administrative buttons in a patient's menu. A `ChartContributor` adds clinical ones.
     case patientActions(patient: StoredVersion)
     /// On a patient's page, between the summary and the timeline.
     case patient(StoredVersion)

@@ -17,6 +17,15 @@ extension JSONView {
     }
 }
 
+extension QuantityView {
+    /// A text with common UCUM units as people write them.
+    package static func plain(_ text: String) -> String {
+        let words = ["mm[Hg]": "mmHg", "Cel": "°C", "[degF]": "°F", "[lb_av]": "lb"]
+        return text.split(separator: " ").map { words[String($0)] ?? String($0) }
+            .joined(separator: " ")
+    }
+}
+
 /// What a resource says in one line.
 package struct Reading {
     package let resource: JSONView
@@ -90,12 +99,20 @@ package struct Reading {
         "superseded",
     ]
 
-    private func value(of part: JSONView) -> String? {
+    /// The value of an Observation or one of its components.
+    package func value(of part: JSONView) -> String? {
         if let quantity = part["valueQuantity"] {
             guard let number = quantity["value"]?.decimal(places: 2) else { return nil }
             let sign = quantity["comparator"]?.string ?? ""
             return [sign + number, QuantityView(quantity)?.unitText ?? ""].filter { !$0.isEmpty }
                 .joined(separator: " ")
+        }
+        for (name, first, sign, second) in [
+            ("valueRange", "low", "–", "high"), ("valueRatio", "numerator", ":", "denominator"),
+        ] {
+            guard let pair = part[name] else { continue }
+            return [first, second].map { pair.quantity($0)?.displayText ?? "…" }
+                .joined(separator: sign)
         }
         if let value = part["valueBoolean"]?.bool { return value ? "yes" : "no" }
         return name(of: part["valueCodeableConcept"]) ?? part["valueString"]?.filled

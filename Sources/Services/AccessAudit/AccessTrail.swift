@@ -61,6 +61,9 @@ package final class AccessTrail: Sendable {
         }
     }
 
+    /// What was opened since the last `settle`.
+    package var openings: [AccessNote] { state.withLock { $0.notes.filter { $0.kind == .opening } } }
+
     /// Stores audit events for everything noted since the last call.
     package func settle(_ request: AccessRequest) async throws {
         let notes = state.withLock { state in

@@ -11,6 +11,7 @@ const list = document.getElementById("list");
 const more = document.getElementById("more");
 const kind = document.getElementById("kind");
 const state = document.getElementById("lanes-state");
+const menu = document.querySelector(".menu");
 const page = 60;
 
 let data;
@@ -126,6 +127,7 @@ function pressed() {
 }
 
 document.addEventListener("click", (event) => {
+  if (menu && !menu.contains(event.target)) menu.open = false;
   const link = event.target.closest("a[data-record]");
   if (link && !event.ctrlKey && !event.metaKey) {
     event.preventDefault();
@@ -140,6 +142,10 @@ document.addEventListener("click", (event) => {
 document.addEventListener("keydown", (event) => {
   if (typing(event)) return;
   if (event.key === "Escape" && !panel.root.hidden) close();
+  if (event.key === "Escape" && menu?.open) {
+    menu.open = false;
+    menu.firstChild.focus();
+  }
   if (event.key === "v") panel.verify();
   if (event.key === "j" || event.key === "k") {
     const links = [...list.querySelectorAll("a")];
@@ -166,39 +172,61 @@ addEventListener("popstate", follow);
 kind.addEventListener("change", fill);
 more.addEventListener("click", grow);
 
-async function load() {
-  const lanes = document.getElementById("lanes");
-  try {
-    data = await (await ask(`/patients/${patient}/timeline`)).json();
-  } catch (error) {
-    state.textContent = `The records cannot be shown. ${error.message}`;
-    state.className = "bad";
-    return;
-  }
+/** Draws the records. A second call keeps the reader's filter, zoom and place in the list. */
+function show() {
   // A day without a time is the same everywhere: it begins here.
   for (const item of data.items) {
     if (typeof item[4] !== "string") continue;
     item.day = item[4];
     item[4] = Date.parse(`${item.day}T00:00`);
   }
-  lanes.removeAttribute("aria-busy");
   const count = data.items.length;
-  state.textContent = count
+  state.textContent = data.hasOlder ? `The newest ${count} records. Opening older ones…` : count
     ? `${count.toLocaleString("en-GB")} ${count === 1 ? "record" : "records"}. Drag to move, + and − to zoom. Bands show reference ranges, or typical adult ranges if a record has none.`
     : "Nothing is recorded yet. New records for this patient will appear here.";
   const counts = new Map();
   for (const item of data.items) counts.set(data.types[item[1]], (counts.get(data.types[item[1]]) ?? 0) + 1);
+  const chosen = kind.value;
+  kind.length = 1;
   for (const [type, many] of [...counts].sort((a, b) => b[1] - a[1])) {
-    kind.append(new Option(`${words(type)} (${many})`, type));
+    kind.append(new Option(`${words(type)} (${many})`, type, false, type === chosen));
   }
-  if (count) {
-    timeline = new Timeline(lanes, data, { open: (item) => open(reference(item)), describe });
-    timeline.moved = pressed;
-    pressed();
-    fill();
+  // A new element, without the first drawing's listeners.
+  const lanes = document.getElementById("lanes").cloneNode();
+  document.getElementById("lanes").replaceWith(lanes);
+  lanes.ariaBusy = data.hasOlder || null;
+  if (!count) return;
+  const span = String(timeline?.span) !== String(timeline?.whole) && timeline.span;
+  timeline = new Timeline(lanes, data, { open: (item) => open(reference(item)), describe });
+  timeline.moved = pressed;
+  if (span) timeline.show(...span);
+  pressed();
+  const [here, focused] = [".here", ":focus"].map((which) => list.querySelector(which)?.dataset.record);
+  const { length } = list.children;
+  fill();
+  while (list.children.length < length && !more.hidden) grow();
+  for (const link of list.querySelectorAll("a")) {
+    link.classList.toggle("here", link.dataset.record === here);
+    if (link.dataset.record === focused) link.focus({ preventScroll: true });
   }
-  performance.mark("interactive");
-  if (location.hash) follow();
+}
+
+async function load() {
+  const read = async (query) => (await ask(`/patients/${patient}/timeline${query}`)).json();
+  try {
+    data = await read("?part=newest");
+    show();
+    performance.mark("interactive");
+    if (location.hash) follow();
+    if (data.hasOlder) {
+      data = await read("");
+      show();
+    }
+    performance.mark("complete");
+  } catch (error) {
+    state.textContent = `${data ? "Older" : "The"} records cannot be shown. ${error.message}`;
+    state.className = "bad";
+  }
 }
 
 load();

@@ -68,6 +68,9 @@ package struct AllergyComparison<Item> {
         )
     }
 
+    /// The items that state the absence of allergies.
+    package var denials: [Item] { statements.filter { $0.denied != nil }.map(\.item) }
+
     /// The groups of items that disagree, each in the order in which they were added.
     package var conflicts: [[Item]] {
         var groups: [Set<Int>] = []

@@ -1,0 +1,162 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import LedgerCore
+import NodeSupport
+import RecordStore
+import SearchIndex
+
+/// A patient's unacknowledged critical results, latest vital signs and recent results.
+struct ChartResults {
+    private struct Critical {
+        let reference: String
+        let text: String
+        let when: String
+        /// Where it is acknowledged.
+        let path: String
+    }
+
+    private let patient: Identifier
+    private let reader: RecordReader
+    private let interpret: (JSONView) -> Interpretation
+    private var critical: [Critical] = []
+    private var vitals: [Measurement] = []
+    private(set) var table = ResultTable(values: [], hasOlder: false)
+    private var isIncomplete = false
+
+    /// LOINC codes of blood pressure, pulse, respiration, temperature and oxygen saturation. Each
+    /// sign is read by itself, so that a monitor's pulses cannot crowd out a blood pressure.
+    private static let signs = [
+        [Measurement.pressure, "55284-4", "35094-2", Measurement.systolic, Measurement.diastolic],
+        ["8867-4"], ["9279-1"], ["8310-5", "8331-1"], ["2708-6", "59408-5"],
+    ]
+    /// Records read of one sign, of all other vital signs, and for the table.
+    private static let (signMax, otherSignsMax, resultsMax) = (6, 24, 150)
+    /// More are collapsed, so that the vital signs stay on the first screen.
+    private static let criticalShownMax = 4
+
+    /// - Parameter source: `nil` for a caller who does not follow up critical results.
+    init(
+        of patient: Identifier, _ reader: RecordReader, source: (any ResultSource)?,
+        interpret: @escaping (JSONView) -> Interpretation
+    ) async throws {
+        (self.patient, self.reader, self.interpret) = (patient, reader, interpret)
+        do {
+            critical =
+                try await source?.unacknowledgedCritical(ofPatient: patient, reader).map(line) ?? []
+        } catch let error as NodeError where [.damaged, .unavailable].contains(error.code) {
+            isIncomplete = true
+        }
+        try await readVitals()
+        let others = ["vital-signs", "survey", "social-history", "activity"]
+        let (values, hasOlder) = try await read(
+            Self.resultsMax, .codes("category", others, negated: true),
+            .codes("code", Self.signs.flatMap(\.self), negated: true),
+            .codes("status", ["entered-in-error"], negated: true))
+        table = ResultTable(values: values, hasOlder: hasOlder)
+    }
+
+    private func line(_ stored: StoredVersion, path: String) throws -> Critical {
+        let reading = Reading(resource: try stored.parsed())
+        let values = try Measurement.all(in: [stored], interpret)
+            .filter { $0.interpretation.level == .critical }
+            .map { value in
+                ["\(value.title) \(value.valueWithUnit)", value.interpretation.word, value.remark]
+                    .compactMap(\.self).joined(separator: " · ")
+            }
+        let report = [reading.title, reading.finding, "Critical"].compactMap(\.self)
+        return Critical(
+            reference: stored.row.reference,
+            text: values.isEmpty ? report.joined(separator: " · ") : values.joined(separator: "; "),
+            when: reading.time.start.map(FHIRTime.words) ?? "undated", path: path)
+    }
+
+    private mutating func readVitals() async throws {
+        let valid = IndexClause.codes("status", ["cancelled", "entered-in-error"], negated: true)
+        var values = [Measurement]()
+        for codes in Self.signs {
+            values += try await read(Self.signMax, .codes("code", codes), valid).values
+        }
+        let main = Set(values.map(\.test) + Self.signs.joined())
+        values += try await read(
+            Self.otherSignsMax, .codes("category", ["vital-signs"]),
+            .codes("code", Self.signs.flatMap(\.self), negated: true), valid
+        ).values
+        let nowMs = Int64(clamping: reader.records.clock())
+        var seen = Set<String>()
+        for test in values.map(\.test) where seen.insert(test).inserted {
+            let series = values.filter { $0.test == test }.sorted { $0.timeMs > $1.timeMs }
+            // A value without a date, or dated in the future, supersedes no other.
+            let last = series.firstIndex { $0.time != nil && $0.timeMs <= nowMs } ?? 0
+            let shown = series[...last].max { $0.interpretation.level < $1.interpretation.level }
+            guard let shown, main.contains(test) || shown.interpretation.level > .normal else {
+                continue
+            }
+            vitals.append(shown)
+        }
+        vitals.sort { max($0.interpretation.level, .normal) > max($1.interpretation.level, .normal) }
+    }
+
+    private mutating func read(_ limit: Int, _ clauses: IndexClause...) async throws
+        -> (values: [Measurement], hasOlder: Bool)
+    {
+        let (rows, hasOlder) = try reader.latest(
+            ofPatient: patient, types: ["Observation"], where: clauses, atMost: limit)
+        let (versions, unread) = try await reader.readable(rows)
+        if unread > 0 { isIncomplete = true }
+        return (try Measurement.all(in: versions, interpret), hasOlder)
+    }
+
+    /// Whether any range shown is the catalogue's.
+    var usesCatalogue: Bool { (vitals + table.values).contains(where: \.interpretation.isFromCatalogue) }
+
+    func writeCritical(to html: inout HTML, patient name: String) {
+        if isIncomplete {
+            html.paragraph(
+                "Some results or vital signs of \(name) cannot be read at the moment. "
+                    + "They may be critical.", style: "alert")
+        }
+        guard !critical.isEmpty else { return }
+        html.element("section", [("id", "critical")]) { html in
+            let noun = critical.count == 1 ? "result" : "results"
+            html.element("h2", "\(name) has \(critical.count) unacknowledged critical \(noun)")
+            list(critical.prefix(Self.criticalShownMax), &html)
+            let rest = critical.dropFirst(Self.criticalShownMax)
+            guard !rest.isEmpty else { return }
+            html.element("details") { html in
+                html.element("summary", "\(rest.count) more")
+                list(rest, &html)
+            }
+        }
+    }
+
+    private func list(_ lines: ArraySlice<Critical>, _ html: inout HTML) {
+        html.element("ul") { html in
+            for line in lines {
+                html.element("li") { html in
+                    html.recordLink(line.reference, level: .critical) { html in
+                        html.element("b", line.text)
+                        html.element("small", line.when)
+                    }
+                    html.linkButton("Review", line.path)
+                }
+            }
+        }
+    }
+
+    func writeVitals(to html: inout HTML) {
+        guard !vitals.isEmpty else { return }
+        html.element("section", [("id", "vitals"), ("aria-label", "Latest vital signs")]) { html in
+            for sign in vitals {
+                html.recordLink(sign.reference, level: sign.interpretation.level) { html in
+                    html.element("small", sign.title)
+                    html.element("b", sign.valueWithUnit)
+                    html.text(" ")
+                    html.element("span", sign.interpretation.word)
+                    html.element(
+                        "small", [sign.when, sign.remark].compactMap(\.self).joined(separator: ", "))
+                }
+            }
+        }
+    }
+}

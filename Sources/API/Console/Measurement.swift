@@ -1,0 +1,129 @@
+import ConsoleKit
+import FHIR
+import LedgerCore
+import RecordStore
+
+/// One value of an Observation, or a blood pressure's two, as the chart shows it.
+struct Measurement {
+    let reference: String
+    /// The same for all values of one test: its LOINC code, or else its codes and name.
+    private(set) var test: String
+    private(set) var title: String
+    /// With its comparator and all its digits.
+    private(set) var value: String
+    let unit: String
+    /// What the true value can be: a single number, unless it has a comparator.
+    private(set) var bounds: ClosedRange<Double>?
+    private(set) var interpretation: Interpretation
+    /// As written.
+    let time: String?
+    /// The time of storage, if it is undated.
+    let timeMs: Int64
+    let status: String
+    private let subject: Identifier?
+
+    static let (systolic, diastolic, pressure) = ("8480-6", "8462-4", "85354-9")
+
+    var day: String { String((time ?? "").prefix(10)) }
+    var when: String { time.map(FHIRTime.words) ?? "undated" }
+    var isCancelled: Bool { status == "cancelled" }
+    var valueWithUnit: String { unit.isEmpty ? value : "\(value) \(unit)" }
+    /// The status, unless it goes without saying.
+    var remark: String? {
+        ["preliminary", "amended", "corrected"].contains(status) ? status : nil
+    }
+
+    /// The values of Observations, newest first, and of simultaneous ones the gravest.
+    static func all(in versions: [StoredVersion], _ interpret: (JSONView) -> Interpretation) throws
+        -> [Measurement]
+    {
+        var all = [Measurement]()
+        for stored in versions {
+            let resource = try stored.parsed()
+            let whole = interpret(resource)
+            var values = resource.items("component").enumerated().compactMap { place, part in
+                let own = whole.components.dropFirst(place).first ?? Interpretation()
+                return Measurement(part, of: resource, stored, own)
+            }
+            values = pairingPressures(values)
+            // A sender may flag the panel instead of its components.
+            if values.allSatisfy({ $0.interpretation.level < whole.level }) {
+                for place in values.indices where whole.level > .normal {
+                    values[place].interpretation.level = whole.level
+                    values[place].interpretation.word =
+                        values.count > 1 ? "Panel: \(whole.word)" : whole.word
+                }
+            }
+            all += [Measurement(resource, of: resource, stored, whole)].compactMap(\.self) + values
+        }
+        return pairingPressures(all).sorted {
+            ($0.timeMs, $0.interpretation.level) > ($1.timeMs, $1.interpretation.level)
+        }
+    }
+
+    /// `nil` if the Observation or component has no value.
+    private init?(
+        _ part: JSONView, of resource: JSONView, _ stored: StoredVersion,
+        _ interpretation: Interpretation
+    ) {
+        let reading = Reading(resource: resource)
+        let quantity = part.quantity("valueQuantity")
+        status = resource["status"]?.string ?? ""
+        let isCancelled = status == "cancelled"
+        let number = quantity?.digits.map { (quantity?.comparator ?? "") + $0 }
+        guard let value = isCancelled ? "Cancelled" : number ?? reading.value(of: part) else {
+            return nil
+        }
+        (reference, subject, self.value) = (stored.row.reference, stored.sidecar.patient, value)
+        title = reading.name(of: part["code"]) ?? reading.title
+        test =
+            part.codes("code", in: "http://loinc.org").first
+            ?? part.codes("code").first(where: [Self.systolic, Self.diastolic].contains)
+            ?? (part.codes("code") + [title.lowercased()]).joined(separator: "|")
+        unit = QuantityView.plain(quantity?.unitText ?? "")
+        self.interpretation = isCancelled ? Interpretation() : interpretation
+        time = reading.time.start
+        timeMs = time.flatMap(FHIRTime.range)?.lowMs ?? stored.row.lastUpdatedMs
+        guard !isCancelled, let limit = quantity?.value, limit.isFinite else { return }
+        switch quantity?.comparator?.first {
+        case "<": bounds = -Double.infinity...limit
+        case ">": bounds = limit...Double.infinity
+        default: bounds = limit...limit
+        }
+    }
+
+    /// Joins a systolic and a diastolic value if they are the only ones of their moment. HL7 v2
+    /// sends them as two Observations.
+    private static func pairingPressures(_ values: [Measurement]) -> [Measurement] {
+        let halves = values.filter { $0.test == systolic || $0.test == diastolic }
+        return values.compactMap { value in
+            guard value.test == systolic || value.test == diastolic else { return value }
+            let pair = halves.filter {
+                ($0.timeMs, $0.subject, $0.unit) == (value.timeMs, value.subject, value.unit)
+            }
+            guard pair.count == 2, let other = pair.first(where: { $0.test != value.test }) else {
+                return value
+            }
+            guard value.test == systolic else { return nil }
+            var joined = other.interpretation.level > value.interpretation.level ? other : value
+            // One normal half does not make a normal pressure.
+            if joined.interpretation.level == .normal {
+                joined = pair.first { $0.interpretation.level == .unknown } ?? joined
+            }
+            (joined.test, joined.title) = (pressure, "Blood pressure")
+            (joined.value, joined.bounds) = ("\(value.value)/\(other.value)", nil)
+            joined.interpretation.range = nil
+            return joined
+        }
+    }
+}
+
+extension HTML {
+    /// A link that opens a record's panel.
+    mutating func recordLink(
+        _ reference: String, level: Interpretation.Level, _ content: (inout HTML) -> Void
+    ) {
+        let target: [Attribute] = [("href", "#\(reference)"), ("data-record", reference)]
+        element("a", target + [("data-level", "\(level)")], content)
+    }
+}

@@ -1,0 +1,171 @@
+package import AccessPolicy
+import FHIR
+import FHIRAPI
+import LedgerCore
+import NodeSupport
+package import RecordStore
+import SearchIndex
+
+/// Who a page is about: name, age, death, weight and allergies, from all linked records that the
+/// caller may read.
+package struct PatientBanner {
+    private struct Allergy: Hashable {
+        let name: String
+        let isHighRisk: Bool
+    }
+
+    package let name: String
+    private let patient: JSONView
+    private let path: String
+    private let today: String
+    private var death: String?
+    private var weight = (value: String?.none, note: "Not recorded")
+    private var allergies: [String] = []
+    /// Recorded statements such as "No known drug allergy".
+    private var denials: [String] = []
+    /// Why there may be more allergies.
+    private var gaps: [String] = []
+
+    private static let unreadable = "Cannot be read at the moment"
+    private static let hidden = "Not shown to your role"
+    /// Of one type: far more allergies than anybody has, with all repetitions by imported documents.
+    private static let recordsMax = 2_000
+    /// Searched for one that has a value.
+    private static let weightsMax = 5
+    /// LOINC's body weight: unspecified, measured, with and without clothes, and at birth.
+    package static let weightCodes = ["29463-7", "3141-9", "8350-1", "8351-9", "8339-4"]
+
+    package init(_ stored: StoredVersion, missing: [MissingMember], _ reader: RecordReader)
+        async throws
+    {
+        patient = try stored.parsed()
+        name = patient["name"]?.humanName ?? "No name"
+        path = "/patients/\(stored.row.fhirID)"
+        today = FHIRTime.date(Int64(clamping: reader.records.clock()))
+        try await readDeath(stored.row.record, reader)
+        try await readAllergies(stored.row.record, reader)
+        try await readWeight(stored.row.record, reader)
+        if !missing.isEmpty {
+            gaps.append("Records from \(missing.map(\.name).joined(separator: ", ")) are missing")
+        } else if reader.withheldCopies != nil {
+            gaps.append("Other members' records are unavailable")
+        }
+    }
+
+    private mutating func readDeath(_ record: Identifier, _ reader: RecordReader) async throws {
+        let linked = try reader.versions(ofPatient: record, type: "Patient", atMost: Self.recordsMax)
+        let (others, unread) = try await reader.readable(linked.filter { $0.record != record })
+        let all = try [patient] + others.map { try $0.parsed() }
+        if let date = all.compactMap({ $0["deceasedDateTime"]?.filled }).first {
+            death = "Deceased \(FHIRTime.words(String(date.prefix(10))))"
+        } else if all.contains(where: { $0["deceasedBoolean"]?.bool == true }) {
+            death = "Deceased"
+        }
+        if unread > 0 { gaps.append("A linked record cannot be read at the moment") }
+    }
+
+    private mutating func readAllergies(_ record: Identifier, _ reader: RecordReader) async throws {
+        let type = "AllergyIntolerance"
+        let rows = try reader.versions(ofPatient: record, type: type, atMost: Self.recordsMax)
+        let (versions, unread) = try await reader.readable(rows)
+        if reader.rolesHide(type) { gaps.append(Self.hidden) }
+        if unread > 0 { gaps.append("Some records cannot be read at the moment") }
+        if rows.count == Self.recordsMax { gaps.append("Only the newest records were read") }
+        var comparison = AllergyComparison<Allergy>()
+        var current = [Allergy]()
+        for stored in versions {
+            let reading = Reading(resource: try stored.parsed())
+            let resource = reading.resource
+            let substance = resource.items("reaction").compactMap { $0["substance"]?.concept }.first
+            let allergy = Allergy(
+                name: reading.name ?? substance ?? "Unnamed substance",
+                isHighRisk: resource["criticality"]?.string == "high")
+            comparison.add(allergy, resource, from: stored.sidecar)
+            let isOver = resource["clinicalStatus"]?.hasCode(["inactive", "resolved"]) == true
+            if reading.mistake == nil, !isOver { current.append(allergy) }
+        }
+        let (disputed, denied) = (Set(comparison.conflicts.joined()), Set(comparison.denials))
+        var seen = Set<String>()
+        for allergy in current.filter(\.isHighRisk) + current
+        where seen.insert(allergy.name.lowercased()).inserted {
+            guard !denied.contains(allergy) else {
+                denials.append(allergy.name)
+                continue
+            }
+            let notes =
+                (allergy.isHighRisk ? ["high risk"] : [])
+                + (disputed.contains(allergy) ? ["statements differ"] : [])
+            allergies.append(
+                allergy.name + (notes.isEmpty ? "" : " (\(notes.joined(separator: ", ")))"))
+        }
+    }
+
+    private mutating func readWeight(_ record: Identifier, _ reader: RecordReader) async throws {
+        if reader.rolesHide("Observation") { weight.note = Self.hidden }
+        let clauses: [IndexClause] = [
+            .codes("code", Self.weightCodes),
+            .codes("status", ["cancelled", "entered-in-error"], negated: true),
+        ]
+        let latest = try reader.latest(
+            ofPatient: record, types: ["Observation"], where: clauses, atMost: Self.weightsMax)
+        let (versions, unread) = try await reader.readable(latest.rows)
+        guard unread == 0 else { return weight.note = Self.unreadable }
+        for stored in versions {
+            let reading = Reading(resource: try stored.parsed())
+            guard let value = reading.finding else { continue }
+            let date = reading.time.start.map { FHIRTime.words(String($0.prefix(10))) }
+            return weight = (QuantityView.plain(value), date ?? "undated")
+        }
+    }
+
+    /// - Parameter isHeading: whether the name is the page's heading, or a link to the chart.
+    package func write(to html: inout HTML, isHeading: Bool) {
+        html.element("section", [("class", "banner"), ("aria-label", "Patient")]) { html in
+            html.element("div") { html in
+                if isHeading {
+                    html.element("h1", name)
+                } else {
+                    html.element("a", [("class", "name"), ("href", path)], name)
+                }
+                if let death { html.element("strong", [("class", "death")], death) }
+                html.element("p", Person.line(patient, today: today))
+                html.element("p") { identifiers(&$0) }
+            }
+            html.element("dl") { html in
+                html.element("dt", "Weight")
+                if let value = weight.value { html.element("dd", [("class", "figure")], value) }
+                html.element("dd", weight.note)
+            }
+            html.element("dl") { html in
+                html.element("dt", "Allergies")
+                writeAllergies(&html)
+            }
+        }
+    }
+
+    private func writeAllergies(_ html: inout HTML) {
+        if !allergies.isEmpty {
+            html.element("dd", [("class", "figure grave")], allergies.joined(separator: " · "))
+        } else if gaps.isEmpty, !denials.isEmpty {
+            html.element("dd", [("class", "figure")], denials.joined(separator: " · "))
+            html.element("dd", "As stated in the records that you can see")
+        } else {
+            html.element("dd", [("class", "figure warn")], "Unknown")
+            if gaps.isEmpty { html.element("dd", "No current entry in the records you can see") }
+        }
+        for gap in gaps { html.element("dd", [("class", "warn")], gap) }
+    }
+
+    private func identifiers(_ html: inout HTML) {
+        var shown = Set<String>()
+        for identifier in FindPage.shownIdentifiers(patient) where shown.count < 2 {
+            guard let value = identifier["value"]?.filled, shown.insert(value).inserted else {
+                continue
+            }
+            html.element("span", [("class", "id")]) { html in
+                html.text((identifier["type"]?.concept ?? "Identifier") + " ")
+                html.element("span", [("class", "figures")], value)
+            }
+        }
+    }
+}

@@ -1,0 +1,54 @@
+import AccessAudit
+import AccessPolicy
+import HTTPKit
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// A page is about a patient if its path names a record of theirs that the request has opened. So
+/// no page has to ask for the banner, and a path alone reveals nothing.
+extension RouteHandler {
+    /// A handler opens the record in its path before those that it lists.
+    private static var candidatesMax: Int { 32 }
+
+    /// `nil` if the page is about nobody, or about several people.
+    func banner() async -> PageSection? {
+        guard call.caller != nil, !call.arguments.isEmpty,
+            call.endpoint.traits.contains(.onRecords)
+        else { return nil }
+        do {
+            let reader = try reader
+            let subjects = try namedSubjects(reader)
+            guard let subject = subjects.first else { return nil }
+            let row = try records.index.records(ofSubject: subject, type: "Patient").first
+            guard let row, try reader.referenced(type: "Patient", id: row.fhirID) != nil else {
+                return warning("are not available to you")
+            }
+            guard Set(subjects).isSubset(of: try reader.combined(row.record).subjects) else {
+                return nil
+            }
+            let banner = try await PatientBanner(
+                reader.read(type: "Patient", id: row.fhirID),
+                missing: reader.missingMembers(asking: row.record), reader)
+            return { banner.write(to: &$0, isHeading: false) }
+        } catch {
+            FailureLog.note("reading a patient's banner", error)
+            return warning("cannot be read at the moment")
+        }
+    }
+
+    private func warning(_ reason: String) -> PageSection {
+        { $0.paragraph("This patient's details and allergies \(reason).", style: "banner warn") }
+    }
+
+    private func namedSubjects(_ reader: RecordReader) throws -> [Identifier] {
+        let ids = Set(call.arguments.compactMap { Identifier(hex: $0) })
+        return try reader.trail.openings.filter { note in
+            try !ids.isDisjoint(with: note.records)
+                || note.records.prefix(Self.candidatesMax).contains { record in
+                    let id = try records.index.found(record: record)?.row.fhirID
+                    return id.map(call.arguments.contains) == true
+                }
+        }.compactMap(\.subject)
+    }
+}
