@@ -94,7 +94,9 @@ struct ChartResults {
             }
             vitals.append(shown)
         }
-        vitals.sort { max($0.interpretation.level, .normal) > max($1.interpretation.level, .normal) }
+        vitals.sort {
+            max($0.interpretation.level, .normal) > max($1.interpretation.level, .normal)
+        }
     }
 
     private mutating func read(_ limit: Int, _ clauses: IndexClause...) async throws
@@ -108,7 +110,9 @@ struct ChartResults {
     }
 
     /// Whether any range shown is the catalogue's.
-    var usesCatalogue: Bool { (vitals + table.values).contains(where: \.interpretation.isFromCatalogue) }
+    var usesCatalogue: Bool {
+        (vitals + table.values).contains(where: \.interpretation.isFromCatalogue)
+    }
 
     func writeCritical(to html: inout HTML, patient name: String) {
         if isIncomplete {
@@ -154,7 +158,8 @@ struct ChartResults {
                     html.text(" ")
                     html.element("span", sign.interpretation.word)
                     html.element(
-                        "small", [sign.when, sign.remark].compactMap(\.self).joined(separator: ", "))
+                        "small",
+                        [sign.when, sign.remark].compactMap(\.self).joined(separator: ", "))
                 }
             }
         }

@@ -34,6 +34,11 @@ package enum ConsoleEndpoints: EndpointProvider {
             traits: [.onRecords, .inEmergencies],
             documentation: .one(
                 "The points of a patient's timeline.", APIOperation.json, Timeline.schema,
+                query: [
+                    .init(
+                        name: "part", summary: "`newest` for only the most recent records.",
+                        schema: APISchema.string)
+                ],
                 problems: [404, 410])
         ) { try await ConsoleHandler($0).patientTimeline() },
         Endpoint(

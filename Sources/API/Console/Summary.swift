@@ -58,7 +58,9 @@ struct Summary {
         "ImagingStudy",
     ]
 
-    init(of patient: Identifier, in reader: RecordReader, interpret: (JSONView) -> Interpretation) async throws {
+    init(of patient: Identifier, in reader: RecordReader, interpret: (JSONView) -> Interpretation)
+        async throws
+    {
         hiddenTypes = Summary.newsTypes.filter(reader.rolesHide)
         try await readAllergies(patient, reader)
         try await readProblems(patient, reader)
@@ -73,11 +75,11 @@ struct Summary {
 
     /// - Returns: a warning line if some records cannot be read.
     private func each(
-        _ type: String, _ patient: Identifier, _ reader: RecordReader, onlyActive: Bool = false,
+        _ type: String, _ patient: Identifier, _ reader: RecordReader,
         _ body: (Opened) -> Void
     ) async throws -> [Line] {
         let rows = try reader.versions(
-            ofPatient: patient, type: type, atMost: Summary.readMax, onlyActive: onlyActive)
+            ofPatient: patient, type: type, atMost: Summary.readMax)
         await reader.bring(rows)
         var unread = [VersionRow]()
         for row in rows.reversed() {
@@ -166,38 +168,32 @@ struct Summary {
 
     private mutating func readMedication(_ patient: Identifier, _ reader: RecordReader) async throws
     {
-        var lines = [(key: String, line: Line)]()
+        let list = try await MedicationList(of: patient, in: reader)
+        medication = Summary.unread(list.unread)
         var places = [[String]: Int]()
-        var unread = [Line]()
-        for type in ["MedicationRequest", "MedicationStatement"] {
-            // Only active ones: there may be thousands, and each must be decrypted.
-            unread += try await each(type, patient, reader, onlyActive: true) { record in
-                let (resource, reading) = (record.resource, record.reading)
-                guard resource["status"]?.string == "active" else { return }
-                let dosage = resource["dosageInstruction"] ?? resource["dosage"]
-                let how =
-                    reading.ending(nowMs: Int64(clamping: reader.records.clock()))
-                    ?? dosage?.first?["text"]?.filled
-                // Merge renewals: the same named medication with the same dosage.
-                let isSaid = reading.title != Reading.words(type) && (how != nil || dosage == nil)
-                let key = [reading.title, isSaid ? how ?? "" : record.reference]
-                if let place = places[key] {
-                    if !lines[place].line.sources.contains(record.custodian) {
-                        lines[place].line.sources.append(record.custodian)
-                    }
-                    return
-                }
-                places[key] = lines.count
-                let since = reading.time.start.map {
-                    "since \(FHIRTime.words(String($0.prefix(7))))"
-                }
-                lines.append((reading.time.start ?? "", record.line(how ?? since ?? "")))
+        for entry in list.current {
+            let reference = entry.stored.row.reference
+            let custodian = entry.stored.sidecar.origin?.custodian ?? reader.access.member
+            // Merge renewals: the same named medication with the same dosage.
+            let key = [entry.name ?? reference, entry.detail ?? ""]
+            if let place = places[key] {
+                medication[place].sources.append(custodian)
+                continue
             }
+            places[key] = medication.count
+            let since = Reading(resource: entry.json).time.start.map {
+                "since \(FHIRTime.words(String($0.prefix(7))))"
+            }
+            medication.append(
+                Line(
+                    reference: reference, what: entry.title, more: entry.detail ?? since ?? "",
+                    sources: [custodian]))
         }
-        medication = unread + lines.sorted { $0.key > $1.key }.map(\.line)
     }
 
-    private mutating func readNews(_ patient: Identifier, _ reader: RecordReader, _ interpret: (JSONView) -> Interpretation) async throws {
+    private mutating func readNews(
+        _ patient: Identifier, _ reader: RecordReader, _ interpret: (JSONView) -> Interpretation
+    ) async throws {
         var rows = [VersionRow]()
         for type in Summary.newsTypes {
             rows += try reader.newest(ofPatient: patient, type: type, atMost: Summary.newsReadMax)
@@ -220,7 +216,8 @@ struct Summary {
             let meaning = row.type == "Observation" ? interpret(record.resource) : Interpretation()
             let flag = meaning.level > .normal ? meaning.word.lowercased() : nil
             let more = [ending, finding, flag, when].compactMap { $0 }.joined(separator: ", ")
-            lines.append((reading.time.start ?? "", record.line(more, isGrave: meaning.level == .critical)))
+            lines.append(
+                (reading.time.start ?? "", record.line(more, isGrave: meaning.level == .critical)))
         }
         let sorted = lines.sorted { ($0.key, $1.line.what) > ($1.key, $0.line.what) }
         news = Summary.unread(unread) + sorted.prefix(Summary.newsMax).map(\.line)

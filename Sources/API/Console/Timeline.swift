@@ -217,7 +217,7 @@ struct Timeline {
         return APISchema.object([
             ("birthMs", APISchema.nullable(APISchema.signedInteger)), ("lanes", texts),
             ("types", texts), ("sources", texts), ("series", APISchema.list(series)),
-            ("items", APISchema.list(item)), ("hasOlder", APISchema.boolean),
+            ("items", APISchema.list(item)), ("hasOlder", APISchema.flag),
         ])
     }
 
@@ -305,7 +305,8 @@ extension ConsoleHandler {
         for part in try await points(rows, reader) {
             for point in part { timeline.add(point) }
         }
-        return Response.guarded(Response.json(timeline.json(birth: birth, hasOlder: hasOlder), isFHIR: false))
+        return Response.guarded(
+            Response.json(timeline.json(birth: birth, hasOlder: hasOlder), isFHIR: false))
     }
 
     /// Reads versions on all cores, in order.

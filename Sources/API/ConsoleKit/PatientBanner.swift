@@ -53,7 +53,8 @@ package struct PatientBanner {
     }
 
     private mutating func readDeath(_ record: Identifier, _ reader: RecordReader) async throws {
-        let linked = try reader.versions(ofPatient: record, type: "Patient", atMost: Self.recordsMax)
+        let linked = try reader.versions(
+            ofPatient: record, type: "Patient", atMost: Self.recordsMax)
         let (others, unread) = try await reader.readable(linked.filter { $0.record != record })
         let all = try [patient] + others.map { try $0.parsed() }
         if let date = all.compactMap({ $0["deceasedDateTime"]?.filled }).first {

@@ -62,7 +62,9 @@ package final class AccessTrail: Sendable {
     }
 
     /// What was opened since the last `settle`.
-    package var openings: [AccessNote] { state.withLock { $0.notes.filter { $0.kind == .opening } } }
+    package var openings: [AccessNote] {
+        state.withLock { $0.notes.filter { $0.kind == .opening } }
+    }
 
     /// Stores audit events for everything noted since the last call.
     package func settle(_ request: AccessRequest) async throws {

@@ -86,6 +86,7 @@ struct ConsoleHonestyTests {
             return String(timeline.span[0] < Date.now() && Date.now() < timeline.span[1]);
             """)
         #expect(isNow as? String == "true")
+        try await console.checkChart(in: browser)
         try await browser.quit()
     }
 

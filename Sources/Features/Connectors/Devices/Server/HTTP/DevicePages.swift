@@ -26,12 +26,8 @@ extension DevicesFeature: PageContributor {
             guard let caller = call.caller, caller.member == handlers.node.identity.member,
                 caller.roles.contains(where: Permissions.readers.contains)
             else { return nil }
-            let items = try await DeviceHandler(RouteContext(handlers, call)).deviceAlerts().map {
-                WorkItem(
-                    $0.words, path: "/devices/\(DeviceAlert.device(of: $0.row.fhirID))",
-                    detail: FHIRTime.minute($0.atMs), badge: "Alert", isUrgent: true)
-            }
-            return list("Device alerts", items)
+            let handler = try DeviceHandler(RouteContext(handlers, call))
+            return list("Device alerts", try await handler.alertItems())
         case .patient(let patient):
             let (service, reader) = (handlers.node.devices, try handlers.reader(call))
             let items = try await service.list(patient: patient.row.fhirID, as: reader).map {
@@ -53,6 +49,25 @@ extension DevicesFeature: PageContributor {
 }
 
 extension DeviceHandler {
+    fileprivate func alertItems() async throws -> [WorkItem] {
+        var items = [WorkItem]()
+        for alert in try await deviceAlerts() {
+            let id = String((alert.patient ?? "").dropFirst("Patient/".count))
+            let name = await FailureLog.attempt("reading the name of an alert's patient") {
+                () async throws -> String? in
+                guard try reader.referenced(type: "Patient", id: id) != nil else { return nil }
+                return try await reader.read(type: "Patient", id: id).parsed()["name"]?.humanName
+            }
+            items.append(
+                WorkItem(
+                    name ?? "Patient \(id)",
+                    path: "/devices/\(DeviceAlert.device(of: alert.row.fhirID))",
+                    detail: "\(alert.words) · \(FHIRTime.minute(alert.atMs))", badge: "Alert",
+                    isUrgent: true))
+        }
+        return items
+    }
+
     func devicePage() async throws -> Response {
         let (service, reader) = (node.devices, try reader)
         let device = try await service.read(call.argument(0), as: reader)
@@ -61,19 +76,9 @@ extension DeviceHandler {
         let treats = try caller.roles.contains(where: Permissions.treating.contains)
         let author = try service.author(for: device, via: "", evidence: .zero)?.request.caller
         let isOrphaned = treats && device.isActive && author?.person != device.clinician
-        var name: String?
-        do {
-            let patient = try await reader.read(type: "Patient", id: device.patientID)
-            name = try patient.parsed()["name"]?.humanName
-        } catch let error as NodeError where [.notFound, .gone, .forbidden].contains(error.code) {
-            // The caller may read the device, but not its Patient.
-        } catch { FailureLog.note("reading the name of a device's patient", error) }
         return await page(title: device.name) { html in
             html.styleSheet("devices.css")
-            html.element("p", [("class", "lead")]) { html in
-                html.element("a", [("href", "/patients/\(device.patientID)")], name ?? "Patient")
-                html.text(device.isActive ? "" : ". This device is revoked.")
-            }
+            if !device.isActive { html.paragraph("This device is revoked.", style: "lead") }
             if isOrphaned {
                 html.paragraph(
                     "The responsible clinician may no longer write this patient's records. "

@@ -1,0 +1,115 @@
+import FHIR
+import Identity
+import Testing
+
+@testable import NodeTestSupport
+
+/// What the banner, the vital signs and the table of results say.
+@Suite struct ChartReadingTests {
+    @Test func theChartSaysWhatIsKnownAndNoMore() async throws {
+        try await TestNetwork.with(["Hospital"]) { network in
+            let doctor = try await network[0].enrol(.practitioner)
+            try await doctor.store(
+                "Patient", "p",
+                #""name":[{"text":"Ada <i>"}],"birthDate":"1950-01-01","deceasedDateTime":"2025-08-02""#
+            )
+            try await banner(doctor)
+            try await vitals(doctor)
+            try await table(doctor)
+            #expect(try await doctor.get("/patients/p/timeline?part=x").status == 400)
+        }
+    }
+
+    private func banner(_ doctor: TestPerson) async throws {
+        func check(_ words: String..., without: String) async throws {
+            for path in [
+                "/patients/p", "/care/patients/p/note", "/corrections/Observation/w/amend",
+            ] {
+                try await doctor.expect(words, without: without, in: #"class="banner""#, at: path)
+            }
+        }
+        try await doctor.measure("w", "29463-7", "2025-02-01", "71.5", "kg")
+        try await doctor.measure("w2", "29463-7", "2020-02-01", "64", "kg")
+        try await doctor.measure("w3", "29463-7", "2025-03-01", "17", "kg", "entered-in-error")
+        try await check(
+            "Ada &lt;i&gt;", "75 years", "Deceased 2 August 2025", "71.5 kg 1 February 2025",
+            "Allergies Unknown", without: "No known")
+        let patient = #""patient":{"reference":"Patient/p"}"#
+        try await doctor.store("AllergyIntolerance", "1", patient + #","code":{"text":"NKDA"}"#)
+        try await check("Allergies NKDA", without: "Unknown")
+        try await doctor.store("AllergyIntolerance", "2", patient + #","code":{"text":"Codeine"}"#)
+        try await check("Codeine (statements differ)", without: "NKDA")
+        // Another patient's id is the same as the record's.
+        try await doctor.store("Patient", "w", #""name":[{"text":"Walter"}]"#)
+        try await check("Ada", without: "Walter")
+        #expect(try await !doctor.page("/patients?q=Ada").contains("banner"))
+    }
+
+    private func vitals(_ doctor: TestPerson) async throws {
+        try await doctor.measure("p1", "8867-4", "2025-03-01", "190", "/min")
+        try await doctor.measure("p2", "8867-4", "2205-03-01", "70", "/min")
+        try await doctor.measure("p3", "8867-4", "2025-03-02", "72", "/min", "cancelled")
+        try await doctor.measure("t1", "8310-5", "2025-03-02", "36.8", "Cel")
+        try await doctor.measure("t2", "8331-1", "2025-03-01", "36.9", "furlongs")
+        try await doctor.measure("t3", "8310-5", "2025-03-01", "39.5", "Cel")
+        try await doctor.expect(
+            ["190 /min Critical high", "36.8 °C Normal", "furlongs No range"], without: "39.5",
+            in: #"id="vitals""#)
+    }
+
+    private func table(_ doctor: TestPerson) async throws {
+        let cases = [
+            (before: "4.0", last: ">10", unit: "U", status: "final", row: "↑ Higher &gt;10 4.0"),
+            ("4", "<5", "U", "final", "Not comparable &lt;5 4"),
+            ("<5", "<5", "U", "final", "Not comparable &lt;5 &lt;5"),
+            ("4", "3.125", "U", "corrected", "↓ Lower 3.125 corrected 4"),
+            ("4", "4.0", "U", "preliminary", "Unchanged 4.0 preliminary 4"),
+            ("4", "777", "U", "cancelled", "Cancelled 4"),
+            ("4", "777", "U", "entered-in-error", "4"),
+            ("4", "90", "mU", "final", "Units differ 90 x7 U · no range 4"),
+        ]
+        var rows = ["Trend 2 March 2025 1 March 2025"]
+        for (place, one) in cases.enumerated() {
+            let code = "x\(place)"
+            try await doctor.measure(code, code, "2025-03-02", one.last, one.unit, one.status)
+            try await doctor.measure(code + "b", code, "2025-03-01", one.before, "U")
+            rows.append("\(code) \(one.unit) · no range \(one.row)")
+        }
+        try await doctor.expect(rows, without: "777", in: #"id="result-table""#)
+    }
+}
+
+extension TestPerson {
+    fileprivate func store(_ type: String, _ id: String, _ fields: String) async throws {
+        let json = #"{"resourceType":"\#(type)","id":"\#(id)",\#(fields)}"#
+        try #require(try await put("/fhir/\(type)/\(id)", json: json).status == 201)
+    }
+
+    fileprivate func measure(
+        _ id: String, _ code: String, _ date: String, _ value: String, _ unit: String,
+        _ status: String = "final"
+    ) async throws {
+        let sign = value.prefix { !$0.isNumber }
+        let comparator = sign.isEmpty ? "" : #""comparator":"\#(sign)","#
+        try await store(
+            "Observation", id,
+            """
+            "status":"\(status)","subject":{"reference":"Patient/p"},"effectiveDateTime":"\(date)",
+            "code":{"text":"\(code)","coding":[{"system":"http://loinc.org","code":"\(code)"}]},
+            "valueQuantity":{\(comparator)"value":\(value.dropFirst(sign.count)),"unit":"\(unit)"}
+            """)
+    }
+
+    /// Checks the text of the section that has an attribute.
+    fileprivate func expect(
+        _ words: [String], without absent: String, in attribute: String,
+        at path: String = "/patients/p"
+    ) async throws {
+        let rest = try await page(path).split(separator: attribute).dropFirst().first ?? ""
+        let text = (rest.split(separator: "</section>").first ?? "").split(separator: "<")
+            .flatMap { $0.drop { $0 != ">" }.dropFirst().split(separator: " ") }
+            .joined(separator: " ")
+        let missing = words.filter { !text.contains($0) }
+        #expect(missing.isEmpty && !text.contains(absent), "\(path) lacks \(missing): \(text)")
+    }
+}
