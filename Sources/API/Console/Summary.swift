@@ -16,6 +16,8 @@ struct Summary {
         var sources: [Identifier] = []
         /// Whether it is highlighted as dangerous.
         var isGrave = false
+        /// Whether it is a problem or an allergy in free text.
+        var isUncoded = false
     }
 
     private struct Opened {
@@ -27,9 +29,10 @@ struct Summary {
         var resource: JSONView { reading.resource }
 
         func line(_ more: String, isGrave: Bool = false) -> Line {
-            Line(
+            let needsCode = ["Condition", "AllergyIntolerance"].contains(resource.resourceType)
+            return Line(
                 reference: reference, what: reading.title, more: more, sources: [custodian],
-                isGrave: isGrave)
+                isGrave: isGrave, isUncoded: needsCode && resource.codes("code").isEmpty)
         }
     }
 

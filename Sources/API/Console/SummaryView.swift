@@ -122,6 +122,7 @@ struct SummaryView {
                     html.text(" ")
                     html.element("span", [("class", "quiet")], line.more)
                 }
+                if line.isUncoded { html.raw(#" <span class="badge">uncoded</span>"#) }
                 if showsSources, !line.sources.isEmpty {
                     html.text(" ")
                     html.element("span", [("class", "source")], members.list(line.sources))

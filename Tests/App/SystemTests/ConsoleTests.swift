@@ -21,7 +21,9 @@ struct ConsoleTests {
         try await browser.wait("document.querySelector('#list li')")
         // The answer first.
         let summary = try await browser.text("document.querySelector('.summary').innerText")
-        for word in ["Penicillin", "high risk", "Asthma", "since May 2001", "Salbutamol"] {
+        for word in [
+            "Penicillin", "high risk", "Asthma", "since May 2001", "Salbutamol", "uncoded",
+        ] {
             #expect(summary.contains(word), "\(summary)")
         }
         // The timeline draws the weights.

@@ -25,7 +25,8 @@ import Testing
         try await TestNetwork.with(["North"]) { network in
             let member = network[0]
             let (nurse, ada) = (
-                try await member.enrol(.nurse), try await member.enrolPatient("ada")
+                try await member.enrol(.nurse),
+                try await member.enrolPatient("ada", #","name":[{"text":"Ada Reed"}]"#)
             )
             let watch = try await TestDevice("ada", by: nurse, Self.policy)
             try await filters(watch)
@@ -92,7 +93,10 @@ import Testing
         let chart = try await ada.get(watch.path + "/chart?after=\(cursor)").json
         #expect(chart.items("points").map { $0.at("alarm") }.count == 4)
         #expect(try await ada.page("/devices/\(watch.id)").contains("is above 130"))
-        #expect(try await doctor.page("/home").contains("is above 130"))
+        for path in ["/home", "/devices/\(watch.id)"] {
+            let page = try await doctor.page(path)
+            #expect(page.contains("is above 130") && page.contains("Ada Reed"))
+        }
         #expect(try await doctor.page("/patients/ada").contains("/devices/\(watch.id)"))
         try await _ = doctor.save("/device-alerts/\(chart.at("alerts") ?? "")/acknowledge")
         #expect(try await ada.alerts() == [])

@@ -109,6 +109,7 @@ struct LinkedPatientTests {
             "MedicationRequest/\(metformin)", "statements disagree", "high risk", "refuted",
             "Penicillin &lt;b&gt;", #"<span class="source">\#(names[0])</span>"#,
         ] { #expect(page.contains(words), "\(words)") }
+        #expect(try await doctor.page("/care/patients/m/note").contains("risk, statements differ"))
         #expect(!page.contains("No current medication") && !page.contains("Missing records"))
         let timeline = try await doctor.json("/patients/m/timeline")
         #expect(timeline.items("sources").compactMap(\.string) == names.reversed())
@@ -134,7 +135,12 @@ struct LinkedPatientTests {
             try await holder.send(
                 "far", ["Patient/far", "Observation/1"], to: home, awaiting: [copy, weight])
             let doctor = try await home.enrol(.practitioner)
+            try await home.put(
+                "AllergyIntolerance", "none",
+                #","patient":{"reference":"Patient/m"},"code":{"text":"No known allergies"}"#)
             func check(_ sentence: String, offersRequest: Bool) async throws {
+                let form = try await doctor.page("/care/patients/m/note")
+                #expect(form.contains("from \(name) are missing") && !form.contains("No known"))
                 for search in [
                     "MedicationRequest?patient=m", "Patient/m/$everything",
                     "Observation/$lastn?patient=m",

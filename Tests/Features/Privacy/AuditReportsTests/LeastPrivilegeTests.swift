@@ -172,6 +172,7 @@ struct LeastPrivilegeTests {
             #expect(try await !clerk.page(path).contains("Zymosis"), "\(path)")
         }
         let chart = try await clerk.page("/patients/ann")
+        #expect(chart.contains(#"Unknown</dd><dd class="warn">Not shown to your role"#))
         #expect(chart.contains("Your role does not show") && !chart.contains("No active problem"))
         #expect(try await clerk.page("/fhir/Patient/ann/$summary").contains("only part of"))
         let billing = try await clerk.page("/billing/ann")
