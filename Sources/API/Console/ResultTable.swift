@@ -127,7 +127,9 @@ struct ResultTable {
             let high = points.map(\.y).max()
         else { return }
         let label = "The last \(points.count) values, between \(low) and \(high)"
-        html.chart(label, x: oldest.x...points[0].x, y: low...high, height: 14) { chart in
+        // Without a margin, a change of 1% would look as steep as a doubling.
+        let scale = (low - abs(low) / 10)...(high + abs(high) / 10)
+        html.chart(label, x: oldest.x...points[0].x, y: scale, height: 14) { chart in
             chart.line(points)
             chart.dot(x: points[0].x, y: points[0].y, title: "Latest")
         }

@@ -64,7 +64,7 @@ struct SummaryView {
             group(
                 &html, "Allergies", "allergies", disputed + summary.allergies,
                 empty: hidden("AllergyIntolerance")
-                    ?? "No allergies are recorded here. The patient may still have some.")
+                    ?? "Not recorded here. The patient may still have some.")
             group(
                 &html, "Problems", "problems", summary.problems,
                 empty: hidden("Condition") ?? "No active problem is recorded here.")

@@ -1,5 +1,5 @@
 import FHIR
-import Identity
+import LedgerCore
 import Testing
 
 @testable import NodeTestSupport
@@ -58,8 +58,8 @@ import Testing
     }
 
     private func table(_ doctor: TestPerson) async throws {
-        let cases = [
-            (before: "4.0", last: ">10", unit: "U", status: "final", row: "↑ Higher &gt;10 4.0"),
+        let cases: [(before: String, last: String, unit: String, status: String, row: String)] = [
+            ("4.0", ">10", "U", "final", "↑ Higher &gt;10 4.0"),
             ("4", "<5", "U", "final", "Not comparable &lt;5 4"),
             ("<5", "<5", "U", "final", "Not comparable &lt;5 &lt;5"),
             ("4", "3.125", "U", "corrected", "↓ Lower 3.125 corrected 4"),
