@@ -173,7 +173,8 @@ let features = [
     Feature(
         .privacy, "Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
     Feature(
-        .care, "Care", uses: ["Directory", "Orders", "PatientIdentity", "Terminology"],
+        .care, "Care",
+        uses: ["Directory", "Formulary", "Orders", "PatientIdentity", "Terminology"],
         [.assets, .tests],
         settings: unoptimised),
     Feature(.care, "Corrections", uses: ["Consent", "Erasure", "Orders", "Sharing"]),

@@ -4,7 +4,16 @@ package import FHIR
 package enum DosageText {
     /// The directions of a MedicationRequest, MedicationStatement or MedicationDispense.
     package static func words(of resource: JSONView) -> String? {
-        joined(steps(of: resource).map(words(step:)), " / ")
+        let steps = steps(of: resource)
+        let parts = steps.map { step in
+            // The steps of a taper differ by their dates.
+            let bounds = steps.count > 1 ? step["timing"]?["repeat"]?.period("boundsPeriod") : nil
+            let dates = [("from", bounds?.start), ("until", bounds?.end)].map { word, date in
+                date.map { "\(word) \(FHIRTime.words(String($0.prefix(10))))" }
+            }
+            return joined([words(step: step)] + dates, " ")
+        }
+        return joined(parts, " / ")
     }
 
     static func steps(of resource: JSONView) -> [JSONView] {
@@ -17,7 +26,8 @@ package enum DosageText {
             step.items("additionalInstruction").map(\.concept)
             + [step["patientInstruction"]?.filled]
         return joined(
-            [isWrittenOut(step) ? nil : coded(step), text] + notes.filter { $0 != text }, "; ")
+            [isWrittenOut(step) ? nil : coded(step), text]
+                + notes.filter { $0?.split(separator: " ") != text?.split(separator: " ") }, "; ")
     }
 
     /// Whether the text stands for the coded parts. In HL7 v2 it is only a remark: "with food".

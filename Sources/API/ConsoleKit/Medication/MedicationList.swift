@@ -26,7 +26,7 @@ package struct MedicationEntry: Sendable {
     /// The name, for a list.
     package var title: String { name ?? "Unnamed medicine" }
 
-    /// The CodeableConcepts in the record itself: the medicine's, and a contained one's ingredients.
+    /// The CodeableConcepts in the record: the medicine's, and a contained one's ingredients.
     package var concepts: [JSONView] {
         guard let medicine = json.reference("medicationReference").flatMap(json.contained) else {
             return json.items("medicationCodeableConcept")
@@ -83,6 +83,7 @@ package struct MedicationList: Sendable {
     package init(of patient: Identifier, in reader: RecordReader, withPast: Bool = false)
         async throws
     {
+        let reader = reader.forPeople()
         let (start, nowMs) = (ContinuousClock.now, Int64(clamping: reader.records.clock()))
         let rows = try ["MedicationRequest", "MedicationStatement"].flatMap { type in
             try reader.versions(

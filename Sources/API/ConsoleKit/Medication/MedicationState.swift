@@ -54,7 +54,8 @@ struct Course {
 
     /// In days, rounded up: UCUM, English, and the letters of HL7 v2's TQ.
     private static let units: [String: Double] = [
-        "h": 1.0 / 24, "hour": 1.0 / 24, "hours": 1.0 / 24, "d": 1, "day": 1, "days": 1, "wk": 7,
+        "h": 1.0 / 24, "hr": 1.0 / 24, "hour": 1.0 / 24, "hours": 1.0 / 24, "d": 1, "day": 1,
+        "days": 1, "wk": 7,
         "w": 7, "week": 7, "weeks": 7, "mo": 31, "l": 31, "month": 31, "months": 31, "a": 366,
     ]
     /// A century, which also keeps the arithmetic in range.

@@ -1,15 +1,19 @@
 import NodeSupport
 package import ConsoleAssets
 package import ConsoleKit
+import Formulary
 package import HTTPKit
 package import Identity
 import LedgerCore
 import Terminology
+package import RecordStore
 
 /// Clinical work in the console: registration, appointments, visits, chart entries, referrals and
 /// requests for an opinion. All its state is in ordinary FHIR records.
 package enum CareFeature: EndpointProvider {
-    package static let requiredServices: [any Sendable.Type] = [TermStore.self]
+    package static let requiredServices: [any Sendable.Type] = [
+        FormularyStore.self, TermStore.self,
+    ]
 
     package static let endpoints: [Endpoint] = [
         EntryForm.all.flatMap(\.endpoints), StatusChange.all.flatMap(\.endpoints),
@@ -37,12 +41,18 @@ package enum CareFeature: EndpointProvider {
             "/care/schedule", name: "careSchedule", permission: .roles(CareRoles.reception),
             summary: "A day's appointments, and the open visits.", problems: [404]
         ) { try await CareHandler($0).schedulePage() },
+        Endpoint.page(
+            CareHandler.medicinesPath("{id}"), name: "medicationList",
+            permission: .roles(CareRoles.medication),
+            summary: "A patient's current and past medicines, and vaccinations."
+        ) { try await CareHandler($0).medicationPage() },
     ]
 }
 
 extension CareFeature: PageContributor {
     package static let assets = [
-        "care.css": Asset.File(PackageResources.care_css, "text/css; charset=utf-8")
+        "care.css": Asset.File(PackageResources.care_css, "text/css; charset=utf-8"),
+        "medicines.css": Asset.File(PackageResources.medicines_css, "text/css; charset=utf-8"),
     ]
 
     package static func section(
@@ -71,8 +81,8 @@ extension CareFeature: PageContributor {
         switch slot {
         case .home:
             return isStaff ? try await handler().home() : nil
-        case .patientActions(let patient):
-            return isStaff ? try await handler().actions(.init(patient)) : nil
+        case .patientActions:
+            return nil
         case .patient(let patient):
             return try await handler().plannedCare(.init(patient))
         case .record(let stored, _):
@@ -81,9 +91,16 @@ extension CareFeature: PageContributor {
     }
 }
 
+extension CareFeature: ChartContributor {
+    package static func actions(for patient: StoredVersion, _ context: RouteContext) async throws
+        -> [PatientAction]
+    { try await CareHandler(context).actions(.init(patient)) }
+}
+
 /// Who may use which form.
 enum CareRoles {
     static let doctors: Set<Role> = [.practitioner]
     static let clinicians = doctors.union([.nurse])
+    static let medication = clinicians.union([.pharmacist, .patient, .guardian])
     static let reception = clinicians.union([.registrationClerk])
 }

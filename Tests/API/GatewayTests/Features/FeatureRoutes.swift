@@ -10,6 +10,7 @@ struct FeatureRoutes: Sendable {
     static let all: [FeatureRoutes] = [
         .results,
         .models, .extracts, .trials, .peerSupport, .genomes, .publicHealth, .intake, .hl7v2,
-        .imaging, .devices, .signals, .documentExchange, .clinicalDocuments, .terminology,
+        .imaging, .devices, .signals, .documentExchange, .clinicalDocuments, .medications,
+        .terminology,
     ]
 }

@@ -139,6 +139,9 @@ extension Story {
             add(marker, in: record)
             paths.append("/care/\(form)s/\(record.id)")
         }
+        let medicine = marker("a home medicine")
+        try await doctor.save(chart + "/medicine", ["medicine": "\(medicine)"])
+        add(medicine, in: try await newest("MedicationStatement"))
         try await doctor.save(chart + "/allergy", ["substance": "Latex"])
         try await doctor.save(
             chart + "/appointment",
@@ -163,7 +166,8 @@ extension Story {
         ]
         paths += [
             "appointment", "visit", "document", "note", "vitals", "score", "allergy", "plan",
-            "problem", "referral", "opinion",
+            "problem", "referral", "opinion", "medicine", "medicines", "stop", "vaccination",
+            "death",
         ].map { "\(chart)/\($0)" }
     }
 

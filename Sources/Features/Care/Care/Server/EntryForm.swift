@@ -16,6 +16,10 @@ struct EntryForm: Sendable {
     var button = "Save"
     var hint: String?
     let roles: Set<Role>
+    /// The query parameters that it takes.
+    var query: Set<String> = []
+    /// Whether it leads back to the medication list instead of the chart.
+    var returnsToMedicines = false
     let fields: @Sendable (Chart) async throws -> [Field]
     /// The entries of the transaction, for values that each field accepts.
     let entries: @Sendable (Chart, FormValues) async throws -> [JSONObject]
@@ -23,7 +27,7 @@ struct EntryForm: Sendable {
     /// In the order of their buttons.
     static let all: [EntryForm] = [
         visit, note, vitals, score, problem, allergy, plan, document, appointment, referral,
-        opinion,
+        opinion, medicine, stop, vaccination, death,
     ]
 
     func path(_ patient: String) -> String { "/care/patients/\(patient)/\(name)" }
@@ -36,9 +40,11 @@ struct EntryForm: Sendable {
 
     private func answer(_ handler: CareHandler) async throws -> Response {
         let call = handler.call
-        try handler.parameters.requireOnly(name == "visit" ? ["appointment"] : [])
+        try handler.parameters.requireOnly(query)
         let chart = try await Chart(handler, patient: try call.resourceID(0))
-        let back = "/patients/\(chart.patient.id)"
+        let back =
+            returnsToMedicines
+            ? CareHandler.medicinesPath(chart.patient.id) : "/patients/\(chart.patient.id)"
         let visit = name == "appointment" ? nil : chart.visit
         let form = Form(
             title, action: path(chart.patient.id) + (call.query.map { "?\($0)" } ?? ""),
@@ -55,6 +61,9 @@ struct EntryForm: Sendable {
                 return page
             }
             let saved = try await handler.save(entries, values, as: handler.reader)
+            if name == Self.medicine.name, let row = saved.first?.row {
+                return .saved(next: "\(back)?check=\(row.fhirID)")
+            }
             let request = saved.compactMap(\.row).first { $0.type == "ServiceRequest" }
             return .saved(next: request.map { "/care/requests/\($0.fhirID)" } ?? back)
         }
@@ -98,6 +107,15 @@ struct Chart {
     func confirm(_ warnings: [String], details: PageSection? = nil) {
         doubts.warnings += warnings
         doubts.details = details
+    }
+
+    /// The value of a date field that must lie between the patient's birth and today.
+    func day(_ name: String, _ values: FormValues) throws -> String? {
+        guard let day = try handler.past(name, values) else { return nil }
+        guard day >= patient.json["birthDate"]?.string ?? "" else {
+            throw FormError(name, "This must not be before the patient's birth.")
+        }
+        return day
     }
 
     var subject: JSONObject { .reference(patient.reference, display: patient.name) }

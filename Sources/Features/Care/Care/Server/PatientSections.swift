@@ -7,41 +7,37 @@ import LedgerCore
 extension CareHandler {
     /// Appointments, and requests, that the page lists.
     private static let plannedMax = 12
-    /// What fits one row on a phone.
-    private static let phoneButtonsMax = 3
+    /// The forms that have a rank, or another group than `record`.
+    private static let places: [String: (group: PatientAction.Group, rank: Int?)] = [
+        "note": (.record, 1), "vitals": (.record, 4), "visit": (.visits, 5),
+        "appointment": (.visits, 6), "referral": (.requests, nil), "opinion": (.requests, nil),
+        "medicine": (.medication, nil), "stop": (.medication, nil),
+        "vaccination": (.medication, nil), "death": (.administration, nil),
+    ]
 
-    /// On a copy, the buttons lead to this member's record of the patient, or to registration.
-    func actions(_ shown: CareRecord) async throws -> PageSection? {
+    /// On a copy, the forms are those of this member's record of the patient, or registration.
+    func actions(_ shown: CareRecord) async throws -> [PatientAction] {
+        let list = PatientAction(
+            "Medication list", Self.medicinesPath(shown.id), group: .medication, rank: 7)
+        let pages = may(CareRoles.medication) ? [list] : []
+        guard may(CareRoles.reception) else { return pages }
         guard let patient = try await localPatient(for: shown) else {
-            guard shown.isCopy else { return nil }
-            return {
-                $0.linkButton("Register here to add records", "/care/register?from=\(shown.id)")
-            }
+            let register = PatientAction(
+                "Register here to add records", "/care/register?from=\(shown.id)",
+                group: .administration, rank: 0)
+            return shown.isCopy ? pages + [register] : pages
         }
         let visit = try await openVisit(of: patient)
-        let buttons = EntryForm.all.filter { may($0.roles) }.map { form in
-            guard form.name == EntryForm.visit.name, let visit else {
-                return (label: form.label, path: form.path(patient.id))
-            }
-            return (label: StatusChange.visit.label, path: StatusChange.visit.path(visit.id))
-        }
-        let rarer = buttons.dropFirst(Self.phoneButtonsMax)
-        return { html in
-            for button in buttons.prefix(Self.phoneButtonsMax) {
-                html.linkButton(button.label, button.path)
-            }
-            guard !rarer.isEmpty else { return }
-            html.styleSheet("care.css")
-            for button in rarer {
-                html.element("a", [("class", "button wide"), ("href", button.path)], button.label)
-            }
-            html.element("details", [("class", "more-actions")]) { html in
-                html.element("summary", "More")
-                html.element("div", [("class", "buttons")]) { html in
-                    for button in rarer { html.linkButton(button.label, button.path) }
+        return pages
+            + EntryForm.all.filter { may($0.roles) }.map { form in
+                let (group, rank) = Self.places[form.name] ?? (.record, nil)
+                guard form.name == EntryForm.visit.name, let visit else {
+                    return PatientAction(
+                        form.label, form.path(patient.id), group: group, rank: rank)
                 }
+                let close = StatusChange.visit
+                return PatientAction(close.label, close.path(visit.id), group: group, rank: rank)
             }
-        }
     }
 
     /// Coming appointments, and for doctors the open requests.
@@ -90,7 +86,9 @@ extension CareHandler {
         }
         let change = StatusChange.all.first { may($0.roles) && $0.applies(to: record) }
         let isRequest = may(CareRoles.doctors) && RequestKind(record) != nil
-        let hasButtons = change != nil || isRequest || record.meetingLink != nil
+        let isMedicine = ["MedicationRequest", "MedicationStatement"].contains(record.type)
+        let list = isMedicine && may(CareRoles.medication) ? record.patientID : nil
+        let hasButtons = list != nil || change != nil || isRequest || record.meetingLink != nil
         guard hasButtons || !notes.isEmpty else { return nil }
         return { html in
             if !notes.isEmpty { html.styleSheet("care.css") }
@@ -99,6 +97,7 @@ extension CareHandler {
             html.element("p", [("class", "buttons")]) { html in
                 keep(record, &html)
                 if let change { html.linkButton(change.label, change.path(record.id)) }
+                if let list { html.linkButton("Medication list", Self.medicinesPath(list)) }
                 if isRequest {
                     html.linkButton("Request and answers", "/care/requests/\(record.id)")
                 }

@@ -15,7 +15,11 @@ extension ShareSender {
         ("DocumentReference", [EssentialMark.present]),
         ("MedicationRequest", [EssentialMark.present]),
         ("MedicationStatement", [EssentialMark.present]), ("Condition", []),
+        ("MedicationRequest", [possiblyTaken]), ("MedicationStatement", [possiblyTaken]),
     ]
+    /// Current medicines that are not active.
+    private static let possiblyTaken = IndexClause.token(
+        parameter: "status", anyOf: ["intended", "on-hold", "unknown"].map(TokenMatch.anySystem))
     /// Of each type.
     private static let essentialsMax = 64
     /// Of contents, and of the intents that wrote them: a holder's answer has 1 MiB at most, and
@@ -30,7 +34,8 @@ extension ShareSender {
         // An index that an earlier program made does not know which prescriptions go on: the newest
         // are better than none.
         let isKnown = try records.index.hasAllMarks
-        let rows = try ShareSender.essentials.flatMap { essential in
+        let wanted = Self.essentials.filter { isKnown || $0.clauses != [Self.possiblyTaken] }
+        let rows = try wanted.flatMap { essential in
             let isMarked = isKnown || !essential.type.hasPrefix("Medication")
             let marks = isMarked ? essential.clauses : []
             let query = IndexQuery(

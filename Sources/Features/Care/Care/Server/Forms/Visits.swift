@@ -27,7 +27,7 @@ extension EntryForm {
 
     static let visit = EntryForm(
         name: "visit", label: "Open visit", title: "Open a visit", button: "Open visit",
-        roles: CareRoles.reception,
+        roles: CareRoles.reception, query: ["appointment"],
         fields: { chart in
             let booked = try await chart.bookedAppointment()
             var clinician = try await chart.handler.clinicianField("Responsible clinician")

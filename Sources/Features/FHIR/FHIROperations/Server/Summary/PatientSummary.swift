@@ -62,6 +62,8 @@ extension OperationHandler {
         var latest = sections.map { _ in LatestByCode() }
         var allergies = AllergyComparison<VersionRow>()
         var used: Set<String?> = []
+        var medicines: Set<String?> = []
+        let nowMs = Int64(clamping: reader.records.clock())
         for type in Set(sections.flatMap(\.types)).sorted() {
             try await reader.scan(try reader.list(type, of: person)) { stored in
                 let record = try Record(stored)
@@ -69,6 +71,13 @@ extension OperationHandler {
                     allergies.add(record.row, record.resource, from: stored.sidecar)
                 }
                 guard !SummarySection.isVoid(record.resource) else { return true }
+                if type.hasPrefix("Medication") {
+                    guard
+                        SummarySection.lists(
+                            medicine: record.resource, nowMs: nowMs, beside: medicines)
+                    else { return true }
+                    medicines.insert(record.row.reference)
+                }
                 if type == "DeviceUseStatement" {
                     used.insert(record.resource.reference("device")?.literal)
                 }

@@ -75,9 +75,7 @@ enum SummaryNarrative {
         parts += resource.items("interpretation").map(words)
         parts.append(words(resource["criticality"]).map { "criticality \($0)" })
         parts += resource.items("reaction").flatMap { $0.items("manifestation") }.map(words)
-        for dosage in resource.items("dosage") + resource.items("dosageInstruction") {
-            parts.append(dosage["text"]?.string)
-        }
+        parts.append(DosageText.words(of: resource))
         return parts.compactMap { $0 }
     }
 

@@ -1,3 +1,4 @@
+import ConsoleKit
 import FHIR
 
 /// A section of the International Patient Summary, and which resources belong in it.
@@ -36,10 +37,7 @@ struct SummarySection: Sendable {
             absence: Absence(
                 type: "MedicationStatement", code: "no-medication-info",
                 display: "No information about medications"),
-            includes: {
-                $0.has("status", in: ["active", "intended", "on-hold", "unknown"])
-                    && $0["doNotPerform"]?.bool != true
-            }),
+            includes: { _ in true }),
         SummarySection(
             title: "Immunizations", loinc: "11369-6", types: ["Immunization"],
             includes: { _ in true }),
@@ -74,6 +72,14 @@ struct SummarySection: Sendable {
     static func isVoid(_ resource: JSONView) -> Bool {
         resource.has("status", in: ["entered-in-error", "not-done", "cancelled", "registered"])
             || resource.has("verificationStatus", in: ["entered-in-error", "refuted"])
+    }
+
+    /// Whether a medicine is current, says that there is none, or reports a listed one as stopped.
+    static func lists(medicine: JSONView, nowMs: Int64, beside listed: Set<String?>) -> Bool {
+        let state = MedicationState(medicine, nowMs: nowMs)
+        return state.isCurrent || state == .absence
+            || medicine.has("status", in: ["stopped"])
+                && medicine.references("derivedFrom").contains { listed.contains($0.literal) }
     }
 
     private static func isOver(_ resource: JSONView) -> Bool {

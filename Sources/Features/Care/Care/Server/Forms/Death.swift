@@ -1,0 +1,39 @@
+import ConsoleKit
+import FHIR
+import RecordStore
+
+extension EntryForm {
+    /// Records a death, corrects its date, or withdraws it.
+    static let death = EntryForm(
+        name: "death", label: "Death", title: "Record a death", roles: CareRoles.doctors,
+        fields: { chart in
+            let known = String(chart.patient.json["deceasedDateTime"]?.string?.prefix(10) ?? "")
+            let date = Field(
+                "died", "Date of death", .date, isRequired: !chart.isDeceased, initial: known)
+            let mistake = Field("alive", "Recorded in error: the patient is alive", .checkbox)
+            return chart.isDeceased ? [date, mistake] : [date]
+        },
+        entries: { chart, values in
+            let patient = chart.patient
+            var died: String?
+            if chart.isDeceased, values["alive"] != nil {
+                chart.confirm(["Prescriptions that the death ended must be written again."])
+            } else if let day = try chart.day("died", values) {
+                died = day
+                chart.confirm([
+                    "This records that \(patient.name) died on \(FHIRTime.words(day)), and ends "
+                        + "their open prescriptions here for good."
+                ])
+            } else {
+                throw FormError("died", "Enter the date, or tick the box below.")
+            }
+            let changed = patient.json.setting(["deceasedBoolean": nil, "deceasedDateTime": died])
+            return [.updating(patient.reference, with: changed, etag: patient.stored.row.etag)]
+        })
+}
+
+extension Chart {
+    fileprivate var isDeceased: Bool {
+        patient.json.choice("deceased").map { $0.value.bool != false } ?? false
+    }
+}

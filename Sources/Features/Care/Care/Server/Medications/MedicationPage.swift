@@ -1,0 +1,167 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import Formulary
+import HTTPKit
+import Hummingbird
+import LedgerCore
+import RecordStore
+
+/// /care/patients/{id}/medicines
+extension CareHandler {
+    private struct Row {
+        let title: String
+        let path: String
+        var badge: String?
+        var directions: String?
+        var notes: [String]
+        var buttons: [(label: String, path: String)] = []
+    }
+
+    static func medicinesPath(_ patient: String) -> String { "/care/patients/\(patient)/medicines" }
+
+    /// With `check`, also the safety check of the home medicine with this id.
+    func medicationPage() async throws -> Response {
+        try parameters.requireOnly(["check"])
+        let patient = try await read("Patient", try call.resourceID(0))
+        let record = patient.stored.row.record
+        let local = may(CareRoles.clinicians) ? try await localPatient(for: patient) : nil
+        let list = try await MedicationList(of: record, in: reader, withPast: true)
+        let doses = try await searchPage(
+            "Immunization", [("patient", patient.id), ("_sort", "-date")])
+        var gaps = try await reader.missingMembers(asking: record).map(\.sentence)
+        if !list.unread.isEmpty || !doses.unread.isEmpty || reader.withheldCopies != nil {
+            gaps.append("Some records cannot be read at the moment.")
+        }
+        if reader.rolesHide("MedicationRequest") {
+            gaps.append("Your role does not show medicines.")
+        }
+        let check = try await check(in: list, patient)
+        let sections = [
+            ("Current medicines", "current", try list.current.map { try row($0, patient, local) }),
+            (
+                "Vaccinations", "vaccinations",
+                try doses.versions.compactMap { try row($0, patient) }
+            ),
+            ("History", "history", try list.past.map { try row($0, patient, local) }),
+        ]
+        return await page(title: "Medication list", kind: "medicines") { html in
+            html.styleSheet("medicines.css")
+            for gap in gaps {
+                html.paragraph("This list may be incomplete. \(gap)", style: "alert")
+            }
+            check?(&html)
+            if let local { addButtons(local, &html) }
+            for (title, id, rows) in sections {
+                html.section(title, id: id) { Self.write(rows, &$0) }
+            }
+        }
+    }
+
+    private func addButtons(_ patient: CareRecord, _ html: inout HTML) {
+        html.element("p", [("class", "buttons")]) { html in
+            if may(CareRoles.doctors) {
+                html.linkButton("Prescribe", "/prescribe/\(patient.id)", isPrimary: true)
+            }
+            for form in [EntryForm.medicine, .vaccination] {
+                html.linkButton(form.title, form.path(patient.id))
+            }
+        }
+    }
+
+    private func check(in list: MedicationList, _ patient: CareRecord) async throws -> PageSection?
+    {
+        guard let id = try parameters.value("check"), may(CareRoles.clinicians),
+            let entry = list.current.first(where: {
+                !$0.isPrescription && $0.stored.row.fhirID == id
+            })
+        else { return nil }
+        let report = try await SafetyHandler(context).safetyCheck(
+            ProposedMedicine(resource: entry.json), for: patient.stored,
+            except: [entry.stored.row.record])
+        return { $0.section("Saved: \(entry.title)", id: "check") { $0.safetyReport(report) } }
+    }
+
+    /// Who prescribed or recorded it, and for when.
+    func source(_ entry: MedicationEntry) throws -> String {
+        let person = entry.json.reference("requester") ?? entry.json.reference("informationSource")
+        let start = entry.json.clinicalDate?.start.map { FHIRTime.words(String($0.prefix(10))) }
+        let verb = entry.json["effectivePeriod"] == nil ? "Reported" : "Reported as taken from"
+        return line(
+            (entry.isPrescription ? "Prescribed" : verb) + (start.map { " \($0)" } ?? ""),
+            entry.state.isCurrent ? entry.endMs.map { "until \(FHIRTime.day($0))" } : nil,
+            person?.display,
+            try entry.stored.sidecar.origin.flatMap { try memberName($0.custodian) })
+    }
+
+    private func row(_ entry: MedicationEntry, _ patient: CareRecord, _ local: CareRecord?) throws
+        -> Row
+    {
+        let (id, reference) = (entry.stored.row.fhirID, entry.stored.row.reference)
+        let purpose = entry.json["reasonCode"]?.concept.map { "for \($0)" }
+        var row = Row(
+            title: entry.title, path: "/patients/\(patient.id)#\(reference)", badge: entry.caveat,
+            directions: DosageText.words(of: entry.json), notes: [line(try source(entry), purpose)])
+        if let reason = (entry.reportedStop ?? entry.json)["statusReason"]?.concept {
+            let note = entry.json.items("note").last { $0["text"]?.string == "Stopped" }
+            let person = entry.reportedStop?["informationSource"] ?? note?["authorReference"]
+            let time = entry.reportedStop?["dateAsserted"] ?? note?["time"]
+            row.notes.append(
+                line("Reason: \(reason)", person?["display"]?.string, LocalTime.words(time?.string))
+            )
+        }
+        if entry.reportedStop != nil, entry.isPrescription {
+            row.notes.append("It can still be dispensed until its prescriber stops it.")
+        }
+        guard let local else { return row }
+        // What somebody stopped on purpose is prescribed anew, not renewed.
+        if entry.isPrescription, !entry.isCopy, may(CareRoles.doctors), entry.reportedStop == nil,
+            entry.json["doNotPerform"]?.bool != true, entry.json["statusReason"] == nil,
+            ["active", "completed"].contains(entry.json["status"]?.string)
+        {
+            row.buttons.append(("Renew", "/prescribe/\(local.id)?renew=\(id)"))
+        }
+        guard mayStop(entry) else { return row }
+        let form =
+            entry.isPrescription ? "/prescribe/\(local.id)" : EntryForm.medicine.path(local.id)
+        if !entry.isCopy { row.buttons.append(("Change", "\(form)?change=\(id)")) }
+        row.buttons.append(("Stop", EntryForm.stop.path(local.id) + "?medicine=\(reference)"))
+        return row
+    }
+
+    private func row(_ immunization: StoredVersion, _ patient: CareRecord) throws -> Row? {
+        let dose = try CareRecord(immunization)
+        guard dose.reading.mistake == nil else { return nil }
+        let number = dose.json["protocolApplied"]?.first?.choice("doseNumber")?.value.scalarText
+        let facts = line(
+            LocalTime.words(dose.json.choice("occurrence")?.value.string),
+            number.map { "dose \($0)" }, dose.json["lotNumber"]?.string.map { "lot \($0)" },
+            dose.json["primarySource"]?.bool == false ? "reported" : nil,
+            try immunization.sidecar.origin.flatMap { try memberName($0.custodian) })
+        let flaw = dose.json["isSubpotent"]?.bool == true ? "subpotent" : nil
+        return Row(
+            title: dose.reading.title, path: "/patients/\(patient.id)#\(dose.reference)",
+            badge: dose.reading.state == "not-done" ? "not given" : flaw, notes: [facts])
+    }
+
+    private static func write(_ rows: [Row], _ html: inout HTML) {
+        if rows.isEmpty { html.paragraph("None in the records that you can read.", style: "quiet") }
+        for row in rows {
+            html.element("article", [("class", "medicine")]) { html in
+                html.element("div") { html in
+                    html.link(row.title, row.path)
+                    if let badge = row.badge { html.element("span", [("class", "badge")], badge) }
+                    if let directions = row.directions { html.element("p", directions) }
+                    for note in row.notes { html.paragraph(note, style: "quiet") }
+                }
+                html.element("p", [("class", "buttons")]) { html in
+                    for (label, path) in row.buttons {
+                        let name = "\(label) \(row.title)"
+                        html.element(
+                            "a", [("class", "button"), ("href", path), ("aria-label", name)], label)
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,174 @@
+import AccessPolicy
+import ConsoleKit
+import Contracts
+import FHIR
+import Formulary
+import HTTPKit
+import LedgerCore
+import NodeSupport
+import RecordStore
+import Terminology
+
+/// Home medicines, and stopping any medicine. Prescriptions are renewed at /prescribe.
+extension EntryForm {
+    static let medicine = EntryForm(
+        name: "medicine", label: "Home medicine", title: "Record a home medicine",
+        hint: "What the patient takes without a prescription from here. This orders nothing.",
+        roles: CareRoles.clinicians, query: ["change"], returnsToMedicines: true,
+        fields: { chart in
+            let old = try await chart.changedMedicine()
+            var fields = Field("medicine", "Medicine", isRequired: true, initial: old?.name ?? "")
+                .typeAhead(.medicine)
+            fields += Dosage.fields(from: old?.json) + [Field("since", "Since", .date)]
+            fields.append(
+                Field("indication", "Taken for", initial: old?.json["reasonCode"]?.concept ?? ""))
+            if old != nil {
+                fields.append(Field("reason", "Reason for the change", isRequired: true))
+            }
+            return fields + [.sensitivity]
+        }, entries: { try await $0.homeMedicine($1) })
+
+    static let stop = EntryForm(
+        name: "stop", label: "Stop a medicine", title: "Stop a medicine", button: "Stop",
+        roles: CareRoles.clinicians, query: ["medicine"], returnsToMedicines: true,
+        fields: { chart in
+            let options: [Field.Option] = try await chart.stoppable().map {
+                ($0.stored.row.reference, line($0.title, $0.detail, try chart.handler.source($0)))
+            }
+            return [
+                Field(
+                    "medicines", "Medicines", .checkboxes(options), isRequired: true,
+                    hint: options.isEmpty ? "There is no current medicine that you can stop." : "",
+                    initial: try chart.handler.parameters.value("medicine") ?? ""),
+                Field("reason", "Reason for stopping", isRequired: true),
+            ]
+        }, entries: { try await $0.stop($1) })
+}
+
+extension MedicationEntry {
+    var isPrescription: Bool { stored.row.type == "MedicationRequest" }
+    var isCopy: Bool { stored.sidecar.origin != nil }
+}
+
+extension CareHandler {
+    func mayStop(_ entry: MedicationEntry) -> Bool {
+        entry.state.isCurrent && (!entry.isCopy || entry.reportedStop == nil)
+            && may(entry.isPrescription ? CareRoles.doctors : CareRoles.clinicians)
+    }
+}
+
+extension Chart {
+    private static let notCurrent = NodeError(
+        .conflict, "this medicine is no longer current, or cannot be changed here",
+        hint: "open the patient's medication list to see its status")
+
+    fileprivate func stoppable() async throws -> [MedicationEntry] {
+        try await MedicationList(of: patient.stored.row.record, in: handler.reader).current
+            .filter(handler.mayStop)
+    }
+
+    fileprivate func changedMedicine() async throws -> MedicationEntry? {
+        guard let id = try handler.parameters.value("change") else { return nil }
+        let entry = try await stoppable().first {
+            !$0.isCopy && !$0.isPrescription && $0.stored.row.fhirID == id
+        }
+        guard let entry else { throw Self.notCurrent }
+        return entry
+    }
+
+    fileprivate func homeMedicine(_ values: FormValues) async throws -> [JSONObject] {
+        let old = try await changedMedicine()
+        let dosage = try Dosage(values, isRequired: false)
+        let since = try day("since", values)
+        let startMs = LocalTime(since)?.ms ?? handler.nowMs
+        if since == nil, dosage.endMs(startMs: startMs) != nil {
+            throw FormError("since", "Enter the first day of the course.")
+        }
+        // An unchanged name keeps the codes that another system gave it.
+        let kept = old?.name == values["medicine"] ? old?.json["medicationCodeableConcept"] : nil
+        let concept =
+            try kept.map { JSONObject(copying: $0) }
+            ?? handler.node.terms.term("medicine", .medicine, in: values)?.concept
+        let statement = JSONObject([
+            "meta": try meta(values.list("sensitivity"), from: old), "status": "active",
+            "category": JSONObject.hl7("medication-statement-category", "patientspecified"),
+            "medicationCodeableConcept": concept, "effectivePeriod": JSONObject(["start": since]),
+            "reasonCode": JSONObject.texts(values["indication"]),
+            "dosage": dosage.text.isEmpty ? nil : [dosage.json(startMs: startMs)],
+        ])
+        let report = try await SafetyHandler(handler.context).safetyCheck(
+            ProposedMedicine(
+                resource: JSONObject.resource("MedicationStatement", statement).parsed()),
+            for: patient.stored, except: Set([old?.stored.row.record].compactMap(\.self)))
+        if report.interrupts { confirm(report.alerts.map(\.text)) { $0.safetyReport(report) } }
+        let reason = "Changed: \(values["reason"] ?? "")"
+        return try await [asserting(statement)] + stopping([old].compactMap(\.self), reason)
+    }
+
+    /// Reads each version again as it is stored: the list inserts the name of a Medication.
+    private func stopping(_ entries: [MedicationEntry], _ reason: String) async throws
+        -> [JSONObject]
+    {
+        var changes = [JSONObject]()
+        for entry in entries {
+            let stored = try await handler.reader.opened(entry.stored.row)
+            changes.append(
+                try MedicationEntry(stored, nowMs: handler.nowMs)
+                    .stopping(reason: reason, by: author, nowMs: handler.nowMs))
+        }
+        return changes
+    }
+
+    fileprivate func stop(_ values: FormValues) async throws -> [JSONObject] {
+        let (named, all) = (values.list("medicines"), try await stoppable())
+        let chosen = all.filter { named.contains($0.stored.row.reference) }
+        guard chosen.count == named.count else { throw Self.notCurrent }
+        // Such as a renewal that overlaps the prescription before it.
+        confirm(
+            all.filter { other in
+                !named.contains(other.stored.row.reference)
+                    && chosen.contains { $0.title == other.title }
+            }.map { "Another entry for \($0.title) stays current unless you tick it too." })
+        let own = try await stopping(chosen.filter { !$0.isCopy }, values["reason"] ?? "")
+        return try own
+            + chosen.compactMap { entry in
+                guard let origin = entry.stored.sidecar.origin else { return nil }
+                let member = try handler.memberName(origin.custodian) ?? "another member"
+                confirm([
+                    "Only \(member) can end its record of \(entry.title), and Cairn does not "
+                        + "notify it: please do. Until then it is listed as reported stopped"
+                        + (entry.isPrescription ? ", and can still be dispensed." : ".")
+                ])
+                return asserting(
+                    JSONObject([
+                        "meta": try meta([], from: entry), "status": "stopped",
+                        "statusReason": JSONObject.texts(values["reason"]),
+                        "medicationCodeableConcept": entry.json["medicationCodeableConcept"]
+                            .map { JSONObject(copying: $0) } ?? .text(entry.title),
+                        "derivedFrom": [JSONObject.reference(entry.stored.row.reference)],
+                    ]))
+            }
+    }
+
+    private func asserting(_ statement: JSONObject) -> JSONObject {
+        .creating(
+            "MedicationStatement",
+            statement.adding([
+                "subject": subject, "context": encounter, "dateAsserted": handler.now,
+                "informationSource": author,
+            ]))
+    }
+
+    /// A statement that repeats a record's medicine is at least as sensitive as that record.
+    private func meta(_ chosen: [String], from source: MedicationEntry?) throws -> JSONObject {
+        let found = try source.flatMap {
+            try handler.records.index.found(record: $0.stored.row.record)
+        }
+        let codes = (found?.data.sensitivity.codes ?? []).map { $0.uppercased() }
+        return JSONObject([
+            "security": Set(codes + chosen).sorted().map {
+                JSONObject.coding(Systems.hl7($0 == "R" ? "v3-Confidentiality" : "v3-ActCode"), $0)
+            }
+        ])
+    }
+}

@@ -1,0 +1,69 @@
+import ConsoleKit
+import FHIR
+import Testing
+
+/// Other systems' medicines. JSON is written with apostrophes.
+@Suite struct MedicationStateTests {
+    private func parsed(_ members: String) throws -> JSONView {
+        try JSONDocument(parsing: Array("{\(members)}".replacing("'", with: "\"").utf8)).root
+    }
+
+    @Test func aMedicineIsCurrentUntilItHasSurelyEnded() throws {
+        func order(_ steps: String..., status: String = "active") -> String {
+            "'status':'\(status)','authoredOn':'2024-03-01','dosageInstruction':["
+                + steps.map { "{\($0)}" }.joined(separator: ",") + "]"
+        }
+        func rule(_ members: String) -> String { "'timing':{'repeat':{\(members)}}" }
+        let week = rule("'boundsDuration':{'value':1,'code':'wk'}")
+        let ended = MedicationState.past("ended 8 March 2024")
+        let cases: [(String, MedicationState)] = [
+            ("'status':'active'", .current(nil)), ("'status':'stopped'", .past("stopped")),
+            ("'status':'unknown'", .current("status unknown")), ("'status':'draft'", .void),
+            ("'status':'not-taken'", .past("not taken")),
+            ("'status':'active','intent':'proposal'", .void),
+            ("'status':'active','doNotPerform':true", .past("not to be given")),
+            ("'medicationCodeableConcept':{'coding':[{'code':'787481004'}]}", .absence),
+            ("'status':'active','effectivePeriod':{'end':'2024-03-08'}", ended),
+            ("'status':'active','effectivePeriod':{'end':'2024-03-10'}", .current(nil)),
+            ("'status':'active','effectiveDateTime':'2020'", .current(nil)),
+            ("'status':'active','effectiveDateTime':'2025'", .current("starts 1 January 2025")),
+            (order(week), ended), (order(week, week), .current(nil)),
+            (order(week, "'text':'then daily'"), .current(nil)),
+            (order(week, status: "on-hold"), .current("on hold")),
+            (order(week + ",'asNeededBoolean':true"), .current(nil)),
+            (order(week) + ",'dispenseRequest':{'numberOfRepeatsAllowed':1}", .current(nil)),
+            (order("") + ",'dispenseRequest':{'validityPeriod':{'end':'2020'}}", .current(nil)),
+            (order(rule("'boundsPeriod':{'end':'2024-03-08'}")), ended),
+            (order(rule("'count':21,'frequency':3,'period':1,'periodUnit':'d'")), ended),
+            (order(rule("'boundsDuration':{'value':1e300,'code':'d'}")), .current(nil)),
+            (order("'additionalInstruction':[{'text':'Duration: 7 d'}]"), ended),
+            (order("'additionalInstruction':[{'text':'Duration: D7'}]"), ended),
+            (order("'additionalInstruction':[{'text':'Duration: X7'}]"), .current(nil)),
+        ]
+        let nowMs = try #require(FHIRTime.range("2024-03-10T12:00:00Z")).lowMs
+        for (json, state) in cases {
+            #expect(MedicationState(try parsed(json), nowMs: nowMs) == state, "\(json)")
+        }
+    }
+
+    @Test func aDosageIsShownAndRenewedWhole() throws {
+        let dose = "'doseAndRate':[{'doseQuantity':{'value':2,'unit':'tablet'}}]"
+        let cases = [
+            "'text':'Two tablets at night',\(dose)": "Two tablets at night",
+            "'text':'with food','timing':{'code':{'text':'BID'}},\(dose)":
+                "2 tablets BID; with food",
+            "'timing':{'repeat':{'period':4,'periodMax':6,'periodUnit':'h'}},\(dose)":
+                "2 tablets every 4 to 6 hours",
+            "'timing':{'repeat':{'frequency':4,'period':1.0,'periodUnit':'d'}},"
+                + "'doseAndRate':[{'doseQuantity':{'value':1.0}}]": "1 dose 4 times a day",
+            "'text':'At night ','additionalInstruction':[{'text':'At night'}]": "At night ",
+            "'text':'40 mg daily'},{'text':'20 mg daily'": "40 mg daily / 20 mg daily",
+            "\(dose),'timing':{'repeat':{'boundsPeriod':{'end':'2024-03-08'}}}},{'text':'1 tablet'":
+                "2 tablets until 8 March 2024 / 1 tablet",
+        ]
+        for (step, words) in cases {
+            let fields = Dosage.fields(from: try parsed("'dosage':[{\(step)}]"))
+            #expect(fields.map(\.initial).joined() == words)
+        }
+    }
+}
