@@ -70,6 +70,7 @@ extension ShareSender {
                     next = try await self.part(
                         of: one, given, subject, progress, isFirst: batch.versions.isEmpty)
                     batch.withdrawn += try await removed(by: one, given, from: subject)
+                    batch.withdrawn += try await claims(revealing: one, given, of: subject)
                 }
             } catch {
                 // Who may be dying does not wait for what is damaged, or out of reach, and nobody
@@ -113,22 +114,21 @@ extension ShareSender {
         of one: Found, _ given: Given, _ subject: Identifier, _ progress: WireShareProgress,
         isFirst: Bool
     ) async throws -> Part? {
+        let billed = try await billedClasses(of: one.row, given)
         let count = try vault.segmentCount(one.row.locator)
         if count > 1, !isFirst { return nil }
         let segment = count > 1 ? min(Int(progress.segments), count - 1) : 0
         func isMeant(_ stored: StoredVersion) throws -> Bool {
             try stored.sidecar.patient == subject && mayReach(given, one.row, stored)
+                && (billed.isEmpty || given.mayReach(one.row.record, as: billed))
         }
         // That they got the first one they only say: each is decided about.
         var isHeldBack = false
         if segment > 0 { isHeldBack = try await !isMeant(records.open(one.row)) }
         if !isHeldBack,
             let version = try await version(
-                one, under: given.ring, segment: segment, where: isMeant,
-                naming: { classes in
-                    given.mayReach(
-                        one.row.record, in: given.rule.contexts, classes, dataMs: nil)
-                })
+                one, under: given.ring, segment: segment, adding: billed, where: isMeant,
+                naming: { given.mayReach(one.row.record, as: $0) })
         {
             return Part(version: version, isWhole: segment == count - 1)
         }
@@ -265,7 +265,7 @@ extension ShareSender {
     ///     been filed wrongly.
     ///   - maySay: whether a medicine of these classes is named that it names by a Medication.
     func version(
-        _ found: Found, under ring: Ring, segment: Int,
+        _ found: Found, under ring: Ring, segment: Int, adding classes: Choice<Sensitivity> = .none,
         where isMeant: (StoredVersion) throws -> Bool = { _ in true },
         naming maySay: (Choice<Sensitivity>) -> Bool = { _ in true }
     ) async throws -> WireSharedVersion? {
@@ -280,7 +280,7 @@ extension ShareSender {
             if segment == 0 {
                 let stored = try await records.open(row)
                 guard try isMeant(stored) else { return nil }
-                let beside = Wire.encode(try await beside(stored, naming: maySay))
+                let beside = Wire.encode(try await beside(stored, adding: classes, naming: maySay))
                 wire.beside = try vault.sealBeside(beside, row.locator).field
             }
             wire.segments = [try await vault.segment(segment, of: row.locator)]
@@ -291,7 +291,8 @@ extension ShareSender {
     }
 
     private func beside(
-        _ stored: StoredVersion, naming maySay: (Choice<Sensitivity>) -> Bool
+        _ stored: StoredVersion, adding more: Choice<Sensitivity>,
+        naming maySay: (Choice<Sensitivity>) -> Bool
     ) async throws -> WireSharedSidecar {
         var wire = WireSharedSidecar()
         wire.type = stored.sidecar.type
@@ -303,6 +304,7 @@ extension ShareSender {
         wire.references = try references(of: stored)
         let data = try records.index.found(record: stored.row.record)?.data
         var classes = data?.sensitivity(of: stored.sidecar) ?? stored.sidecar.sensitivity
+        classes.bits |= more.bits
         // A Medication is about nobody and stays here. What it is called goes along.
         if let medicine = try await records.medicine(of: stored), maySay(medicine.classes) {
             var reference = WireSharedReference()
