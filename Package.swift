@@ -13,6 +13,9 @@ let strict: [SwiftSetting] = [
     .unsafeFlags(["-enable-testing"]),
     // Swift 6.3.1 checks its own optimiser and stops at sound classes with a Mutex in them.
     .unsafeFlags(["-Xfrontend", "-disable-sil-ownership-verifier"]),
+    // Otherwise LLVM compiles each specialisation once for every file that uses it.
+    .unsafeFlags(
+        ["-Xfrontend", "-enable-single-module-llvm-emission"], .when(configuration: .release)),
 ]
 
 /// For code that works byte by byte, which would slow down every test of `make check`.
@@ -83,6 +86,10 @@ func tests(_ folder: String, _ name: String, _ dependencies: [Target.Dependency]
 /// A separate job for the module would expand every `@Test` twice.
 let unoptimised = strict + [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
 
+/// For code that runs for each request or record, but leaves the work to other targets: it compiles
+/// a fifth sooner.
+let sizeOptimised = strict + [.unsafeFlags(["-Osize"], .when(configuration: .release))]
+
 /// A folder under Sources/Features/AREA.
 struct Feature {
     /// The part of the product that it belongs to.
@@ -119,7 +126,7 @@ struct Feature {
 
     init(
         _ area: Area, _ name: String, uses: [String] = [], _ parts: Set<Part> = [],
-        settings: [SwiftSetting] = strict
+        settings: [SwiftSetting] = sizeOptimised
     ) {
         (self.area, self.name) = (area, name)
         (self.uses, self.parts, self.settings) = (uses, parts, settings)
@@ -163,13 +170,14 @@ struct Feature {
 
 let features = [
     Feature(.privacy, "AuditReports", uses: ["Consent", "Directory"], [.tests]),
-    Feature(.privacy, "BreakGlass", [.assets, .tests]),
+    Feature(.privacy, "BreakGlass", [.assets, .tests], settings: unoptimised),
     Feature(.privacy, "Consent", uses: ["Directory"], [.assets, .tests]),
     Feature(.privacy, "Erasure", [.tests]),
     Feature(
         .privacy, "Portal",
-        uses: ["AuditReports", "Consent", "Directory", "FHIROperations", "Sharing"], [.assets]),
-    Feature(.privacy, "Releases", [.contract, .assets, .tests]),
+        uses: ["AuditReports", "Consent", "Directory", "FHIROperations", "Sharing"], [.assets],
+        settings: unoptimised),
+    Feature(.privacy, "Releases", [.contract, .assets, .tests], settings: unoptimised),
     Feature(
         .privacy, "Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
     Feature(
@@ -177,7 +185,9 @@ let features = [
         uses: ["Directory", "Formulary", "Orders", "PatientIdentity", "Terminology"],
         [.assets, .tests],
         settings: unoptimised),
-    Feature(.care, "Corrections", uses: ["Consent", "Erasure", "Orders", "Sharing"]),
+    Feature(
+        .care, "Corrections", uses: ["Consent", "Erasure", "Orders", "Sharing"],
+        settings: unoptimised),
     Feature(.care, "Directory", [.tests], settings: unoptimised),
     Feature(.care, "Inbox", uses: ["BreakGlass", "Consent", "Erasure"], [.tests]),
     Feature(
@@ -195,7 +205,8 @@ let features = [
         [.contract, .assets, .tests]),
     Feature(.pharmacy, "SupplyChain", uses: ["EPCIS"], [.contract, .assets, .tests]),
     Feature(.insurance, "Insurance", uses: ["Erasure", "Sharing"], [.contract, .assets, .tests]),
-    Feature(.research, "Cohorts", uses: ["Studies", "Terminology"], [.assets, .tests]),
+    Feature(
+        .research, "Cohorts", uses: ["Studies", "Terminology"], [.assets, .tests], settings: strict),
     Feature(.research, "Extracts", uses: ["Studies", "Views"], [.tests]),
     Feature(
         .research, "Genomes", uses: ["ChildProcess", "Cohorts", "Studies"], [.assets, .tests]),
@@ -213,21 +224,23 @@ let features = [
     Feature(
         .connectors, "DICOMNetwork", uses: ["CDCMTK", "Imaging", "Orders"], [.tests],
         settings: unoptimised),
-    Feature(.connectors, "Devices", [.parser, .assets, .tests]),
+    Feature(.connectors, "Devices", [.parser, .assets, .tests], settings: strict),
     Feature(
         .connectors, "DocumentExchange",
         uses: ["ClinicalDocuments", "ClinicalDocumentsParser", "ImagingParser", "PatientIdentity"],
         [.parser, .tests], settings: unoptimised),
     Feature(.connectors, "HL7v2", uses: ["PatientIdentity"], [.parser, .tests]),
     Feature(.connectors, "Imaging", uses: ["ChildProcess"], [.parser, .assets, .tests]),
-    Feature(.connectors, "IntakeQueue", uses: ["Erasure", "PatientIdentity"], [.tests]),
+    Feature(
+        .connectors, "IntakeQueue", uses: ["Erasure", "PatientIdentity"], [.tests],
+        settings: unoptimised),
     Feature(.connectors, "Signals", [.parser, .assets, .tests]),
-    Feature(.connectors, "Spreadsheets", [.parser, .tests]),
+    Feature(.connectors, "Spreadsheets", [.parser, .tests], settings: unoptimised),
     Feature(.fhir, "BulkExport"),
     Feature(.fhir, "FHIROperations", [.tests]),
     Feature(.fhir, "Reindexing", settings: unoptimised),
     Feature(.fhir, "Terminology", [.assets, .tests]),
-    Feature(.fhir, "Views", [.tests]),
+    Feature(.fhir, "Views", [.tests], settings: strict),
     Feature(.operations, "Backup", [.tests]),
     Feature(.operations, "Governance", [.assets], settings: unoptimised),
     Feature(
@@ -302,10 +315,10 @@ let services: [Target] = [
     target(.services, "RecordStore", ["FHIRSearch", "Replication", "VaultSharing"]),
     target(.services, "AccessAudit", ["RecordStore"]),
     target(.services, "AccessPolicy", ["AccessAudit"]),
-    target(.services, "Proofs", ["AccessAudit"]),
+    target(.services, "Proofs", ["AccessAudit"], settings: sizeOptimised),
     target(.services, "FeatureKit", ["AccessPolicy", "Proofs"]),
     target(.services, "MemberCalls", ["FeatureKit"]),
-    target(.services, "Notifications", ["FeatureKit"]),
+    target(.services, "Notifications", ["FeatureKit"], settings: sizeOptimised),
     target(.services, "Intake", ["FeatureKit"]),
 ]
 
@@ -313,18 +326,18 @@ let api: [Target] = [
     target(
         .api, "ConsoleAssets", ["LedgerCore", httpTypes, hummingbird],
         resources: [.embedInCode("Assets")]),
-    target(.api, "CLIKit", ["CairnClient", "FeatureKit", arguments]),
+    target(.api, "CLIKit", ["CairnClient", "FeatureKit", arguments], settings: sizeOptimised),
     target(
         .api, "HTTPKit",
         [
             "CZlib", "FHIRXML", "FeatureKit", coreMetrics, hummingbird, hummingbirdCore, logging,
             nioHTTPTypes,
         ]),
-    target(.api, "ConsoleKit", ["ConsoleAssets", "FHIRAPI"]),
+    target(.api, "ConsoleKit", ["ConsoleAssets", "FHIRAPI"], settings: sizeOptimised),
     target(.api, "FHIRAPI", ["HTTPKit"]),
-    target(.api, "LedgerAPI", ["HTTPKit"]),
+    target(.api, "LedgerAPI", ["HTTPKit"], settings: sizeOptimised),
     target(.api, "PeerAPI", ["HTTPKit", "MemberCalls", hummingbirdTLS, lifecycle, nioSSL, nioTLS]),
-    target(.api, "RecordsCLI", ["CLIKit", "FHIRPath", "FHIRXML"]),
+    target(.api, "RecordsCLI", ["CLIKit", "FHIRPath", "FHIRXML"], settings: sizeOptimised),
     target(.api, "AdminCLI", ["CQREncode", "RecordsCLI"], settings: unoptimised),
     target(.api, "SignIn", ["ConsoleKit"], settings: unoptimised),
     target(.api, "Console", ["LedgerAPI", "SignIn"], settings: unoptimised),
@@ -366,7 +379,7 @@ let testing: [Target] = [
     .target(
         name: "FuzzEntries",
         dependencies: ["CairnClient"] + features.compactMap(\.parser).map { .target(name: $0) },
-        path: "Tests/Fuzzing/Entries", swiftSettings: strict),
+        path: "Tests/Fuzzing/Entries", swiftSettings: unoptimised),
 
     tests("Core", "CairnClientTests", ["TestSupport", "cairn"]),
     tests("Core", "ChildProcessTests", ["ChildProcess"]),
