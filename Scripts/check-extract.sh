@@ -9,7 +9,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.." && root=$PWD && cd - >/dev/null
 duckdb=2.0.1
 pandas=3.1.2
-environment=$root/.build/duckdb-$duckdb-pandas-$pandas
+environment=$(readlink -m "$root/.build/duckdb-$duckdb-pandas-$pandas")
 
 if [ ! -e "$environment/ready" ]; then
     rm -rf "$environment"

@@ -9,7 +9,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.." && root=$PWD && cd - >/dev/null
 version=4.4.0
-environment=$root/.build/fhirclient-$version
+environment=$(readlink -m "$root/.build/fhirclient-$version")
 
 if [ ! -e "$environment/ready" ]; then
     rm -rf "$environment"

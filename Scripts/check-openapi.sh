@@ -10,7 +10,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.." && root=$PWD && cd - >/dev/null
 version=4.32.5
-environment=$root/.build/schemathesis-$version
+environment=$(readlink -m "$root/.build/schemathesis-$version")
 
 if [ ! -e "$environment/ready" ]; then
     rm -rf "$environment"

@@ -10,7 +10,7 @@
 # Exits with 3 where they cannot be installed.
 set -euo pipefail
 cd "$(dirname "$0")/.." && root=$PWD && cd - >/dev/null
-environment=$root/.build/smart-1
+environment=$(readlink -m "$root/.build/smart-1")
 
 if [ ! -e "$environment/ready" ]; then
     rm -rf "$environment"

@@ -8,7 +8,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 version=0.61.2
 pynetdicom=3.0.4
-environment=$PWD/.build/dicomweb-client-$version-$pynetdicom
+environment=$(readlink -m "$PWD/.build/dicomweb-client-$version-$pynetdicom")
 
 # Two suites may ask at once.
 mkdir -p .build

@@ -7,7 +7,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 version=1.5.0
-environment=$PWD/.build/simple-icd-10-cm-$version
+environment=$(readlink -m "$PWD/.build/simple-icd-10-cm-$version")
 
 mkdir -p .build
 exec 9>"$environment.lock"

@@ -12,7 +12,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.." && root=$PWD && cd - >/dev/null
 version=2.38.3
-environment=$root/.build/swift-s3-$version
+environment=$(readlink -m "$root/.build/swift-s3-$version")
 
 if [ ! -e "$environment/ready" ]; then
     rm -rf "$environment"

@@ -32,10 +32,15 @@ is_dependency() {
     fi
 }
 
+# A third-party tool of the tests, in a folder named after its version, that still runs.
+is_tool() {
+    [ -e "$1/ready" ] && { [ ! -e "$1/pyvenv.cfg" ] || "$1/bin/pip" --version &>/dev/null; }
+}
+
 for path in "$cache"/*; do
     case ${path##*/} in
-    key | build.db | checkouts | repositories | workspace-state.json | *-linux-gnu) ;;
-    *) rm -rf "$path" ;;
+    key | build.db | checkouts | repositories | workspace-state.json | go-cache | *-linux-gnu) ;;
+    *) is_tool "$path" || rm -rf "$path" ;;
     esac
 done
 for folder in "$cache"/*-linux-gnu/release; do

@@ -8,7 +8,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 version=48.0.0
-environment=$PWD/.build/cryptography-$version
+environment=$(readlink -m "$PWD/.build/cryptography-$version")
 
 if [ ! -e "$environment/ready" ]; then
     rm -rf "$environment"
