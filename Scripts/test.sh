@@ -29,6 +29,7 @@ install_python_tools() {
     local code=0
     Scripts/verifier-python.sh >/dev/null || code=1
     Scripts/dicomweb-python.sh >/dev/null || code=1
+    Scripts/icd-10-cm.sh >/dev/null || code=1
     for tool in check-openapi check-smart check-fhirclient check-extract s3-server; do
         "Scripts/$tool.sh" --prepare || code=1
     done
@@ -147,10 +148,10 @@ else
     if [[ ${SOAK_PART:-1/1} == 1/* ]]; then
         run_tests --skip SystemTests --skip "$timed" || failed=1
         step "test, nodes and services"
-        run_timed_tests --filter "$timed" || failed=1
-        # Alone: the demo's seven members would use a third of a core while they wait for a turn.
-        step "test, the whole demo"
-        run_timed_tests --filter WholePathTests || failed=1
+        run_timed_tests --filter "$timed" --skip '^PromiseTests\.' || failed=1
+        # Apart: these are the longest, and their many members use a core's third even while idle.
+        step "test, whole networks"
+        run_timed_tests --filter 'WholePathTests|^PromiseTests\.' || failed=1
         processes=SystemTests
     else
         run_tests --filter "($(divided Tests))/" --skip SystemTests || failed=1

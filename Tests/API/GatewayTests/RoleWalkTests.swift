@@ -9,13 +9,14 @@ import Identity
 import LedgerCore
 import NodeSupport
 import RecordStore
+import TestSupport
 import Testing
 
 /// Every role on every route, over a live socket, with people whom the ledger really knows.
 @Suite(.serialized, .sharedServer) struct RoleWalkTests {
     @Test func everyRouteAnswersEveryRoleAsTheTableSays() async throws {
         let server = try SharedServer.server
-        for role in Role.allCases {
+        for (number, role) in Role.allCases.enumerated() {
             let key = WalletKey.generate()
             let person = try await server.enrol(key, roles: [role])
             let token = try server.token(of: person)
@@ -34,7 +35,8 @@ import Testing
                     let needsCredential = row.who != "*" || isForDevices
                     #expect((stranger.status == 401) == needsCredential, "\(row.route)")
                 }
-                for isSigned in [false, true] {
+                // PermissionTests has every combination, without a socket.
+                for isSigned in Soak.isOn ? [false, true] : [number.isMultiple(of: 2)] {
                     let answer = try await server.send(
                         method, path, as: isSigned ? .wallet(key) : .token(token))
                     let permitted = PermissionTests.isPermitted(

@@ -43,9 +43,9 @@ import Testing
         ],
     ]
 
-    private static let usual = [["ledger"], ["vault-small"]]
+    private static let usual = [["ledger"]]
     private static let soaked = [
-        ["load"], ["read"],
+        ["load"], ["read"], ["vault-small"],
         ["ledger", "--prefill", "5000"], ["catchup"], ["submit"], ["submit", "--single"],
         ["read", "--ledger"], ["vault-put"], ["vault-get"], ["vault-repair"], ["file"],
         ["vault-share"], ["vault-erase"], ["receipts"], ["decision"], ["timing"],

@@ -66,7 +66,7 @@ struct BitFlipTests {
 
     /// The ends of the chain's file: every byte of the segment's header and of its newest record's
     /// end, one bit each. The short version takes 8 of them.
-    @Test func verifyFindsItInTheHeaderAndTheNewestBlock() async throws {
+    @Test(.soak) func verifyFindsItInTheHeaderAndTheNewestBlock() async throws {
         var random = SeededGenerator(announcing: "flips at the chain's ends")
         let node = try await StoppedNode.make(seed: random.next())
         let target = try #require(BitFlipTests.targets.first { $0.folder == "chain" })

@@ -40,6 +40,8 @@ final class Browser: Sendable {
             "args": [
                 "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
                 "--hide-scrollbars", "--window-size=\(width),\(height)",
+                // The address bar is a web page too, and a third of the cost of a start.
+                "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup",
             ]
         ]
         let wanted: [String: Any] = [

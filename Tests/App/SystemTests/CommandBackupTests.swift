@@ -179,7 +179,7 @@ struct CommandBackupTests {
         #expect(mixed.exit == 2 && mixed.stderr.contains("another node"), "\(mixed)")
     }
 
-    @Test(.enabled(if: SmallDisk.isPossible, "tmpfs cannot be mounted"))
+    @Test(.soak, .enabled(if: SmallDisk.isPossible, "tmpfs cannot be mounted"))
     func aFullTargetIsToldAndLeavesTheOneBefore() async throws {
         let disk = try await SmallDisk(mebibytes: 4)
         let node = try await StoppedNode.make(seed: 68)

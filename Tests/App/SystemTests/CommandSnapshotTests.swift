@@ -69,7 +69,7 @@ struct CommandSnapshotTests {
         for result in try await network.stopAndVerify() { #expect(result.exit == 0, "\(result)") }
     }
 
-    @Test func aStoppedNodeOfOneMemberExportsToo() async throws {
+    @Test(.soak) func aStoppedNodeOfOneMemberExportsToo() async throws {
         let node = try await StoppedNode.make(seed: 8)
         let file = node.folder.path + "/one.snapshot"
         let made = try await CairnBinary.run([

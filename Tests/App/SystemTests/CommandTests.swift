@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @Suite("The commands speak plainly", .serialized)
@@ -86,8 +87,12 @@ struct CommandTests {
         ["label"], ["label", "set"], ["label", "show"], ["label", "renew"],
     ]
 
-    @Test(arguments: commands)
-    func helpShowsExamplesAndExitCodes(_ command: [String]) async throws {
+    /// One test, since each case of a serialized suite would queue behind all other suites.
+    @Test func helpShowsExamplesAndExitCodes() async throws {
+        for command in Self.commands { try await expectHelp(command) }
+    }
+
+    private func expectHelp(_ command: [String]) async throws {
         let help = try await CairnBinary.run(command + ["--help"])
         #expect(help.exit == 0 && help.stderr.isEmpty)
         #expect(help.stdout.contains("EXAMPLES:\n  "), "\(help)")

@@ -53,7 +53,7 @@ struct CommandVaultTests {
 
     /// A provider is emptied while writes run, the node is killed on the way, and goes on. Then the
     /// provider's folder goes, and everything reads.
-    @Test func aDrainOutlivesTheNode() async throws {
+    @Test(.soak) func aDrainOutlivesTheNode() async throws {
         let folder = try TempFolder("drain")
         let data = folder.path + "/data"
         let first = try await RunningServer.start(data)

@@ -139,7 +139,7 @@ struct ConsoleProofTests {
     }
 
     /// Whom somebody trusts gave them a new key, with which they stamped.
-    @Test func recoveredKeysAreFollowed() async throws {
+    @Test(.soak) func recoveredKeysAreFollowed() async throws {
         let console = try await ConsoleBench.start("recovered")
         let browser = try await console.browser(width: 1_280)
         let proof = try Data(

@@ -37,7 +37,7 @@ struct CrashTests {
     /// The very first start may die anywhere; the next one founds a network or opens the one that
     /// was founded.
     @Test func theFirstStartMayDieAtAnyMoment() async throws {
-        for await item in Soak.cases(usual: 4, long: 1_000, seconds: 100) {
+        for await item in Soak.cases(usual: 2, long: 1_000, seconds: 100) {
             var random = item.random
             let folder = try TempFolder("founding")
             let data = folder.path + "/data"

@@ -10,7 +10,7 @@ struct DemoTests {
     /// In CI a missing etcd fails a test instead of skipping it.
     static let runsEtcd = LocalEtcd.isInstalled || ProcessInfo.processInfo.environment["CI"] != nil
 
-    @Test func tellsItsStorySurvivesAMemberAndRestarts() async throws {
+    @Test(.soak) func tellsItsStorySurvivesAMemberAndRestarts() async throws {
         let folder = try TempFolder("demo")
         let first = try await RunningDemo(in: folder)
         #expect(first.report.members.map(\.kind) == ["hospital", "clinic"])

@@ -44,7 +44,7 @@ struct DiskFullTests {
 
     /// The last byte is taken by somebody else while writes are under way.
     @Test(.soak) func nothingIsCorruptWhenNoByteIsLeft() async throws {
-        for await item in Soak.cases(usual: 2, long: 1_000, seconds: 80) {
+        for await item in Soak.cases(usual: 1, long: 1_000, seconds: 80) {
             let disk = try await SmallDisk(mebibytes: 120)
             let server = try await RunningServer.start(disk.path + "/data")
             do {
@@ -88,7 +88,7 @@ struct DiskFullTests {
 
     /// The index has a disk of its own, which is full: what was written stands on the ledger, is
     /// said not to be readable yet, and is there as soon as the disk has room.
-    @Test func anIndexWithoutRoomIsWaitedFor() async throws {
+    @Test(.soak) func anIndexWithoutRoomIsWaitedFor() async throws {
         let folder = try TempFolder("full-index")
         let data = folder.path + "/data"
         #expect(try await RunningServer.start(data).stop().exit == 0)
@@ -112,7 +112,7 @@ struct DiskFullTests {
     }
 
     /// A start without space fails in words, and succeeds later.
-    @Test func foundingOnAFullDiskIsToldAndCanBeRepeated() async throws {
+    @Test(.soak) func foundingOnAFullDiskIsToldAndCanBeRepeated() async throws {
         let disk = try await SmallDisk(mebibytes: 40)
         try disk.fill("filler", leavingMebibytes: 0)
         let data = disk.path + "/data"

@@ -46,7 +46,7 @@ struct IndexFlipTests {
         """
 
     /// A name that became one of another kind is found by no search, though its text is the same.
-    @Test func verifyFindsANameOfAnotherKind() async throws {
+    @Test(.soak) func verifyFindsANameOfAnotherKind() async throws {
         let node = try await StoppedNode.make(seed: 9)
         let index = try SealedIndex(node.data)
         let sound = try index.content()
@@ -66,7 +66,7 @@ struct IndexFlipTests {
     }
 
     /// Up to where the index goes.
-    @Test func verifyFindsAnotherHeight() async throws {
+    @Test(.soak) func verifyFindsAnotherHeight() async throws {
         let node = try await StoppedNode.make(seed: 8)
         let index = try SealedIndex(node.data)
         let sound = try index.content()
@@ -92,7 +92,7 @@ struct IndexFlipTests {
         let sound = index.dump()
         #expect(sound.contains("CREATE TABLE resources"))
         var live = 0
-        let cases = Soak.cases(usual: 12, long: 10_000, seconds: 30)
+        let cases = Soak.cases(usual: 4, long: 10_000, seconds: 30)
         for await item in cases {
             var random = item.random
             let flip = Flip(

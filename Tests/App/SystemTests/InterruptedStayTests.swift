@@ -31,7 +31,7 @@ import Testing
         }
         let expected = try await record(first)
         #expect(expected.count == 23)
-        for await one in Soak.cases(usual: 2, long: 200, pinned: 155_661_877, seconds: 100) {
+        for await one in Soak.cases(usual: 1, long: 200, pinned: 155_661_877, seconds: 100) {
             var random = one.random
             let stay = HospitalStay(number: one.number)
             // The merge, and the order that a message may wait for, take several transactions.

@@ -8,7 +8,7 @@ struct LargeFileTests {
     /// What neither server nor command may exceed, whatever the file's size.
     private static let memoryBytesMax = 200_000_000
 
-    @Test(.timeLimit(.minutes(60)))
+    @Test(.soak, .timeLimit(.minutes(60)))
     func aFileGoesUpAndComesBackThroughKills() async throws {
         let folder = try TempFolder("large")
         let file = folder.url("study").path

@@ -6,7 +6,7 @@ import Testing
 @Suite("The server's life", .serialized)
 struct LifeTests {
     /// Told to stop in the middle of a load, it finishes what it accepted and ends with 0.
-    @Test func stoppingDuringALoadLosesNothing() async throws {
+    @Test(.soak) func stoppingDuringALoadLosesNothing() async throws {
         var random = SeededGenerator(announcing: "SIGTERM during a load")
         let folder = try TempFolder("stop")
         var corpus = Corpus(seed: random.next())

@@ -199,11 +199,14 @@ final class Network {
         _ what: String, seconds: Double = 60, _ ask: () async throws -> (isTrue: Bool, said: String)
     ) async throws {
         let end = Deadline(seconds: seconds)
+        // Backs off, since a question may start a process and take the CPU from what it awaits.
+        var pause = Duration.milliseconds(50)
         while true {
             let (isTrue, said) = try await ask()
             if isTrue { return }
             guard !end.isOver else { throw Problem(description: "not yet: \(what): \(said)") }
-            try await Task.sleep(for: .milliseconds(50))
+            try await Task.sleep(for: pause)
+            pause = min(pause * 1.5, .milliseconds(400))
         }
     }
 

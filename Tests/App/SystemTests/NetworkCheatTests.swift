@@ -154,7 +154,7 @@ struct NetworkCheatTests {
 
     /// One record is taken out of the clinic's state, past the ledger. The next version of it
     /// comes out another way there.
-    @Test func aFollowerWhoseStateWasAlteredHaltsAndNamesTheHeight() async throws {
+    @Test(.soak) func aFollowerWhoseStateWasAlteredHaltsAndNamesTheHeight() async throws {
         let network = try await Network.pair()
         let hospital = try await network.hospital.client()
         let theirs = try await hospital.send("POST", "/fhir/Patient", Self.patient)

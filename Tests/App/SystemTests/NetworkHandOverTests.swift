@@ -116,7 +116,7 @@ struct NetworkHandOverTests {
     }
 
     /// A proof of Tests/Vectors: over three members, and back to the first.
-    @Test func everyHopIsToldInOrder() async throws {
+    @Test(.soak) func everyHopIsToldInOrder() async throws {
         let vectors = CairnBinary.repository.appending(path: "Tests/Vectors/proofs")
         func verify(_ name: String) async throws -> CommandResult {
             let path = vectors.appending(path: name).path

@@ -146,7 +146,7 @@ struct NetworkJoinTests {
         }
     }
 
-    @Test func killedWhileItWaitsItGoesOnWithTheSameKeys() async throws {
+    @Test(.soak) func killedWhileItWaitsItGoesOnWithTheSameKeys() async throws {
         let network = try await Network()
         let link = try await network.invite()
         let first = try network.join(link, data: network.clinicData)

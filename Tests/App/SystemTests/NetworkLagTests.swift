@@ -91,7 +91,7 @@ struct NetworkLagTests {
     }
 
     /// The follower's process stands still, longer than the connection bears, then goes on.
-    @Test func aProcessThatStoodStillCatchesUp() async throws {
+    @Test(.soak) func aProcessThatStoodStillCatchesUp() async throws {
         let network = try await Network.pair()
         try await network.agree()
         let clinic = try network.second()

@@ -86,7 +86,7 @@ struct NetworkRestoreTests {
         #expect(reads.status == 200)
     }
 
-    @Test func aNewEnoughOneGoesOnOnceTheOthersWereHeard() async throws {
+    @Test(.soak) func aNewEnoughOneGoesOnOnceTheOthersWereHeard() async throws {
         let network = try await Network.pair()
         let client = try await network.hospital.client()
         for _ in 0..<3 {

@@ -49,7 +49,7 @@ struct NetworkStatusTests {
         #expect(status.stdout.contains("Ordering by etcd is unavailable"), "\(status)")
     }
 
-    @Test func theOrderingNodeRelaysBetweenFollowers() async throws {
+    @Test(.soak) func theOrderingNodeRelaysBetweenFollowers() async throws {
         let network = try await Network.pair()
         let laboratory = try await network.partner("Laboratory").server
         let clinic = try network.second()

@@ -51,7 +51,7 @@ struct NetworkTests {
         #expect(wrong.status == 400, "\(wrong)")
     }
 
-    @Test func aFollowerThatWasKilledAndIsFarBehindCatchesUp() async throws {
+    @Test(.soak) func aFollowerThatWasKilledAndIsFarBehindCatchesUp() async throws {
         var random = SeededGenerator(announcing: "follower behind")
         let network = try await Network.pair()
         let hospital = try await network.hospital.client()
@@ -78,7 +78,8 @@ struct NetworkTests {
     /// The node that orders is killed while the other writes, and sometimes the other with it: what
     /// was acknowledged stays, what was not is found out by asking again, and nothing is there
     /// twice.
-    @Test func theFirstNodeKilledDuringWritesAtTheSecondLosesAndDoublesNothing() async throws {
+    @Test(.soak) func theFirstNodeKilledDuringWritesAtTheSecondLosesAndDoublesNothing() async throws
+    {
         var random = SeededGenerator(announcing: "leader killed")
         let note = Comment(rawValue: "CAIRN_SEED=\(random.seed)")
         let network = try await Network.pair()

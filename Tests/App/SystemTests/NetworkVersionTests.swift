@@ -90,7 +90,7 @@ struct NetworkVersionTests {
 
     /// Versions that no program has: both nodes halt before the same block, say which release has
     /// them, and go on reading.
-    @Test func bothHaltBeforeAVersionThatTheyLack() async throws {
+    @Test(.soak) func bothHaltBeforeAVersionThatTheyLack() async throws {
         let network = try await Network.pair()
         let (hospital, clinic) = (network.hospital, try network.second())
         let refused = try await hospital.run(["network", "activate", "people=77"])
@@ -208,7 +208,7 @@ struct NetworkVersionTests {
     }
 
     /// Nobody stamps in time: that is said, the same intent is not taken again, and a new one is.
-    @Test func expiredProposalIsMadeAgain() async throws {
+    @Test(.soak) func expiredProposalIsMadeAgain() async throws {
         let network = try await Network.pair()
         let (hospital, clinic) = (network.hospital, try network.second())
         let wallet = try WalletFile.read(hospital.wallet).unlock(passphrase: nil)

@@ -17,7 +17,7 @@ struct OpenAPITests {
         }
         let result = try await Schemathesis.check([
             bench.server.url, try await bench.server.token(), String(seed),
-            Soak.isOn ? "60" : "4",
+            Soak.isOn ? "60" : "1",
         ])
         #expect(result.exit == 0, "\(result)")
         #expect(try await bench.client.get("/livez").status == 200)

@@ -50,7 +50,7 @@ struct OrphanNetworkTests {
         try await network.agree()
     }
 
-    @Test func orderedLateWithinItsWindowItIsAcceptedAndReadable() async throws {
+    @Test(.soak) func orderedLateWithinItsWindowItIsAcceptedAndReadable() async throws {
         let network = try await Network.pair(relayed: true)
         let relay = try #require(network.relay)
         let before = try SealedFiles(network.clinicData).names
@@ -71,7 +71,7 @@ struct OrphanNetworkTests {
         for result in try await network.stopAndVerify() { #expect(result.exit == 0, "\(result)") }
     }
 
-    @Test func orderedAfterItsWindowItIsRefusedAndItsContentGone() async throws {
+    @Test(.soak) func orderedAfterItsWindowItIsRefusedAndItsContentGone() async throws {
         let network = try await Network.pair(relayed: true)
         let relay = try #require(network.relay)
         let before = try SealedFiles(network.clinicData).names

@@ -75,7 +75,7 @@ struct OrphanTests {
     }
 
     /// Killed at each place of a collection in turn; the next start goes on.
-    @Test func aCollectionThatIsCutOffIsGoneOnWith() async throws {
+    @Test(.soak) func aCollectionThatIsCutOffIsGoneOnWith() async throws {
         let folder = try TempFolder("orphans")
         let data = folder.path + "/data"
         var server = try await RunningServer.start(data)

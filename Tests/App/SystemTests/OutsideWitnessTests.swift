@@ -185,7 +185,7 @@ struct OutsideWitnessTests {
     }
 
     /// Of a log that two members cosign: the witness's line stands beside theirs.
-    @Test func aWitnessCosignsTheLogOfTwoMembers() async throws {
+    @Test(.soak) func aWitnessCosignsTheLogOfTwoMembers() async throws {
         let folder = try TempFolder("witness")
         let listen = "127.0.0.1:\(try Network.freePort())"
         let witnessKey = try await WitnessedLog.found(folder.path + "/witness")

@@ -66,7 +66,7 @@ struct PackMergeTests {
     }
 
     /// Packs that are merged while a backup is made stay until it has them.
-    @Test(.timeLimit(.minutes(5))) func aBackupWhilePacksAreMergedIsWhole() async throws {
+    @Test(.soak, .timeLimit(.minutes(5))) func aBackupWhilePacksAreMergedIsWhole() async throws {
         let folder = try TempFolder("merging")
         let server = try await RunningServer.start(folder.path + "/data")
         let (before, meanwhile) = (writers("before"), writers("meanwhile"))

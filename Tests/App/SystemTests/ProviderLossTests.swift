@@ -20,7 +20,7 @@ struct ProviderLossTests {
         let pairs = (1...6).flatMap { first in
             ((first + 1)..<7).map { (first, $0) }
         }
-        for (first, second) in Soak.isOn ? pairs : [pairs[0], pairs[7], pairs[14]] {
+        for (first, second) in Soak.isOn ? pairs : [pairs[7]] {
             try node.empty(provider: first)
             try node.empty(provider: second)
             try node.remove("cache")
@@ -55,7 +55,7 @@ struct ProviderLossTests {
 
     /// A read goes around a damaged fragment and puts a good one in its place, under its name. The
     /// damage may lie beside what is read: the first read of a pack has all of it looked over.
-    @Test func aDamagedFragmentIsReadAroundAndMended() async throws {
+    @Test(.soak) func aDamagedFragmentIsReadAroundAndMended() async throws {
         var random = SeededGenerator(announcing: "damaged fragments")
         let node = try await StoppedNode.make(seed: 23, kinds: Self.readable)
         let before = try node.fragments()

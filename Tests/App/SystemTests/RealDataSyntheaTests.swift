@@ -16,7 +16,7 @@ struct RealDataSyntheaTests {
     }
 
     /// The checks share one load, which costs as much as they do.
-    @Test func whatWasLoadedIsReadFoundAndNotLoadedTwice() async throws {
+    @Test(.soak) func whatWasLoadedIsReadFoundAndNotLoadedTwice() async throws {
         let bench = try await loaded()
         try await everyResourceComesBackEqual(bench)
         try await searchesFindWhatACountFinds(bench)

@@ -201,7 +201,7 @@ struct SharingTests {
     }
 
     /// The clinic's node is one that nobody can reach.
-    @Test func aMemberThatOnlyFollowsSharesToo() async throws {
+    @Test(.soak) func aMemberThatOnlyFollowsSharesToo() async throws {
         let network = try await Network.pair(shared: ["--seal-by-x25519"])
         let hospital = try await network.hospital.client()
         let clinic = try await network.second().client()

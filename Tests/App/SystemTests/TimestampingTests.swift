@@ -141,7 +141,7 @@ struct TimestampingTests {
     }
 
     /// A member that follows names no authority: the node that orders refuses what it hands in.
-    @Test func silenceEndsTheWritesOfTheOtherMemberToo() async throws {
+    @Test(.soak) func silenceEndsTheWritesOfTheOtherMemberToo() async throws {
         let served = try await ServedAuthority(required: true)
         let network = try await Network.pair(arguments: served.arguments)
         let (hospital, clinic) = (network.hospital, try network.second())

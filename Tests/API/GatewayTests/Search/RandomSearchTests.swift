@@ -29,7 +29,8 @@ import struct LedgerCore.Digest
 
     @Test(arguments: Thresholds.allCases)
     func searchesEqualBruteForce(_ thresholds: Thresholds) async throws {
-        let cases = Soak.cases(usual: 100, long: 100_000, seconds: 30)
+        let usual = thresholds == .standard ? 100 : 30
+        let cases = Soak.cases(usual: usual, long: 100_000, seconds: 30)
         try await TestServer.withStop(planning: thresholds.planning) { server, _ in
             var stage = try await Stage(server, Dice(SeededGenerator(seed: cases.seed)))
             for isHiding in [false, true] {
