@@ -96,12 +96,13 @@ struct ResultSafetyTests {
             try await !doctor.get(referral).shows("\(insurer.id)")
         }
         let request = ["topic": "Head CT", "question": "Bleed?", "to": "\(insurer.id)"]
+        let opinion = request.merging(["to": "\(reviewer.id)"]) { $1 }
         let replies = [
             try await doctor.order("Head CT", at: insurer),
             try await doctor.order("Skull scan", at: insurer, ["department": "radiology"]),
             try await doctor.post(referral, form: request),
             try await doctor.post(
-                "/care/patients/41/opinion", form: request.merging(["to": "\(reviewer.id)"]) { $1 }),
+                "/care/patients/41/opinion", form: opinion),
         ]
         #expect(replies.allSatisfy { $0.status == 422 && $0.shows("Choose a listed option") })
     }

@@ -106,8 +106,8 @@ struct TestCatalogueCommand: ParsableCommand {
         let analytes = Set(catalogue.analytes.values.map(\.code)).count
         guard output.json else {
             return Output.line(
-                "\(path == nil ? "Valid" : "Imported"): \(catalogue.source). Orderable tests: \(tests). "
-                    + "Measurements: \(analytes).")
+                "\(path == nil ? "Valid" : "Imported"): \(catalogue.source). "
+                    + "Orderable tests: \(tests). Measurements: \(analytes).")
         }
         Output.json(
             JSONObject(["source": catalogue.source, "tests": tests, "measurements": analytes])
