@@ -24,6 +24,12 @@ extension OrderConsoleTests {
         try await doctor.fill(["systolic": "60", "diastolic": "30"])
         try await doctor.click("Save")
         try await doctor.browser.wait("location.pathname === '/patients/360'")
+        try await doctor.see("Critical low")
+        try await doctor.browser.run("document.querySelector('a[href^=\"/results/\"]').click()")
+        try await doctor.see("Critical result, not yet acknowledged")
+        try await doctor.look("orders-unordered")
+        try await doctor.click("Acknowledge")
+        try await doctor.see("Acknowledged by Dr. Miriam Lindqvist")
     }
 
     /// The clinic becomes an insurer; then the site's catalogue names who performs a head CT.
@@ -35,7 +41,7 @@ extension OrderConsoleTests {
         let offered = try await doctor.browser.text(
             "document.getElementById('field-performer').innerText")
         #expect(!offered.contains("Clinic") && !offered.isEmpty)
-        try await doctor.fill(["test": "haed ct"])
+        try await doctor.fill(["test": "ct hea"])
         try await doctor.browser.wait("document.getElementById('field-test').role")
         try await doctor.browser.run(
             "const test = document.getElementById('field-test'); test.focus();"

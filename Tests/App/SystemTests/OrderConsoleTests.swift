@@ -76,6 +76,7 @@ import Testing
         try await technician.look("orders-worklist")
         try await technician.click(patient)
         try await technician.see("Weakness <u>since Monday</u>")
+        #expect(try await technician.browser.text("document.body.innerText").contains(patient))
         try await technician.fill([
             "value-2951-2": "133", "value-2823-3": "high", "value-2160-0": "1.10",
             "conclusion": "Not <u>hemolyzed</u>",

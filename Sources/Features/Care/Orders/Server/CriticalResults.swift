@@ -71,7 +71,8 @@ final class CriticalResults: ResultSource {
         return try await unacknowledged(among: found, reader) { _ in true }
     }
 
-    /// This member's recent ones that are on no doctor's or nurse's own list.
+    /// This member's recent ones that are on no doctor's or nurse's own list, also those
+    /// that a correction has made harmless: somebody may have acted on the first value.
     func withoutRequester(_ reader: RecordReader, isClinician: (Identifier) throws -> Bool)
         async throws -> [(stored: StoredVersion, path: String)]
     {
@@ -80,10 +81,17 @@ final class CriticalResults: ResultSource {
             .lastUpdated(anyOf: [recent]), CopyMark.absent,
             .not(.date(parameter: "date", anyOf: [.before(recent.lowMs - Self.historyMs)])),
         ]
-        return try await unacknowledged(among: try results(clauses, reader), reader) { order in
+        let found = try results(clauses, reader)
+        let revised = try found.filter { try $0.row.version > 1 && wasAcknowledged($0.row) }
+        return try await unacknowledged(among: found, and: revised, reader) { order in
             guard order.custodian == nil else { return false }
             return try await access.records.requester(of: order).map(isClinician) != true
         }
+    }
+
+    /// Whether any version of a record was acknowledged without an order.
+    func wasAcknowledged(_ row: VersionRow) throws -> Bool {
+        try !acknowledgements.rows(withKey: "\(row.record)").isEmpty
     }
 
     private func results(_ clauses: [IndexClause], _ reader: RecordReader) throws -> [FoundRecord] {
@@ -97,13 +105,14 @@ final class CriticalResults: ResultSource {
     }
 
     private func unacknowledged(
-        among found: [FoundRecord], _ reader: RecordReader,
+        among found: [FoundRecord], and revised: [FoundRecord] = [], _ reader: RecordReader,
         where counts: (Order) async throws -> Bool
     ) async throws -> [(stored: StoredVersion, path: String)] {
         var (all, parser) = ([(stored: StoredVersion, path: String)](), ResultParser(access))
         let critical = try await sift(found, &parser)
         let valueIDs = Set(critical.filter { $0.row.type == "Observation" }.map(\.row.fhirID))
-        for one in critical
+        let listed = Set(critical.map(\.row))
+        for one in critical + revised.filter({ !listed.contains($0.row) })
         where try acknowledgements.rows(withKey: ResultPart.key(one.row)).isEmpty {
             let part = try await parser.part(await access.records.open(one.row, isDecided: true))
             // A report is critical through these values, which are listed themselves.

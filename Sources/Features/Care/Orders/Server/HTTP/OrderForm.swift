@@ -24,7 +24,6 @@ extension OrderHandler {
                 .conflict, "another member registered this patient",
                 hint: "register them here first")
         }
-        let label = OrderHandler.label(try patient.parsed())
         let gaps = try await gaps(about: patient.row.record)
         let performers = try Performers(node.people)
         let form = Form(
@@ -33,7 +32,6 @@ extension OrderHandler {
             button: "Order", cancel: "/patients/\(patient.row.fhirID)",
             introduction: { html in
                 html.styleSheet("orders.css")
-                html.paragraph(label, style: "lead")
                 if !gaps.isEmpty {
                     html.element(
                         "p", [("class", "alert"), ("id", "gaps")],

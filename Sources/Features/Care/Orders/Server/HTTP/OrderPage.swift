@@ -66,9 +66,9 @@ extension OrderHandler {
         }
     }
 
-    /// The patient and the facts of an order.
+    /// The facts of an order.
     func heading(of order: Order) async throws -> PageSection {
-        let patient = try await patientLabel(of: order)
+        let hasPatient = try await patient(order.patientID) != nil
         let notes = order.resource.items("note").compactMap { $0["text"]?.filled }
         let reasons = order.resource.items("reasonCode").compactMap(\.concept)
         let facts = [
@@ -80,7 +80,7 @@ extension OrderHandler {
         ]
         return { html in
             html.styleSheet("orders.css")
-            html.paragraph(patient, style: "lead")
+            if !hasPatient { html.paragraph("Patient not available", style: "lead") }
             html.element("dl", [("class", "facts order-facts")]) { html in
                 html.element("dt", "Ordered")
                 html.element("dd") { $0.time(ms: order.orderedMs) }

@@ -24,7 +24,8 @@ extension OrderHandler {
             all.append((try await name(ofPerson: person) ?? "person \(person)", entry.atMs))
         }
         let isPending =
-            order == nil && part.isCritical && !entries.contains { $0.version == part.key }
+            order == nil && (part.isCritical || !entries.isEmpty)
+            && !entries.contains { $0.version == part.key }
         let (isDoctor, label) = (caller.holds(.practitioner), catalogue.label)
         let source = [
             part.resource.clinicalDate.map { FHIRTime.words($0.text) },
@@ -32,7 +33,9 @@ extension OrderHandler {
         ]
         return await page(title: part.title) { html in
             html.styleSheet("orders.css")
-            if isPending { html.criticalAlert(isDoctor ? nil : "Tell a doctor now.") }
+            if isPending, part.isCritical {
+                html.criticalAlert(isDoctor ? nil : "Tell a doctor now.")
+            }
             html.element("section", [("class", "part result"), ("id", "result")]) { html in
                 html.paragraph(source.compactMap { $0 }.joined(separator: " · "), style: "quiet")
                 html.parts([part] + values, label: label)
@@ -51,7 +54,8 @@ extension OrderHandler {
     func acknowledgeWithoutOrder() async throws -> Response {
         let values = try await FormValues(call)
         let (part, order) = try await namedResult()
-        guard values["seen"] == part.key, order == nil, part.isCritical else {
+        let isDue = try part.isCritical || node.criticalResults.wasAcknowledged(part.stored.row)
+        guard values["seen"] == part.key, order == nil, isDue else {
             throw NodeError(
                 .conflict, "this result has changed, has an order, or is not critical",
                 hint: "reload the page and review it")
@@ -93,7 +97,10 @@ extension OrderHandler {
                     WorkItem(
                         part.title, path: path,
                         detail: detail.compactMap { $0 }.joined(separator: " · "),
-                        badge: part.interpretation.word, isUrgent: true))
+                        badge: part.isCritical
+                            ? part.interpretation.word
+                            : part.isWithdrawn ? "Withdrawn" : "Corrected",
+                        isUrgent: part.isCritical))
             }
         } catch let error as NodeError where [.damaged, .unavailable].contains(error.code) {
             let detail = ConsolePage.sentence(error.message)
