@@ -41,12 +41,7 @@ struct ChartResults {
         interpret: @escaping (JSONView) -> Interpretation
     ) async throws {
         (self.patient, self.reader, self.interpret) = (patient, reader, interpret)
-        do {
-            critical =
-                try await source?.unacknowledgedCritical(ofPatient: patient, reader).map(line) ?? []
-        } catch let error as NodeError where [.damaged, .unavailable].contains(error.code) {
-            isIncomplete = true
-        }
+        async let unacknowledged = source?.unacknowledgedCritical(ofPatient: patient, reader)
         try await readVitals()
         let others = ["vital-signs", "survey", "social-history", "activity"]
         let (values, hasOlder) = try await read(
@@ -54,6 +49,11 @@ struct ChartResults {
             .codes("code", Self.signs.flatMap(\.self), negated: true),
             .codes("status", ["entered-in-error"], negated: true))
         table = ResultTable(values: values, hasOlder: hasOlder)
+        do {
+            critical = try await unacknowledged?.map(line) ?? []
+        } catch let error as NodeError where [.damaged, .unavailable].contains(error.code) {
+            isIncomplete = true
+        }
     }
 
     private func line(_ stored: StoredVersion, path: String) throws -> Critical {

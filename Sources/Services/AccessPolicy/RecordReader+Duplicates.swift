@@ -67,6 +67,11 @@ extension RecordReader {
         ]
         let rows = try records.index.rows(
             IndexQuery(type: type, clauses: clauses, limit: .max), in: .whole)
+        return try duplicates(among: rows)
+    }
+
+    /// The same among some records of one type and person.
+    func duplicates(among rows: [FoundRecord]) throws -> [Identifier: [Identifier]] {
         guard Set(rows.map(filing)).count > 1 else { return [:] }
         var byIdentifier: [SearchValue: [Filing: [IdentifiedRecord]]] = [:]
         for found in rows {

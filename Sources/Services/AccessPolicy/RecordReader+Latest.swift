@@ -32,10 +32,12 @@ extension RecordReader {
             if try mayRead(all[place]) { visible.append(all[place]) }
             if visible.count > limit { break }
         }
-        let distinct = try Dictionary(grouping: visible.prefix(limit), by: \.row.type).values
-            .flatMap { try withoutDuplicates($0, of: person) }
-        let kept = Set(distinct.map(\.row.record))
-        let shown = try visible.filter { try kept.contains($0.row.record) && note(.opening, $0) }
+        let newest = visible.prefix(limit)
+        let superseded = try Dictionary(grouping: newest, by: \.row.type).values
+            .flatMap { try duplicates(among: $0).keys }
+        let shown = try newest.filter {
+            try !superseded.contains($0.row.record) && note(.opening, $0)
+        }
         return (shown.map(\.row), visible.count > limit)
     }
 
