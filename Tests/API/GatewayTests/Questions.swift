@@ -169,7 +169,7 @@ struct Question: Sendable {
         "/patients/parent/records/DocumentReference/parent-letter/files/0/proof",
         "/oauth/request?{application}", "/oauth/request?{application}&launch=parent",
         // Of somebody whom they may know of, two records are hidden, one of them deleted.
-        "/patients/child", "/patients/child/timeline",
+        "/patients/child", "/patients/child/timeline", "/patients/parent/timeline?part=newest",
         "/patients/child/records/\(Family.hiddenPart)",
         "/patients/child/records/\(Family.hiddenPart)/proof",
         "/patients/child/records/\(Family.deletedPart)",
