@@ -195,7 +195,7 @@ let features = [
         settings: unoptimised),
     Feature(.care, "PatientIdentity", uses: ["Consent"], [.assets, .tests]),
     Feature(.pharmacy, "EPCIS", [.tests]),
-    Feature(.pharmacy, "Formulary", [.assets, .tests]),
+    Feature(.pharmacy, "Formulary", uses: ["Terminology"], [.assets, .tests]),
     Feature(
         .pharmacy, "Prescriptions",
         uses: [

@@ -145,16 +145,18 @@ final class TestMember: Sendable {
         var logger = Logger(label: "test")
         logger.logLevel = .error
         let listening = try PeerListening(listen: "127.0.0.1:0", url: nil)
+        let outside = OutsideClient()
         let service = NodeService(
             node: node, client: try LeaderClients(node, hosts: listening.hosts),
             partners: try PartnerClients(node, urls: [], hosts: listening.hosts),
-            peers: try PeerClients(node, listening: listening), outside: OutsideClient(),
+            peers: try PeerClients(node, listening: listening), outside: outside,
             logger: logger)
         let (ports, found) = AsyncStream<Int>.makeStream()
         let gateway = GatewayServer(
             node: node,
             configuration: GatewayConfiguration(
-                port: 0, version: "0", peerURL: { await listening.address() }),
+                port: 0, version: "0", peerURL: { await listening.address() },
+                outside: OutsideTransport(outside)),
             logger: logger, clock: { clock.now() }, onReady: { found.yield($0) })
         let listener = try required(try listening.server(node, logger))
         let services = ServiceGroup(

@@ -15,6 +15,7 @@ package final class NoticeReceiver: Sendable {
     /// Status line and fields of every answer.
     private let answer: String
     private let listener = Mutex<Int32>(-1)
+    private let body = Mutex("")
     private let kept = Mutex<[String]>([])
 
     /// - Parameter answer: status and reason, with fields behind if there are some.
@@ -24,6 +25,9 @@ package final class NoticeReceiver: Sendable {
         self.port = port
         serve(socket)
     }
+
+    /// Sets the body of the next answers.
+    package func answer(with text: String) { body.withLock { $0 = text } }
 
     /// Whole requests in the order in which they came.
     package var requests: [String] { kept.withLock { $0 } }
@@ -85,8 +89,9 @@ package final class NoticeReceiver: Sendable {
                 if let request = NoticeReceiver.read(client) {
                     kept.withLock { $0.append(request) }
                 }
-                let bytes = Array(
-                    "HTTP/1.1 \(answer)\r\ncontent-length: 0\r\nconnection: close\r\n\r\n".utf8)
+                let text = body.withLock { $0 }
+                let fields = "content-length: \(text.utf8.count)\r\nconnection: close"
+                let bytes = Array("HTTP/1.1 \(answer)\r\n\(fields)\r\n\r\n\(text)".utf8)
                 _ = send(client, bytes, bytes.count, Int32(MSG_NOSIGNAL))
                 close(client)
             }

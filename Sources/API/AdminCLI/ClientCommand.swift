@@ -26,7 +26,8 @@ struct ClientAddCommand: AsyncParsableCommand {
         "client add", "Register an application, or replace its registration.",
         examples: "charts --redirect https://charts.example/back")
 
-    @Argument(help: "The client_id: letters, digits, '-', '.' and '_'.")
+    @Argument(
+        help: "The client_id: letters, digits, '-', '.' and '_'; or a CDS client's issuer URL.")
     var id: String
 
     @Option(help: "The display name. (default: the client_id)")
@@ -56,7 +57,9 @@ struct ClientAddCommand: AsyncParsableCommand {
     @OptionGroup package var file: ClientFileOptions
 
     func validate() throws {
-        guard (1...64).contains(id.utf8.count), id.utf8.allSatisfy(Self.isPlain) else {
+        let isIssuer = id.hasPrefix("https://") && OAuthClient.isAddress(id) && redirect.isEmpty
+        guard isIssuer || (1...64).contains(id.utf8.count) && id.utf8.allSatisfy(Self.isPlain)
+        else {
             throw ValidationError("a client_id must be 1 to 64 letters, digits, '-', '.' or '_'")
         }
         for address in redirect + (launch.map { [$0] } ?? [])

@@ -110,7 +110,12 @@ package struct GatewayResponder: HTTPResponder {
         try GatewayResponder.requireHost(request.head, match)
         if !GatewayResponder.isOpen(match) {
             do {
-                outcome = try authenticate(request.head, channel, origin)
+                if origin == nil, case .found(let route, _) = match,
+                    route.pattern == "/cds-services/{id}"
+                {
+                    outcome = try await handlers.cdsClient(request.head, path: target.path)
+                }
+                outcome = try outcome ?? authenticate(request.head, channel, origin)
             } catch {
                 guard ConsoleProblem.isStartPage(request, target, handlers.routes) else {
                     throw error

@@ -109,3 +109,8 @@ extension Authenticator {
         }
     }
 }
+
+extension Authenticator.Outcome {
+    /// Of a caller who sent neither a request signature nor a session cookie.
+    package init(_ caller: Caller) { self.init(caller: caller, signature: nil, session: nil) }
+}

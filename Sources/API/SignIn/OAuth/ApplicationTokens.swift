@@ -194,15 +194,8 @@ extension SignInHandler {
         guard let client = clients.client(assertion.client),
             (form["client_id"] ?? client.id) == client.id
         else { throw refusal }
-        let keys = try await keys(of: client, for: assertion)
-        let nowMs = clock()
-        let nowSeconds = Int64(clamping: nowMs / 1_000)
-        try assertion.check(
-            keys, audience: "\(try handlers.publicBase(call))/oauth/token", nowSeconds: nowSeconds)
-        // It could be replayed until it expires, so record it as if it were made then.
-        try handlers.authenticator.admit(
-            assertion.id, of: .sha256(Array("client \(client.id)".utf8)),
-            created: nowSeconds + ReplayGuard.windowSeconds, nowMs: nowMs, or: .invalidClient)
+        try await handlers.admit(
+            assertion, of: client, audience: "\(try handlers.publicBase(call))/oauth/token")
         return client
     }
 
@@ -212,6 +205,22 @@ extension SignInHandler {
             return try form.require("client_id")
         }
         return try applications.client(ofRefresh: try form.require("refresh_token"))
+    }
+}
+
+extension Handlers {
+    /// Verifies a client's assertion, and accepts it only once.
+    func admit(_ assertion: ClientAssertion, of client: OAuthClient, audience: String) async throws
+    {
+        let keys = try await keys(of: client, for: assertion)
+        let nowMs = clock()
+        let nowSeconds = Int64(clamping: nowMs / 1_000)
+        try assertion.check(
+            keys, audience: audience, nowSeconds: nowSeconds)
+        // It could be replayed until it expires, so record it as if it were made then.
+        try authenticator.admit(
+            assertion.id, of: .sha256(Array("client \(client.id)".utf8)),
+            created: nowSeconds + ReplayGuard.windowSeconds, nowMs: nowMs, or: .invalidClient)
     }
 
     /// A client's keys: the registered ones, or those fetched from its registered JWKS URL.
@@ -224,8 +233,8 @@ extension SignInHandler {
                 .invalidClient, "jku does not match the client's registered JWKS URL")
         }
         guard let url = client.keysURL else { return client.keys }
-        let keys = await handlers.authenticator.publishedKeys.keys(
-            at: url, for: assertion.keyID, over: handlers.configuration.outside, nowMs: clock())
+        let keys = await authenticator.publishedKeys.keys(
+            at: url, for: assertion.keyID, over: configuration.outside, nowMs: clock())
         guard !keys.isEmpty else {
             throw OAuthError(
                 .invalidClient, "no ES384 or RS384 keys could be fetched from the client's JWKS URL"
@@ -233,9 +242,7 @@ extension SignInHandler {
         }
         return keys
     }
-}
 
-extension Handlers {
     /// The applications that an operator has registered, as the file says at this moment.
     package func clients() throws -> ClientRegistry {
         let path = node.configuration.directory.clientsFile

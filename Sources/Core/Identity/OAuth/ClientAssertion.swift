@@ -22,7 +22,7 @@ package struct ClientAssertion: Sendable {
 
     private struct Claims: Decodable {
         let iss: String
-        let sub: String
+        let sub: String?
         let aud: JWTAudience
         let exp: Double
         let jti: String
@@ -30,14 +30,21 @@ package struct ClientAssertion: Sendable {
 
     /// Parses an assertion, which is untrusted until ``check(_:audience:nowSeconds:)``.
     package init(_ text: String) throws(OAuthError) {
-        guard text.utf8.count <= TokenVerifier.sizeBytesMax, let parts = try? CompactJWS(text),
-            let header = try? JSONDecoder().decode(Header.self, from: Data(parts.header)),
-            let claims = try? JSONDecoder().decode(Claims.self, from: Data(parts.payload)),
-            claims.iss == claims.sub, (1...256).contains(claims.jti.utf8.count)
+        guard let parsed = ClientAssertion(cdsHooks: text), parsed.claims.sub == parsed.client
         else {
             throw OAuthError(
                 .invalidClient, "client_assertion must be a JWT with iss, sub, aud, exp and jti")
         }
+        self = parsed
+    }
+
+    /// Parses the JWT of a CDS Hooks client, which needs no `sub`.
+    package init?(cdsHooks text: String) {
+        guard text.utf8.count <= TokenVerifier.sizeBytesMax, let parts = try? CompactJWS(text),
+            let header = try? JSONDecoder().decode(Header.self, from: Data(parts.header)),
+            let claims = try? JSONDecoder().decode(Claims.self, from: Data(parts.payload)),
+            (1...256).contains(claims.jti.utf8.count)
+        else { return nil }
         self.parts = parts
         self.header = header
         self.claims = claims
@@ -56,7 +63,7 @@ package struct ClientAssertion: Sendable {
     ///
     /// - Parameters:
     ///   - keys: the client's keys.
-    ///   - audience: the URL of the token endpoint.
+    ///   - audience: the URL of the token endpoint, or of the CDS service.
     package func check(
         _ keys: [JWK], audience: String, nowSeconds: Int64
     ) throws(OAuthError) {

@@ -3,9 +3,11 @@ import ConsoleKit
 package import FeatureKit
 import LedgerRuntime
 import NodeSupport
+package import Terminology
 
 /// Drug knowledge as site data, and the safety check that prescribing and dispensing use.
 package enum FormularyFeature: NodeFeature, SiteFileOwner, PageContributor {
+    package static let requiredServices: [any Sendable.Type] = [TermStore.self]
     package static let siteFiles = [
         SiteFile("formulary.txt"), SiteFile("cds-hooks.json", isSecret: true),
     ]
@@ -36,10 +38,19 @@ package enum FormularyFeature: NodeFeature, SiteFileOwner, PageContributor {
 }
 
 /// What the site has configured, as it was when the node started.
-package struct FormularyStore: Sendable {
+package struct FormularyStore: TermSource {
     let site: DrugKnowledge?
     let decisionSupport: CDSService?
 
     /// The site's formulary, or else the starter set.
     package func current() throws -> DrugKnowledge { try site ?? .starter() }
+
+    package func terms(of kind: TermKind) throws -> [Term] {
+        guard kind == .medicine || kind == .allergen else { return [] }
+        let knowledge = try current()
+        return knowledge.names.values.filter {
+            $0.kind == .medicine
+                || kind == .allergen && $0.targets.contains(where: knowledge.classes.contains)
+        }.map(\.display).sorted().map { Term(display: $0) }
+    }
 }

@@ -6,7 +6,7 @@ import Testing
     @Test func everyNameIsReadAsItselfAndNoLookAlikeAsAnother() throws {
         let starter = try DrugKnowledge.starter()
         for name in starter.names.values where name.kind == .medicine {
-            let product = starter.product(name.written + " 10 mg tablets")
+            let product = starter.product(name.display + " 10 mg tablets")
             #expect(product.isRecognised && product.ingredients == name.targets, "\(name.written)")
         }
         let others = """

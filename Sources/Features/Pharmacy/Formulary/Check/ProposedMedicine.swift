@@ -1,5 +1,6 @@
 import ConsoleKit
 package import FHIR
+import Terminology
 
 /// A medicine or an allergen, as it was entered or recorded.
 package struct ProposedMedicine: Sendable {
@@ -9,7 +10,6 @@ package struct ProposedMedicine: Sendable {
     /// The displays of its codes, its ingredients, and the substances of its reactions.
     private(set) var otherNames: [String] = []
 
-    static let rxNorm = "http://www.nlm.nih.gov/research/umls/rxnorm"
     /// SNOMED CT's and the International Patient Summary's "no known (drug) allergy".
     private static let denialCodes = Vocabulary.set(
         "716186003 409137002 no-known-allergies no-known-medication-allergies")
@@ -36,6 +36,10 @@ package struct ProposedMedicine: Sendable {
         self.init(text: names.first ?? "", dose: DosageText.words(of: resource))
         codings = all.compactMap { coding in coding.code.map { (coding.system ?? "", $0) } }
         otherNames = names.filter { $0 != text }
+    }
+
+    var rxNormCodes: [String] {
+        codings.filter { $0.system == TermSystem.rxNorm.rawValue }.map(\.code)
     }
 
     var name: String { text.isEmpty ? codings.first.map { "code \($0.code)" } ?? "unnamed" : text }

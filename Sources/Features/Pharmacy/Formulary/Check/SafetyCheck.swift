@@ -3,7 +3,7 @@ struct SafetyCheck {
     let knowledge: DrugKnowledge
     let patient: MedicationProfile
     /// RxNorm's ingredients of a code, and of an exact name.
-    var ingredientsOfCode: (String) -> [String] = { _ in [] }
+    var ingredientsOfCode: [String: [String]] = [:]
     var ingredientsOfName: (String) -> [String] = { _ in [] }
 
     /// Shorter unknown words are abbreviations that unrelated medicines share.
@@ -84,9 +84,7 @@ struct SafetyCheck {
     /// Everything that the text, the other names and the codes stand for.
     private func resolve(_ item: ProposedMedicine) -> Product {
         var product = knowledge.product(item.text, lookUp: ingredientsOfName)
-        let coded = item.codings.filter { $0.system == ProposedMedicine.rxNorm }.flatMap {
-            ingredientsOfCode($0.code)
-        }
+        let coded = item.rxNormCodes.flatMap { ingredientsOfCode[$0] ?? [] }
         for name in coded { knowledge.add(ingredient: name, to: &product) }
         for name in item.otherNames {
             let other = knowledge.product(name, lookUp: ingredientsOfName)

@@ -9,6 +9,12 @@ package struct DrugKnowledge: Sendable {
         /// The ingredients, or the group.
         let targets: [String]
         let sound: [UInt8]
+
+        /// With what it stands for: "Amoxil (amoxicillin)".
+        var display: String {
+            written.prefix(1).uppercased() + written.dropFirst()
+                + (targets == [written] ? "" : " (\(targets.joined(separator: " + ")))")
+        }
     }
 
     /// Cross-reactivity or an interaction, between any of one side and any of the other.

@@ -16,7 +16,7 @@ extension MedicationProfile {
         "MedicationStatement": "Home medicines", "Observation": "Weights",
     ]
     private static let pastStates: Set = ["refuted", "inactive", "resolved", "entered-in-error"]
-    private static let weightCodes = ["29463-7", "3141-9", "8350-1", "8351-9", "8339-4"]
+    private static let weightCodes = PatientBanner.weightCodes
     private static let kilograms = [
         "kg": 1, "g": 0.001, "[lb_av]": 0.453_592_37, "lb": 0.453_592_37, "lbs": 0.453_592_37,
         "[oz_av]": 0.028_349_523,

@@ -2,6 +2,7 @@ package import HTTPKit
 package import LedgerCore
 import NodeSupport
 package import RecordStore
+import Terminology
 
 /// The safety check for one request's caller, which other features' handlers use.
 package struct SafetyHandler: RouteHandler {
@@ -25,7 +26,7 @@ package struct SafetyHandler: RouteHandler {
     ) async throws -> SafetyReport {
         var profile = try await medicationProfile(of: patient)
         profile.medicines.removeAll { except.contains($0.record) }
-        var report = try check(profile).report(medicine: medicine)
+        var report = try check(medicine, profile).report(medicine: medicine)
         if let service = services[FormularyStore.self].decisionSupport {
             try await CDSCall(service: service, context: context).consult(
                 medicine, storedAs: except, patient, profile, &report)
@@ -37,7 +38,7 @@ package struct SafetyHandler: RouteHandler {
     package func safetyCheck(allergy: ProposedMedicine, for patient: StoredVersion) async throws
         -> SafetyReport
     {
-        try check(try await medicationProfile(of: patient)).report(allergy: allergy)
+        try check(allergy, try await medicationProfile(of: patient)).report(allergy: allergy)
     }
 
     /// Checks what can be checked by somebody who may not read the patient's records.
@@ -49,10 +50,19 @@ package struct SafetyHandler: RouteHandler {
         if services[FormularyStore.self].decisionSupport != nil {
             profile.gaps.append("The site's decision support service was not asked.")
         }
-        return try check(profile).report(medicine: medicine)
+        return try check(medicine, profile).report(medicine: medicine)
     }
 
-    private func check(_ profile: MedicationProfile) throws -> SafetyCheck {
-        SafetyCheck(knowledge: try formulary(), patient: profile)
+    private func check(_ item: ProposedMedicine, _ profile: MedicationProfile) throws -> SafetyCheck
+    {
+        let terms = services[TermStore.self]
+        var check = SafetyCheck(knowledge: try formulary(), patient: profile)
+        let items = [item] + (profile.allergies + profile.medicines).map(\.item)
+        for code in Set(items.flatMap(\.rxNormCodes)) {
+            check.ingredientsOfCode[code] = try terms.ingredients(rxNorm: code).map(\.display)
+        }
+        // A name that cannot be looked up is reported as unknown.
+        check.ingredientsOfName = { (try? terms.ingredients(named: $0))?.map(\.display) ?? [] }
+        return check
     }
 }
