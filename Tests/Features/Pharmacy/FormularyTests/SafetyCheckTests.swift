@@ -155,6 +155,11 @@ import Testing
             morphine | 60 mg bd | - | No route
             morphine | 10 mg/h iv | dose! | -
             Insulin glargine 100 units/mL pen | Inject 10 units under the skin at bedtime | - | -
+            Augmentin 500/125 | 625 mg tds | - | -
+            paracetamol | 1 g qds + bd | - | two frequencies
+            paracetamol | 1 g stat, as needed | - | how often
+            methotrexate daily | 10 mg weekly | dose! | directions too
+            amlodipine | 5 mg daily before meals and bed | dose! | -
             vancomycin | 100 g bd | - | no dose limit
             """
         for row in Self.rows(table) {

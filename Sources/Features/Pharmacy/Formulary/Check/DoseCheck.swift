@@ -157,6 +157,14 @@ struct DoseCheck {
     private mutating func value(_ amount: Directions.Amount, _ unit: String, kg: Double?) -> Double?
     {
         var measure = amount.measure
+        // A combination's tablet goes by its first strength or their sum: 500/125 is 500 or 625 mg.
+        let strengths = product.strengths.map(\.amount.value)
+        if product.ingredients.count > 1, measure.unit == "mg", !amount.isPerKg,
+            let first = strengths.first,
+            ![first, strengths.reduce(0, +)].allSatisfy(measure.value.differs)
+        {
+            measure = Measure(1, "tablet")
+        }
         if !measure.isSubstance {
             guard let strength = product.strength(of: ingredient), measure.unit != "drop",
                 strength.per == (measure.unit == "ml" ? "ml" : nil)

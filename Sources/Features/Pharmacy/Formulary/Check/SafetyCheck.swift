@@ -188,11 +188,17 @@ struct SafetyCheck {
         guard !product.ingredients.isEmpty else { return }
         var tokens = Tokens(dose ?? "")
         var directions = Directions(tokens)
+        let inName = Directions(product.rest)
+        let isInName = product.form != "patch" && inName.parts.contains { $0.timesPerDay != nil }
+        if isInName, !tokens.items.isEmpty {
+            compare(inName, product, &report)
+            report.skip("The medicine's name has directions too, which may differ from the dose.")
+        }
         if directions.parts.allSatisfy(\.amounts.isEmpty) {
             // The name may hold the dose, as in "methotrexate 250 mg daily". Otherwise one tablet
             // is the least that can be meant.
-            let inName = Directions(product.rest)
-            if tokens.items.isEmpty, inName.parts.contains(where: { $0.timesPerDay != nil }) {
+
+            if tokens.items.isEmpty, isInName {
                 directions = inName
             } else {
                 report.skip(

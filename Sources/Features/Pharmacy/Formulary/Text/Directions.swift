@@ -158,6 +158,9 @@ struct Directions {
         tokens.take("# x|dose|day / \(period)") { note($0[0], in: 1, $1[3]) }
         tokens.take("x # / \(period)") { note($0[0], in: 1, $1[3]) }
         tokens.take("/ \(period)") { note(1, in: 1, $1[1]) }
+        if times.count(where: { $0 > 1 }) > 1 || days.count > 1 {
+            part.unread.append("two frequencies")
+        }
         if times.contains(1), days.contains(1) {
             // Both daily and weekly: the more dangerous reading counts.
             days = []
@@ -167,7 +170,7 @@ struct Directions {
         let moment = "morning|noon|afternoon|evening|night"
         let first = tokens.items.firstIndex { moment.split(separator: "|").contains($0[...]) }
         let isAdded = tokens.items.prefix(first ?? 0).contains(where: ["and", "+"].contains)
-        let before = isAdded ? times.max() ?? (tokens.items.contains("meals") ? 3 : 0) : 0
+        let before = isAdded ? max(times.max() ?? 0, tokens.items.contains("meals") ? 3 : 0) : 0
         var (moments, weekdays) = (Set<String>(), Set<String>())
         tokens.take("every? \(moment)") { moments.insert($1[1]) }
         tokens.take("every? monday|tuesday|wednesday|thursday|friday|saturday|sunday") {
@@ -183,7 +186,10 @@ struct Directions {
         }
 
         tokens.replace("# x") { numbers, _ in numbers == [1] ? ["stat"] : nil }
-        tokens.take("stat|now") { _, _ in if times.isEmpty { days.append(1) } }
+        let mayRepeat = tokens.items.contains(where: ["prn", "needed", "required"].contains)
+        tokens.take("stat|now") { _, _ in
+            if times.isEmpty, days.isEmpty, !mayRepeat { days.append(1) }
+        }
         part.timesPerDay = times.max() ?? (days.isEmpty ? nil : 1)
         part.daysPerWeek = days.max() ?? 7
     }

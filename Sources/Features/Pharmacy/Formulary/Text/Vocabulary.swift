@@ -15,7 +15,7 @@ enum Vocabulary {
         / week: weekly qw qwk qweek; / month: monthly; 1 x / day: od qd qday; 2 x / day: bd bid bds;
         3 x / day: tds tid; 4 x / day: qds qid; every 2 day: qod eod; every 2 week: fortnightly;
         hourly: hrly qh; morning: mornings mane om qam breakfast; noon: midday lunch lunchtime;
-        evening: evenings qpm dinner supper; night: nightly nocte bedtime hs qhs; meals: meal;
+        evening: evenings qpm dinner supper; night: nightly nocte bed bedtime hs qhs; meals: meal;
         monday: mon mondays; tuesday: tue tuesdays; wednesday: wed wednesdays; thursday: thu
         thursdays; friday: fri fridays; saturday: sat saturdays; sunday: sundays; hydrochloride:
         hcl; sulfate: sulphate; besylate: besilate; modified: mr sr er xr xl cr la retard extended
@@ -63,7 +63,7 @@ enum Vocabulary {
     /// Words of directions that change neither amount nor frequency.
     static let asides = set(
         """
-        , ; - + a after an and anxiety apply as at be bed before breath by chew cough dose empty
+        , ; - + a after an and anxiety apply as at be before breath by chew cough dose empty
         fever food for give given glass headache if in infection inject insert into meals nausea
         necessary needed of on only pain prn required route short skin sleep stomach take taken the
         thinly to under use via water wheeze when whole with without
