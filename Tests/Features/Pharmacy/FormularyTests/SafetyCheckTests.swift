@@ -197,8 +197,9 @@ import Testing
 
     @Test func oddTextEndsInAReport() throws {
         var random = SystemRandomNumberGenerator()
+        let huge = String(repeating: "9", count: 200)
         let words =
-            "0 1 2 \(String(repeating: "9", count: 200)) / - x mg ml kg tablet every day max then of % , half aspirin"
+            "0 1 2 \(huge) / - x mg ml kg tablet every day max then of % , half aspirin"
             .split(separator: " ")
         let check = try check()
         for _ in 0..<100 {

@@ -1,6 +1,10 @@
 import AsyncHTTPClient
 import NIOCore
 import NIOHTTP1
+import AccessAudit
+import AccessPolicy
+import Contracts
+@testable import Formulary
 import Crypto
 import FHIR
 import FeatureKit
@@ -52,11 +56,13 @@ import Testing
     }
 
     @Test func aSiteChecksWithItsOwnRecordsFilesAndService() async throws {
-        try await TestNetwork.with(["Hospital"]) { network in
+        try await TestNetwork.with(["Hospital", "Clinic"]) { network in
             let site = network[0]
+            try await network.stop(network[1])
             let doctor = try await site.enrol(.practitioner)
             try await site.put(
-                "Patient", "ada", #","name":[{"text":"Lovelace"}],"birthDate":"1970-01-02""#)
+                "Patient", "ada",
+                #","name":[{"family":"Lovelace","given":["A"]}],"birthDate":"1970-01-02""#)
             try await records(site, doctor)
             try await clientJWT(site, doctor)
             let service = try NoticeReceiver()
@@ -83,7 +89,17 @@ import Testing
                     + #""code":{"coding":[{"system":"http://loinc.org","code":"29463-7"}]},"#
                     + #""valueQuantity":{"value":\#(pounds),"unit":"lb"}"#)
         }
-        expect(try await check("Tylenol", as: doctor), has: ["at 34.93 kg", "out of date"])
+        expect(
+            try await check("Tylenol", as: doctor),
+            has: ["at 34.93 kg", "is out of date", "Clinic cannot be reached"])
+        let technician = try await site.enrol(.laboratoryTechnician).caller
+        let access = site.node.access
+        let reader = try access.reader(
+            AccessRequest(technician, purpose: .treat, workstation: ""), access.trail(),
+            access.records)
+        let profile = try await MedicationProfile(
+            of: reader.read(type: "Patient", id: "ada"), reader)
+        expect(profile.gaps.joined(), has: ["Allergies: your role"], lacks: ["Weights"])
 
         try await take(
             "coded", #"{"coding":[{"system":"\#(TermSystem.rxNorm.rawValue)","code":"2"}]}"#,

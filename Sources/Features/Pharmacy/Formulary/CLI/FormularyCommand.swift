@@ -59,7 +59,8 @@ struct FormularyCommand: AsyncParsableCommand {
             )
             guard output.json else {
                 return Output.line(
-                    "\(knowledge.label): \(all) medicines, \(limited) with dose limits, \(rules) interaction rules"
+                    "\(knowledge.label): \(all) medicines, \(limited) with dose limits, "
+                        + "\(rules) interaction rules"
                 )
             }
             Output.json(

@@ -114,7 +114,8 @@ struct DoseCheck {
                 exceeded.append(
                     (
                         most.value,
-                        "\(Measure(given, unit).words)\(per) of \(ingredient) a \(span) is above the limit of \(most.words)\(per)\(basis)"
+                        "\(Measure(given, unit).words)\(per) of \(ingredient) a \(span) "
+                            + "is above the limit of \(most.words)\(per)\(basis)"
                     ))
             }
             if let lowest = exceeded.min(by: <) {
@@ -170,7 +171,8 @@ struct DoseCheck {
                 strength.per == (measure.unit == "ml" ? "ml" : nil)
             else {
                 report.skip(
-                    "The dose of \(ingredient): the medicine's name gives no strength per \(measure.unit)."
+                    "The dose of \(ingredient): the medicine's name gives "
+                        + "no strength per \(measure.unit)."
                 )
                 return nil
             }

@@ -102,7 +102,8 @@ struct SafetyCheck {
         let subject = "\(role) \(item.name.quoted)"
         for (typed, read) in product.corrections {
             report.skip(
-                "\(subject): \(typed.quoted) was read as \(read). If something else is meant, that was not checked."
+                "\(subject): \(typed.quoted) was read as \(read). "
+                    + "If something else is meant, that was not checked."
             )
         }
         guard !(checks == nil ? product.isRecognisedAllergen : product.isRecognised) else { return }

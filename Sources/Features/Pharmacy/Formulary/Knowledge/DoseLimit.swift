@@ -22,7 +22,8 @@ struct DoseLimit: Sendable {
         self.routes = routes == "any" ? known : DrugKnowledge.split(routes)
         if let route = self.routes.first(where: { !known.contains($0) }) {
             throw FormularyFault(
-                "unknown route \(route.quoted); expected any, or some of \(known.joined(separator: ", "))"
+                "unknown route \(route.quoted); expected any, or some of "
+                    + "\(known.joined(separator: ", "))"
             )
         }
         for band in DrugKnowledge.split(patients) where band != "all" { try add(band: band) }

@@ -45,7 +45,8 @@ struct CDSCall {
                     kept.append(resource)
                 } else {
                     report.skip(
-                        "\(Self.name) was not sent records that are sensitive or may not be exported."
+                        "\(Self.name) was not sent records that are sensitive "
+                            + "or may not be exported."
                     )
                 }
             }
