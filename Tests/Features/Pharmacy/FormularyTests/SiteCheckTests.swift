@@ -44,11 +44,15 @@ import Testing
         return path
     }
 
+    private static func meta(_ label: String) -> String {
+        let system = "http://terminology.hl7.org/CodeSystem/v3-ActCode"
+        return #","meta":{"security":[{"system":"\#(system)","code":"\#(label)"}]}"#
+    }
+
     private func take(_ id: String, _ concept: String, label: String? = nil, at site: TestMember)
         async throws
     {
-        let system = "http://terminology.hl7.org/CodeSystem/v3-ActCode"
-        let meta = label.map { #","meta":{"security":[{"system":"\#(system)","code":"\#($0)"}]}"# }
+        let meta = label.map(Self.meta)
         try await site.put(
             "MedicationStatement", id,
             #","status":"active","medicationCodeableConcept":\#(concept)"# + Self.subject
@@ -129,6 +133,13 @@ import Testing
     private func decisionSupport(
         _ service: NoticeReceiver, _ site: TestMember, _ doctor: TestPerson
     ) async throws {
+        let name = #","code":{"text":"disulfiram"}"#
+        try await site.put("Medication", "m", name)
+        try await site.put(
+            "MedicationStatement", "m",
+            Self.subject + #","status":"active","medicationReference":{"reference":"Medication/m"}"#
+        )
+        try await site.put("Medication", "m", name + Self.meta("ETH"))
         let officer = try await site.enrol(.privacyOfficer)
         let log = "/fhir/AuditEvent?patient=ada&_count=200"
         expect(try await officer.get(log).text, has: ["AuditEvent"], lacks: ["export"])
@@ -136,13 +147,13 @@ import Testing
         expect(
             try await check("zorblax", as: doctor),
             has: [
-                "limit of 1000 mg", "Allergy risk", #""allergy""#, "was not sent",
+                "limit of 1000 mg", "Allergy risk", #""allergy""#, "was not sent", "disulfiram",
                 "card that could not",
             ])
         expect(
             service.requests.joined(),
             has: ["order-sign", "Bearer ey", "zorblax", "rxnorm", "34.93", #""1970""#],
-            lacks: ["lithium", "Lovelace", #"ada""#, "\(doctor.id)"])
+            lacks: ["lithium", "disulfiram", "Lovelace", #"ada""#, "\(doctor.id)"])
         expect(try await officer.get(log).text, has: ["export"])
         service.answer(with: "{}")
         expect(

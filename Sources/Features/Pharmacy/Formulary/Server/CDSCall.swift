@@ -29,8 +29,9 @@ struct CDSCall {
     ) async throws {
         let draft = order(medicine, status: "draft").adding(["id": "draft"])
         var sent = [FoundRecord]()
-        guard let found = try exportable(patient.row.record), try isOrdinary(draft),
-            try stored.allSatisfy({ try exportable($0) != nil })
+        var maySend = try isOrdinary(draft)
+        for record in stored where try await exportable(record) == nil { maySend = false }
+        guard maySend, let found = try await exportable(patient.row.record)
         else {
             return report.skip(
                 "\(Self.name) was not asked: this is sensitive or may not be exported.")
@@ -40,7 +41,7 @@ struct CDSCall {
         for (key, entries) in resources(profile) {
             var kept = [JSONObject]()
             for (record, resource) in entries {
-                if let found = try exportable(record), try isOrdinary(resource) {
+                if let found = try await exportable(record), try isOrdinary(resource) {
                     sent.append(found)
                     kept.append(resource)
                 } else {
@@ -77,12 +78,17 @@ struct CDSCall {
         }
     }
 
-    private func exportable(_ record: Identifier) throws -> FoundRecord? {
+    private func exportable(_ record: Identifier) async throws -> FoundRecord? {
         guard let found = try context.records.index.found(record: record),
             found.data.sensitivity.isEmpty,
             try context.reader.judge(found, .export).decision.isPermitted
         else { return nil }
-        return found
+        guard found.row.type.hasPrefix("Medication") else { return found }
+        // Its Medication may have been labelled since it was written.
+        let medicine = try await context.reader.opened(found.row).parsed().reference(
+            "medicationReference")
+        let classes = try await context.records.classes(ofMedicines: [medicine?.literal ?? ""])
+        return classes.isEmpty ? found : nil
     }
 
     private func isOrdinary(_ resource: JSONObject) throws -> Bool {
