@@ -46,6 +46,30 @@ import Testing
             let other = try await stage.radiographer.find("Patient?identifier=B2")
             try await stage.member.erase(patient: try #require(other.first?.at("id")))
             #expect(try await stage.results("findscu -X -S", "0008,0052=STUDY").isEmpty)
+            try await mergeCompressed(stage, move)
+        }
+    }
+
+    /// A JPEG and a deflated image are stored as they are, and retrieved under the survivor's id.
+    private func mergeCompressed(_ stage: DICOMStage, _ move: String) async throws {
+        let scan = SampleCT("2.25.4", slices: 2, patient: "D4", "Trauma^One")
+        for (number, tool, option) in [(1, "dcmcjpeg", "-xs"), (2, "dcmconv +td", "-xd")] {
+            try Data(scan.file(number)).write(to: URL(filePath: stage.folder + "/plain.dcm"))
+            try await stage.run(tool + " plain.dcm small.dcm")
+            let said = try await stage.call("storescu", "-R \(option) small.dcm")
+            #expect(said.contains("Store Response (Success)"), "\(said)")
+        }
+        let doctor = stage.member.administrator
+        let listed = try await doctor.get("/dicomweb/studies/2.25.4/instances").text
+        #expect(
+            listed.contains("1.2.840.10008.1.2.4.70") && listed.contains("1.2.840.10008.1.2.1.99"))
+        try await stage.member.put("Patient", "eva", #","identifier":[{"value":"E5"}]"#)
+        let id = try await doctor.find("Patient?identifier=D4").first?.at("id") ?? ""
+        _ = try await doctor.post(
+            "/api/v1/patient-links", json: #"{"action":"merge","patient":"\#(id)","other":"eva"}"#)
+        for command in ["getscu -S", move + " +xa"] {
+            let files = try await stage.results(command, "0008,0052=STUDY StudyInstanceUID=2.25.4")
+            #expect(files.map { $0[.patientID] } == ["E5", "E5"])
         }
     }
 

@@ -171,6 +171,15 @@ import Testing
             )
         }
         #expect(try await scanner.qido("studies?PatientID=C3&IssuerOfPatientID=B").isEmpty)
+        let sent = try await scanner.get(gone.path(1), accept: "application/dicom").bytes
+        let file = try DICOMFile(checking: sent)
+        #expect([file.text(.patientID), file.text(.patientName)] == ["C3", "Meitner^Lise"])
+        #expect(sent.suffix(512) == gone.file(1).suffix(512))
+        #expect(try await scanner.qido("studies/2.25.41/metadata").map { $0[.patientID] } == ["C3"])
+        try await decide("unlink")
+        #expect(
+            try await scanner.get(gone.path(1), accept: "application/dicom").bytes == gone.file(1))
+        try await decide("merge")
         let later = SampleCT(study: gone.study, slices: 2, patient: "C3", name: "Meitner^Lise")
         #expect(
             try await scanner.stow([later.file(2), later.note("113001", slices: [1])]).status == 200

@@ -40,16 +40,18 @@ package struct ImageArchive: Sendable {
     /// An instance that the caller may read.
     package struct Instance: Sendable {
         package let sopClass, uid: String
-        /// As it is stored.
+        /// In which it needs no conversion.
         package let syntax: TransferSyntax
         fileprivate let file: StoredFile
         fileprivate let reader: RecordReader
+        fileprivate let survivor: [DICOMTag: String]?
 
         package var sizeBytes: Int { file.sizeBytes }
 
         /// - Parameter wanted: the stored syntax, or explicit or implicit little endian.
         package func dataSet(in wanted: TransferSyntax) async throws -> [UInt8] {
             var bytes = try await reader.head(of: file, bytes: file.sizeBytes)
+            if let survivor { bytes = try DICOMFile(checking: bytes).renamed(to: survivor) }
             if wanted != syntax, syntax != .explicitLittleEndian {
                 bytes = try await PixelTools.uncompressed(bytes, from: syntax)
             }
@@ -127,25 +129,34 @@ package struct ImageArchive: Sendable {
             Level.allCases.prefix { $0 != level }.map(\.uniqueKey) + [
                 level.uniqueKey, .issuerOfPatientID,
             ]
-        var named: [(sopClass: String, instance: Study.Instance)] = []
+        var named: [(sopClass: String, study: Study, instance: Study.Instance)] = []
         var patients = Set<String?>()
         let isCut = try await search(
             tags.map { ($0.hex, keys.attributes[$0]?.text ?? "") }, .instance
         ) {
-            attributes, _, instance in
+            attributes, study, instance in
             patients.insert(attributes[.issuerOfPatientID])
-            if let instance { named.append((attributes[.sopClass] ?? "", instance)) }
+            if let instance { named.append((attributes[.sopClass] ?? "", study, instance)) }
         }
         guard level != .patient || patients.subtracting([nil]).count < 2 else {
             throw DICOMError("several issuers have this PatientID; add IssuerOfPatientID")
         }
         guard !isCut else { return nil }
         var instances: [Instance] = []
-        for (sopClass, instance) in named {
+        var (last, survivor): (VersionRow?, [DICOMTag: String]?) = (nil, nil)
+        for (sopClass, study, instance) in named {
+            if study.row != last {
+                (last, survivor) = (
+                    study.row, try await MergedPatients(reader: reader).survivor(of: study)
+                )
+            }
+            let isInflated = survivor != nil && instance.file.syntax == .deflated
             instances.append(
                 Instance(
-                    sopClass: sopClass, uid: instance.uid, syntax: instance.file.syntax,
-                    file: try await reader.stored(instance.file), reader: reader))
+                    sopClass: sopClass, uid: instance.uid,
+                    syntax: isInflated ? .explicitLittleEndian : instance.file.syntax,
+                    file: try await reader.stored(instance.file), reader: reader, survivor: survivor
+                ))
         }
         return instances
     }

@@ -29,18 +29,33 @@ extension DICOMFile {
     ///
     /// - Returns: `nil` if the pixels or an encapsulated document may show the patient.
     package func refiled(for patient: [DICOMTag: String]) -> [UInt8]? {
-        guard text(0x0028_0301) != "YES", dataSet[0x0042_0011] == nil,
-            let first = dataSet.elements.first?.extent.lowerBound
-        else { return nil }
+        guard text(0x0028_0301) != "YES", dataSet[0x0042_0011] == nil else { return nil }
         var source = bytes
         let words = Self.identifyingWords { dataSet[$0].map { bytes[$0.range] } }
         blank(dataSet, in: &source, words: words, isWhole: false)
+        return written(from: source, for: patient, replacing: Self.isIdentifying)
+    }
+
+    /// The file with another name, id, issuer, birth date and sex of the same person. A deflated
+    /// one becomes explicit little endian.
+    package func renamed(to patient: [DICOMTag: String]) -> [UInt8] {
+        let tags: [DICOMTag] = [.patientName, .patientID, .issuerOfPatientID, .birthDate, .sex]
+        // The issuer's qualifiers describe the former id.
+        return written(from: bytes, for: patient) { tags.contains($0) || $0 == 0x0010_0024 }
+            ?? bytes
+    }
+
+    private func written(
+        from source: [UInt8], for patient: [DICOMTag: String],
+        replacing isReplaced: (DICOMTag) -> Bool
+    ) -> [UInt8]? {
+        guard let first = dataSet.elements.first?.extent.lowerBound else { return nil }
         var writer = DICOMWriter(
             syntax: syntax == .deflated ? .explicitLittleEndian : syntax,
             isExplicit: ValueRepresentation(bytes[first + 4], bytes[first + 5]) != nil)
         // Group lengths would be wrong now.
         for element in dataSet.elements
-        where element.tag.element != 0 && !Self.isIdentifying(element.tag) {
+        where element.tag.element != 0 && !isReplaced(element.tag) {
             writer.set(element.tag, encoded: Array(source[element.extent]))
         }
         var characters = dataSet[.characterSet].map {
@@ -51,7 +66,7 @@ extension DICOMFile {
             writer.set(.characterSet, .cs, "ISO_IR 192")
         }
         let limit: UInt32 = characters == "ISO_IR 100" ? 0x100 : 0x80
-        for (tag, type) in Self.required {
+        for (tag, type) in Self.required where isReplaced(tag) {
             let value = patient[tag] ?? ""
             let narrow = value.unicodeScalars.map { UInt8($0.value < limit ? $0.value : 0x3f) }
             writer.set(tag, type, bytes: characters == "ISO_IR 192" ? Array(value.utf8) : narrow)

@@ -22,15 +22,23 @@ extension DICOMwebExchange {
         let isMultipart: Bool
         /// Whether the request names no transfer syntax, so that the stored one will do as well.
         var isDefault = false
+        /// Whom it must name after a merge.
+        var survivor: [DICOMTag: String]?
 
-        var syntax: TransferSyntax { isConverted ? .explicitLittleEndian : file.syntax }
+        var isRewritten: Bool { isConverted || survivor != nil }
+        var syntax: TransferSyntax {
+            isConverted || isRewritten && file.syntax == .deflated
+                ? .explicitLittleEndian : file.syntax
+        }
     }
 
     /// The instances of a study or a series, or one.
     func retrieve() async throws -> Response {
         let (type, accepted) = (InstanceFile.mediaType, accepted)
         var parts: [(choice: Choice, stored: StoredFile)] = []
-        for instance in try await instances().instances {
+        let (study, instances) = try await instances()
+        let survivor = try await MergedPatients(reader: reader).survivor(of: study)
+        for instance in instances {
             var choice: Choice?
             for range in accepted where choice == nil {
                 let isMultipart = range.includesParts(of: type)
@@ -38,24 +46,25 @@ extension DICOMwebExchange {
                     choice = try await choose(instance, range, isMultipart)
                 }
             }
+            choice?.survivor = survivor
             guard let choice else {
                 throw Self.notAcceptable(#"multipart/related; type="\#(type)"; transfer-syntax=*"#)
             }
             parts.append((choice, try await reader.stored(choice.file)))
         }
         if let (choice, stored) = parts.first, parts.count == 1,
-            choice.isConverted || !choice.isMultipart
+            choice.isRewritten || !choice.isMultipart
         {
             // While nothing has been sent, a failed conversion can still be the status.
             let (bytes, sent) = try await content(choice, stored)
             return respond([bytes], type, sent)
         }
-        let largest = parts.filter(\.choice.isConverted).map(\.stored.sizeBytes).max() ?? 0
+        let largest = parts.filter(\.choice.isRewritten).map(\.stored.sizeBytes).max() ?? 0
         try await call.accessContext.lease?.reserve(2 * largest)
         let multipart = Self.multipart()
         let body = ResponseBody { [parts] writer in
             for (choice, stored) in parts {
-                let converted = choice.isConverted ? try await content(choice, stored) : nil
+                let converted = choice.isRewritten ? try await content(choice, stored) : nil
                 let syntax = (converted?.sent ?? choice).syntax
                 let head = multipart.head("\(type); transfer-syntax=\(syntax.uid)")
                 try await writer.write(ByteBuffer(bytes: head))
@@ -79,12 +88,13 @@ extension DICOMwebExchange {
     func metadata() async throws -> Response {
         let type = try jsonType()
         let (study, instances) = try await instances()
+        let survivor = try await MergedPatients(reader: reader).survivor(of: study)
         var output = Array("[".utf8)
         // A slice has some 10 KB. Whoever holds memory already does not wait for more.
         try await call.accessContext.lease?.reserve(instances.count << 14)
         try await studies.forEachMetadata(instances, of: study) { _, json in
             if output.count > 1 { output += ",".utf8 }
-            output += json
+            output += survivor.map { Attributes(json: json).naming($0).bytes } ?? json
             guard output.count <= Self.metadataBytesMax else {
                 throw NodeError(
                     .tooLarge, "the metadata exceeds \(Self.metadataBytesMax >> 20) MiB",
@@ -189,7 +199,11 @@ extension DICOMwebExchange {
     private func content(_ choice: Choice, _ stored: StoredFile) async throws
         -> (bytes: [UInt8], sent: Choice)
     {
-        let bytes = try await bytes(stored)
+        var bytes = try await bytes(stored)
+        if let survivor = choice.survivor {
+            bytes = try DICOMFile(checking: bytes).renamed(to: survivor)
+            if choice.file.syntax == .deflated { return (bytes, choice) }
+        }
         guard choice.isConverted else { return (bytes, choice) }
         do {
             return (try await decoded(bytes, choice.file.syntax), choice)

@@ -7,7 +7,7 @@ import RecordStore
 import SearchIndex
 
 /// Lets studies follow a merge. A merge only links two Patients and can be undone, so it is applied
-/// when searching, and the files stay as they came.
+/// when searching and retrieving, and the stored files stay as they came.
 struct MergedPatients {
     let reader: RecordReader
 
@@ -62,6 +62,15 @@ struct MergedPatients {
             }
         }
         return identities + [own]
+    }
+
+    /// What a study's files must say of their patient; `nil` if they name the survivor already.
+    func survivor(of study: Study) async throws -> [DICOMTag: String]? {
+        guard let found = try records.index.found(record: study.row.record),
+            let first = try await identities(study.attributes, of: found).first,
+            Attributes.ofPatient.contains(where: { first[$0] != study.attributes[$0] })
+        else { return nil }
+        return (Attributes.ofPatient + [.sex]).reduce(into: [:]) { $0[$1] = first[$1] }
     }
 
     /// The readable Patients that the study's custodian has merged with its patient.
