@@ -113,6 +113,7 @@ import Testing
                 try await replacements(chart, start)
                 try await lists(chart, start)
                 try await summaries(chart, start)
+                try await changingIDs(chart, start)
             }
             try await misfiling(chart, network)
             try await safeguards(chart)
@@ -182,6 +183,22 @@ import Testing
         try await chart.expect("Coverage", "Ash cancelled", "Birch active")
         try await chart.expect("MedicationStatement", "entered-in-error", "stopped")
         try await chart.expect("Observation", "1 final", "2 entered-in-error", "3 final")
+    }
+
+    private func changingIDs(_ chart: Chart, _ start: ([String]) async throws -> Void) async throws
+    {
+        func summary(_ day: Int, _ results: String...) -> String {
+            let parts = results.map { "<component>\($0)</component>" }.joined()
+            let panel = Sample.statement(
+                1, "<code code='p'/>" + Sample.status("completed") + parts, name: "organizer")
+            return Sample.summary(day, ["": [panel.replacing("1.2.6", with: "1.2.6.\(day)")]])
+        }
+        try await start([
+            summary(1, result(1, hour: 1)), summary(2, result(1, hour: 1), result(1, hour: 2)),
+        ])
+        try await chart.expect("Observation", "1 entered-in-error", "1 final", "1 final")
+        try await chart.expect("DiagnosticReport", "p entered-in-error", "p final")
+        try await chart.load(summary(3, result(2, hour: 2)), expecting: "queued")
     }
 
     private func summaries(_ chart: Chart, _ start: ([String]) async throws -> Void) async throws {

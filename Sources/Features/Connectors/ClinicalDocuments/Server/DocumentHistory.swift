@@ -134,7 +134,9 @@ package struct DocumentHistory {
                 documents[next].lineage, identities[next][identity.subject] ?? []
             )
             if similar.contains(where: { $0.hides(identity) }) { continue }
-            if similar.contains(where: { $0.restates(identity) }) {
+            if similar.contains(where: { $0.restates(identity) })
+                || !similar.isEmpty && isRepeated(entry, of: place, in: next)
+            {
                 return (.replaced, documents[next])
             }
             if lineage.lists.contains(entry.type), documents[place].lists(entry),
@@ -149,6 +151,50 @@ package struct DocumentHistory {
             device.type == "Device"
         else { return nil }
         return ending(of: device, in: place)
+    }
+
+    /// Whether a newer document has an entry under another id, as many senders make them anew.
+    private func isRepeated(_ entry: ReconciledRecord, of place: Int, in next: Int) -> Bool {
+        if entry.type == "DiagnosticReport" {
+            let results = entry.content["result"]?.items.map {
+                entries[$0["reference"]?.string ?? ""]
+            }
+            return results?.allSatisfy { result in
+                result.map { $0.type == "Observation" && isRepeated($0, of: place, in: next) }
+                    == true
+            } == true
+        }
+        // One reading does not stand for two equal ones.
+        let identity = EntryIdentity(entry)
+        let counts = [place, next].map {
+            identities[$0][identity.subject]?.count { $0.repeats(identity) } ?? 0
+        }
+        return counts[1] >= max(counts[0], 1)
+    }
+
+    /// The results that this document and another of its sender disagree on, under different ids.
+    private func disputed(by lineage: Lineage) -> [ReconciledRecord] {
+        let isOwn = documents.map {
+            $0.lineage.date == lineage.date && $0.lineage.hasSender(of: lineage) == true
+        }
+        return documents.indices.flatMap { place in
+            successors[place].filter { isOwn[$0] || isOwn[place] }.flatMap { next in
+                documents[place].entries.subtracting(documents[next].entries).compactMap {
+                    entries[$0]
+                }
+                .filter { entry in
+                    guard entry.withdrawal == nil else { return false }
+                    let old = EntryIdentity(entry)
+                    let similar = identities[next][old.subject] ?? []
+                    let known = identities[place][old.subject] ?? []
+                    return similar.contains { new in
+                        old.isRetracted
+                            ? !new.isRetracted && new.repeats(old) && !new.restates(old)
+                            : new.contradicts(old) && !known.contains(where: new.repeats)
+                    }
+                }
+            }
+        }
     }
 
     /// - Returns: whether the caller may change all that must change.
@@ -218,6 +264,11 @@ package struct DocumentHistory {
             if document.hasUnreadEntries {
                 return "It replaces a document, and not all of its own entries were mapped."
             }
+        }
+        for row in disputed(by: lineage).compactMap(\.row).sorted(by: { $0.fhirID < $1.fhirID })
+        where try index.found(record: row.record).map(step.reader.knows) == true {
+            return
+                "Under another id, the sender states \(row.reference) with another value or status."
         }
         let parents = document.parents.prefix(Self.parentsMax).compactMap { parent -> TokenMatch? in
             guard let system = parent["system"]?.string, let value = parent["value"]?.string else {

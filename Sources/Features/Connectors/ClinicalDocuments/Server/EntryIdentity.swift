@@ -11,6 +11,8 @@ struct EntryIdentity {
     private let time: String?
     private let isMedicine: Bool
     private let isDiagnosis: Bool
+    /// Whether it is a named result, vaccination or procedure.
+    private let isEvent: Bool
     private let content: JSONValue
 
     init(_ entry: ReconciledRecord) {
@@ -27,6 +29,7 @@ struct EntryIdentity {
         .compactMap { name(json[$0]) }.first
         isMedicine =
             ["MedicationRequest", "MedicationStatement"].contains(entry.type) && code != nil
+        isEvent = ["Immunization", "Observation", "Procedure"].contains(entry.type) && code != nil
         isDiagnosis = json.isVisitDiagnosis
         subject = [isMedicine ? "Medicine" : entry.type, code ?? "", name(json["bodySite"]) ?? ""]
             .joined(separator: "|")
@@ -60,6 +63,27 @@ struct EntryIdentity {
         // Other senders make new ids for each document, and a stopped medicine must still end.
         if isMedicine, hasSameID { return true }
         guard hasSameID || isMedicine, isDiagnosis == old.isDiagnosis else { return false }
+        return hasTime(of: old)
+    }
+
+    /// Whether it is the same event whatever its id: with the same value, or the final one.
+    func repeats(_ old: EntryIdentity) -> Bool {
+        isEvent && time != nil && (value == old.value || old.isPreliminary && old.hasClock)
+            && content["method"] == old.content["method"] && hasTime(of: old)
+    }
+
+    /// Whether it gives another value for the same test and time of day.
+    func contradicts(_ old: EntryIdentity) -> Bool {
+        isEvent && old.hasClock && value != old.value && hasTime(of: old)
+    }
+
+    var isRetracted: Bool { content["status"] == "entered-in-error" }
+    private var isPreliminary: Bool {
+        ["preliminary", "registered"].contains(content["status"]?.string)
+    }
+    private var hasClock: Bool { time?.contains("T") == true }
+
+    private func hasTime(of old: EntryIdentity) -> Bool {
         guard let time, let oldTime = old.time else { return time == old.time }
         // A local time gets another offset in summer, and 0.5.0 kept only its date.
         return time.hasPrefix(oldTime.prefix("2024-03-01T14:30:00".count))
