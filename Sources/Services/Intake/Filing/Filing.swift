@@ -46,11 +46,19 @@ struct Filing {
         do {
             if item == nil { item = try await importer.read(input) }
         } catch let error as Unmappable { problem = error.reason }
-        let key =
+        var key =
             input.large?.key
             ?? Self.key(of: item?.key.map { Array($0.utf8) } ?? input.bytes, importer.format)
         let turn = await intake.turns.take(["input \(key)"] + (item?.locks ?? []))
         defer { turn.end() }
+        var earlier = try stored("import-\(key)")
+        if let first = earlier, let feed = importer as? any FeedImporter,
+            let patient = try patient(of: first),
+            let own = try await feed.key(ofRepeat: input, first: first.row, patient.row, reader)
+        {
+            key = Self.key(of: Array(own.utf8), importer.format)
+            earlier = try stored("import-\(key)")
+        }
         let isReplay = waiting != nil
         if !isReplay {
             waiting = try await QueueItem.find(key, reader)
@@ -71,7 +79,7 @@ struct Filing {
             return try await queue(key, because: problem)
         }
         do {
-            var outcome = try await store(item, key, chosen, isConfirmed: isReplay)
+            var outcome = try await store(item, key, earlier, chosen, isConfirmed: isReplay)
             outcome.warnings = item.warnings + outcome.warnings
             return outcome
         } catch let error as Unmappable {
@@ -90,10 +98,11 @@ struct Filing {
     static func name(_ bytes: [UInt8]) -> String { String("\(Digest.sha256(bytes))".prefix(32)) }
 
     private mutating func store(
-        _ item: ImportItem, _ key: String, _ chosen: FoundRecord?, isConfirmed: Bool
+        _ item: ImportItem, _ key: String, _ earlier: FoundRecord?, _ chosen: FoundRecord?,
+        isConfirmed: Bool
     ) async throws -> ImportOutcome {
         let provenance = "import-\(key)"
-        if let earlier = try stored(provenance) {
+        if let earlier {
             let outcome: ImportOutcome
             do { outcome = try duplicate(of: earlier, chosen) } catch let error as NodeError {
                 throw Misfiled(refusal: error)
@@ -163,7 +172,8 @@ struct Filing {
                 let files = original.isSeparate && file == nil ? 1 : 0
                 if original.isSeparate { try await keep(original) }
                 let ownCount = transaction.entries.count
-                var contents = try addFollowUps(context, to: &transaction, &outcome)
+                var contents = try await context.addFollowUps(
+                    of: input, title: item.title, to: &transaction, &outcome)
                 contents[original.reference] = input.bytes
                 let written = try await reader.commit(transaction.entries, files: contents)
                 outcome.provenance = "Provenance/\(provenance)"
@@ -226,7 +236,7 @@ struct Filing {
             patient: "Patient/\(original.id)", existing: nil, original: original.reference,
             reader: reader)
         // The input waits in any case, and often because this fails.
-        let entries = try? await item?.entries(context)
+        guard let entries = try? await item?.entries(context) else { return try scannedClasses() }
         return try JSONObject(["entry": entries]).parsed().items("entry")
             .compactMap { $0["resource"] }
             .flatMap { SensitivityLabel(of: $0, by: records.sensitivity).codes }

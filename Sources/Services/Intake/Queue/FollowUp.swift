@@ -1,3 +1,4 @@
+import AccessPolicy
 import FHIR
 import RecordStore
 import Synchronization
@@ -9,7 +10,10 @@ extension ImportContext {
         warnings.followUps.withLock { $0[topic] = (reason, nil) }
     }
 
-    /// The same about a record with these labels, of which the sender must learn nothing.
+    /// Takes a follow-up out of the queue, since this input answers it.
+    func closeFollowUp(_ topic: String) { warnings.followUps.withLock { $0[topic] = ("", nil) } }
+
+    /// A follow-up about a record with these labels, of which the sender must learn nothing.
     func followUp(_ topic: String, _ reason: String, hiddenBy labels: Set<String>) {
         warnings.followUps.withLock { $0["\(topic) \(labels.sorted())"] = (reason, labels) }
     }
@@ -22,27 +26,36 @@ extension QueueItem {
     package var isFollowUp: Bool { format == Self.followUpFormat }
 }
 
-extension Filing {
+extension ImportContext {
     /// Adds an item for each new follow-up. Its file holds only the reason, since all staff read
     /// the queue and the input may be restricted.
     ///
     /// - Returns: the bytes of those files, by their `fullUrl`.
     func addFollowUps(
-        _ context: ImportContext, to transaction: inout ImportTransaction,
+        of input: ImportInput, title: String, to transaction: inout ImportTransaction,
         _ outcome: inout ImportOutcome
-    ) throws -> [String: [UInt8]] {
+    ) async throws -> [String: [UInt8]] {
+        let records = reader.records
         var files: [String: [UInt8]] = [:]
-        for (topic, (reason, hiddenBy)) in context.warnings.followUps.withLock({ $0 }) {
-            let id = Self.name(Array("\(context.patient) \(topic)".utf8))
+        for (topic, (reason, hiddenBy)) in warnings.followUps.withLock({ $0 }) {
+            let id = Filing.name(Array("\(patient) \(topic)".utf8))
+            if reason.isEmpty {
+                guard var task = try await QueueItem.find(id, reader), task.state == .waiting,
+                    try !task.isHidden(from: reader)
+                else { continue }
+                task.discard(because: "A later input settled it.", patient: task.patient)
+                transaction.add(task.entry)
+                continue
+            }
             guard try QueueItem.version(of: id, records) == nil else { continue }
             let file = Original(name: id, mediaType: "text/plain", sizeBytes: reason.utf8.count)
             var task = QueueItem(
                 id: id, input, format: QueueItem.followUpFormat, original: file,
                 receivedMs: Int64(clamping: records.clock()))
-            task.title = "Follow-up: \(item?.title ?? importer.format.title)"
+            task.title = "Follow-up: \(title)"
             task.wait(
                 because: "\(reason). The rest is stored; discard this item when done.",
-                patient: context.patientID)
+                patient: patientID)
             task.classes = hiddenBy ?? []
             transaction.add(task.entry)
             let url = ImportTransaction.fullURL(transaction.entries.count)

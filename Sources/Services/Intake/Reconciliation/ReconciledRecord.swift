@@ -126,6 +126,22 @@ package final class ReconciledRecord {
         }
     }
 
+    /// `nil` unless an input of this time has overwritten what was stated at the same time.
+    func tie(at time: SourceTime) -> Tie? {
+        guard let stored, let last = storedTimes["#stated"]?.latest(storedTimes["#withdrawn"]),
+            last.ties(with: time), !last.isOlder(than: statedAt?.latest(times["#withdrawn"]))
+        else { return nil }
+        let new = Dictionary(slots(of: resource).map { ($0.key, $0) }) { $1 }
+        let lost = slots(of: stored).filter { slot in
+            let stated =
+                Withdrawal.elements.contains(slot.key)
+                ? last : storedTimes[slot.key] ?? storedTimes["*"]
+            return !slot.accumulates && stated?.ties(with: time) == true
+                && slot.value != new[slot.key]?.value
+        }
+        return lost.isEmpty ? nil : Tie(record: self, old: stored, elements: Set(lost.map(\.key)))
+    }
+
     // MARK: Statements
 
     /// Takes over each element of a resource, unless a newer input has stated that element.

@@ -38,6 +38,26 @@ package final class Reconciliation {
         self.init(reader, subjects: try Self.subjects(of: patient, reader.records))
     }
 
+    /// The step after an input's commit, which may add follow-ups. `commit` stores it.
+    package convenience init(_ reader: RecordReader, patient: VersionRow, subjects: [Identifier])
+        throws
+    {
+        let context = ImportContext(
+            patient: patient.reference, existing: patient, original: "", reader: reader)
+        try self.init(context, subjects: subjects)
+    }
+
+    /// Stores the changes, and the follow-ups under a title.
+    package func commit(title: String) async throws {
+        var transaction = try ImportTransaction([])
+        for entry in try entries(namesUnchanged: false) { transaction.add(entry) }
+        var outcome = ImportOutcome(status: .stored)
+        let files = try await context?.addFollowUps(
+            of: ImportInput([], source: title), title: title, to: &transaction, &outcome)
+        guard !transaction.entries.isEmpty else { return }
+        _ = try await reader.commit(transaction.entries, files: files ?? [:])
+    }
+
     private static func subjects(of first: VersionRow?, _ records: Records) throws -> [Identifier] {
         var (patients, next) = ([first].compactMap { $0 }, 0)
         while next < patients.count {
@@ -62,6 +82,12 @@ package final class Reconciliation {
 
     /// Asks staff for what the input cannot do.
     package func followUp(_ topic: String, _ reason: String) { context?.followUp(topic, reason) }
+
+    /// Takes a follow-up out of the queue, since the input answers it.
+    package func closeFollowUp(_ topic: String) { context?.closeFollowUp(topic) }
+
+    /// What an input of this time has overwritten only because it arrived later.
+    package func ties(at time: SourceTime) -> [Tie] { order.compactMap { $0.tie(at: time) } }
 
     /// A Patient or a record of the patient, audited; `nil` if it is absent, deleted or hidden.
     package func record(_ reference: String) async throws -> ReconciledRecord? {
@@ -135,7 +161,7 @@ package final class Reconciliation {
             try record.sender == source.sender && !listed.contains { $0 === record }
                 && isMember(record)
         }
-        try await followUpHidden(type, clauses, of: source.sender, where: isMember)
+        try await followUpHidden(type, clauses, listed, of: source.sender, where: isMember)
         let newest = source.time.latest((own + others).listedAt)
         for record in others { record.withdraw(.unlisted, at: source.time) }
         let isLate = source.time.isOlder(than: newest)
@@ -151,7 +177,7 @@ package final class Reconciliation {
 
     /// A sender cannot end what it may not read, so those who may are asked to.
     private func followUpHidden(
-        _ type: String, _ clauses: [IndexClause], of sender: String,
+        _ type: String, _ clauses: [IndexClause], _ listed: [ReconciledRecord], of sender: String,
         where isMember: (ReconciledRecord) throws -> Bool
     ) async throws {
         guard let context, !subjects.isEmpty else { return }
@@ -159,15 +185,17 @@ package final class Reconciliation {
             type: type, clauses: [.subject(anyOf: subjects), CopyMark.absent] + clauses, limit: .max
         )
         for found in try reader.records.index.rows(query, in: .whole)
-        where loaded[found.row.reference] == nil && !found.data.sensitivity.isEmpty {
+        where loaded[found.row.reference] == nil {
             let record = try ReconciledRecord(try await reader.records.open(found.row))
             guard record.sender == sender, record.withdrawal == nil, try isMember(record) else {
                 continue
             }
+            // Each different list asks again. No label may hide the item, so it gives no cause.
+            let items = listed.compactMap { ($0.content["code"] ?? $0.content["payor"])?.sorted }
             context.followUp(
-                "list \(type) \(sender)",
-                "The sender may not read its whole \(type) list, and so cannot update it; "
-                    + "check the list", hiddenBy: Set(found.data.sensitivity.codes))
+                "list \(type) \(sender) \(items.map { Filing.name($0.bytes) }.sorted())",
+                "Compare the patient's \(type) list with that of \(sender)",
+                hiddenBy: Set(found.data.sensitivity.codes))
         }
     }
 

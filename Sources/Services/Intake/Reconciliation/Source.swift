@@ -41,6 +41,11 @@ package struct SourceTime: Hashable, Sendable {
         return highMs < other.lowMs
     }
 
+    /// Whether neither is certainly the earlier one.
+    package func ties(with other: SourceTime) -> Bool {
+        !isOlder(than: other) && !other.isOlder(than: self)
+    }
+
     /// The time that no input older than either of the two reaches.
     package func latest(_ other: SourceTime?) -> SourceTime {
         guard let other, !other.isOlder(than: self) else { return self }

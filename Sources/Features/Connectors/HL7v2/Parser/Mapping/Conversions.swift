@@ -131,7 +131,7 @@ struct Conversions {
     }
 
     /// The URI of a coding system of HL7 table 0396.
-    private func system(_ name: String) -> String? {
+    func system(_ name: String) -> String? {
         if let known = tables.target(name, in: "system") { return known.code }
         if name.hasPrefix("HL7"), name.count == 7, Int(name.dropFirst(3)) != nil {
             return Self.tablePrefix + name.dropFirst(3)

@@ -45,8 +45,12 @@ extension StandardTables {
         V, Very restricted = \(terms)v3-Confidentiality|V
         AID, HIV = \(terms)v3-ActCode|HIV
         ETH = \(terms)v3-ActCode|ETH
+        ETHUD = \(terms)v3-ActCode|ETHUD
+        GDIS = \(terms)v3-ActCode|GDIS
+        OPIOIDUD = \(terms)v3-ActCode|OPIOIDUD
         PSY = \(terms)v3-ActCode|PSY
         SDV = \(terms)v3-ActCode|SDV
+        SEX = \(terms)v3-ActCode|SEX
         STD = \(terms)v3-ActCode|STD
 
         # An opt-out (OO) is a matter of consent, which no label expresses.

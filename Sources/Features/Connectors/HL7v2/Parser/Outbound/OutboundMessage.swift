@@ -28,6 +28,9 @@ package struct OutboundMessage: Sendable {
     /// The segments after MSH.
     private(set) var lines: [String] = []
 
+    /// The sensitivity classes of its records, for MSH-8.
+    package var classes: Set<String> = []
+
     /// Such as `ADT^A01`.
     package var type: String { String(structure.prefix("ADT^A01".count)) }
 
@@ -61,7 +64,8 @@ package struct OutboundMessage: Sendable {
             }
         let ends = [header.sendingFacility, header.application, header.facility]
         let fields: [String] = [
-            "MSH|^~\\&|CAIRN", ends.map(encoding.escaped).joined(separator: "|"), changed, "",
+            "MSH|^~\\&|CAIRN", ends.map(encoding.escaped).joined(separator: "|"), changed,
+            classes.map(SensitivityMark.code).sorted().joined(separator: "~"),
             structure, controlID, "P|2.5.1|||||", declared,
         ]
         let text = ([joined(fields, "|")] + lines).map { $0 + "\r" }.joined()

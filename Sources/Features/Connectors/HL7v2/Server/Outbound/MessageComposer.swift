@@ -1,4 +1,5 @@
 import AccessPolicy
+import Contracts
 import FHIR
 import FeatureKit
 import HL7v2Parser
@@ -50,15 +51,18 @@ struct MessageComposer {
         else { return [] }
         if row.type == "Patient" {
             // The receiver may know a merged patient's number as the survivor's.
-            guard row.deleted else { return try await registration(new, was: old) }
-            return new.survivor == nil ? [OutboundMessage(deleting: new, tables: tables)] : []
+            guard row.deleted else {
+                return try await registration(new, was: old).map { try labelled($0, [new]) }
+            }
+            guard new.survivor == nil else { return [] }
+            return [try labelled(OutboundMessage(deleting: new, tables: tables), [new])]
         }
         let patient = try await patient(of: new)
         if row.deleted, let twin = try await twin(of: new, row.type, patient) {
             guard row.type == "Encounter" else { return [] }
             let merge = OutboundMessage(
                 moving: twin, was: new, from: nil, to: patient, tables: tables)
-            return merge.map { [$0] } ?? []
+            return try merge.map { [try labelled($0, [twin, new, patient])] } ?? []
         }
         var former: FHIRValue?
         if let old, let subject = old.at("subject.reference"),
@@ -86,7 +90,22 @@ struct MessageComposer {
             if let former, let withdrawn { all = [try await order(withdrawn, was: old, former)] }
             all.append(try await order(new, was: former == nil ? old : nil, patient))
         }
-        return all.compactMap { $0 }
+        return try all.compactMap { $0 }.map {
+            row.type == "Encounter" ? try labelled($0, [new, patient, former]) : $0
+        }
+    }
+
+    /// A message with the labels of the records that it tells of.
+    private func labelled(_ message: OutboundMessage, _ resources: [FHIRValue?]) throws
+        -> OutboundMessage
+    {
+        var message = message
+        for case let resource? in resources {
+            let found = try node.records.index.found(
+                type: resource["resourceType"]?.text ?? "", fhirID: resource["id"]?.text ?? "")
+            message.classes.formUnion(found?.data.sensitivity.codes ?? [])
+        }
+        return message
     }
 
     /// A version with the order and visit numbers that the receiver knows: a move removes them.
@@ -129,17 +148,19 @@ struct MessageComposer {
     {
         if let link = new.survivor {
             guard link != old?.survivor else { return [] }
+            let survivor = try await patient(link, in: new)
             return [
-                OutboundMessage(
-                    merging: new, into: try await patient(link, in: new), tables: tables)
+                try labelled(
+                    OutboundMessage(merging: new, into: survivor, tables: tables), [survivor])
             ]
         }
         let current = try await read("Patient", new["id"]?.text ?? "") ?? new
         guard let link = old?.survivor else {
             return OutboundMessage.registration(new, was: old, current: current, tables: tables)
         }
+        let other = try await patient(link, in: new)
         return [
-            OutboundMessage(separating: new, from: try await patient(link, in: new), tables: tables)
+            try labelled(OutboundMessage(separating: new, from: other, tables: tables), [other])
         ]
     }
 
@@ -148,9 +169,10 @@ struct MessageComposer {
     {
         var before: FHIRValue?
         if let old, try await wasPlaced(old) { before = try await addressed(old) }
-        return try await OutboundMessage(
-            order: addressed(new), was: before, patient: patient,
-            visit: follow(new["encounter"], to: "Encounter", in: new), tables: tables)
+        let visit = try await follow(new["encounter"], to: "Encounter", in: new)
+        let message = try await OutboundMessage(
+            order: addressed(new), was: before, patient: patient, visit: visit, tables: tables)
+        return try message.map { try labelled($0, [new, patient, visit]) }
     }
 
     /// `false` for an order that has only ever been on hold, of which the receiver knows nothing.
@@ -216,9 +238,10 @@ struct MessageComposer {
         }
         let order = try await follow(
             report["basedOn"]?.items.first, to: "ServiceRequest", in: report)
-        return OutboundMessage(
+        let message = OutboundMessage(
             report: report, patient: patient, observations: observations, order: order,
             tables: tables)
+        return try labelled(message, [report, patient] + observations)
     }
 
     /// One of a report's results. If it was deleted or moved to another patient, it is withdrawn.

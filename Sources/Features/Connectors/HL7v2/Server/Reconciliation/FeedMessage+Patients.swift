@@ -19,7 +19,7 @@ extension FeedMessage {
         -> ReconciledRecord?
     {
         let (step, (elements, defaults)) = (finder.step, patient.statement(links: [:]))
-        let duplicate = try await mergedLater(elements, step)
+        let duplicate = try await duplicate(elements, step, survivor: context.patient)
         if let restriction {
             step.followUp(
                 "restriction \(restriction)",
@@ -51,8 +51,14 @@ extension FeedMessage {
             let former = identifiers.filter {
                 !elements.identifiers.contains(where: $0.isSameNumber)
             }
+            for number in elements.identifiers {
+                record[latest: number.event("assigned")] = source.time
+            }
+            for number in former { record[latest: number.event("retired")] = source.time }
             if let prior, prior.reference != context.patient {
-                try await step.record(prior.reference)?[latest: Self.mergedEvent] = source.time
+                let other = try await step.record(prior.reference)
+                other?[latest: Self.mergedEvent] = source.time
+                if let other, source.time.isOlder(than: other.statedAt) { askAbout(other, step) }
             } else if prior == nil, event != "A47", !former.isEmpty {
                 // Its own messages are still to come, and may give another name.
                 var random = SystemRandomNumberGenerator()
@@ -63,11 +69,21 @@ extension FeedMessage {
                 record.retire(former)
             }
         }
+        record.settleNumbers()
         return record
     }
 
-    /// The duplicate that the message names, if it was written before their merge.
-    private func mergedLater(_ described: JSONValue, _ step: Reconciliation) async throws
+    private func askAbout(_ duplicate: ReconciledRecord, _ step: Reconciliation) {
+        step.followUp(
+            "merged \(duplicate.reference) \(patient.statement(links: [:]).elements.sorted.bytes)",
+            "ADT changed \(duplicate.reference) after its merge, and not the surviving patient; "
+                + "compare their details and lists")
+    }
+
+    /// The duplicate that the message names, if it was written before their merge or would give the
+    /// survivor another name or birth date.
+    private func duplicate(_ described: JSONValue, _ step: Reconciliation, survivor: String)
+        async throws
         -> ReconciledRecord?
     {
         guard step.subjects.count > 1 else { return nil }
@@ -76,8 +92,23 @@ extension FeedMessage {
         let named = described.identifiers.lazy.map { number in
             holders.filter { $0.content.identifiers.contains(where: number.isSameNumber) }
         }
-        return (named.first { $0.count == 1 } ?? named.first)?
-            .first { source.time.isOlder(than: $0[latest: Self.mergedEvent]) }
+        let meant = named.first { $0.count == 1 } ?? named.first ?? []
+        if let late = meant.first(where: { source.time.isOlder(than: $0[latest: Self.mergedEvent]) }
+        ) {
+            return late
+        }
+        guard event != nil, merged.isEmpty,
+            let duplicate = meant.first(where: {
+                $0.reference != survivor && $0[latest: Self.mergedEvent] != nil
+            }),
+            let kept = try await step.record(survivor)?.content,
+            !kept.identifiers.contains(where: {
+                $0["use"] != "old" && described.identifiers.contains(where: $0.isSameNumber)
+            }),
+            ["name", "birthDate"].contains(where: { ![nil, kept[$0]].contains(described[$0]) })
+        else { return nil }
+        askAbout(duplicate, step)
+        return duplicate
     }
 
     /// Merges the Patients that MRG segments name into the one of the message. It can be repeated.
@@ -103,6 +134,12 @@ extension FeedMessage {
 }
 
 extension JSONValue {
+    /// The name of an event of this Identifier.
+    fileprivate func event(_ name: String) -> String {
+        let number = "\(self["system"]?.string ?? "")|\(self["value"]?.string ?? "")"
+        return "\(name)." + "\(Digest.sha256(Array(number.utf8)))".prefix(8)
+    }
+
     fileprivate var isDeceased: Bool {
         self["deceasedDateTime"]?.string != nil || self["deceasedBoolean"] == .boolean(true)
     }
@@ -120,6 +157,22 @@ extension RecordReader {
 }
 
 extension ReconciledRecord {
+    /// A Patient's number is old from when MRG-1 names it until a newer such event gives it back.
+    fileprivate func settleNumbers() {
+        let all = content.identifiers.map { number in
+            guard let retired = self[latest: number.event("retired")] else { return number }
+            var number = number
+            let assigned = self[latest: number.event("assigned")]
+            if retired.isOlder(than: assigned) {
+                if number["use"] == "old" { number["use"] = nil }
+            } else if assigned?.ties(with: retired) != true {
+                number["use"] = "old"
+            }
+            return number
+        }
+        content["identifier"] = .array(all.sorted { $0["use"] != "old" && $1["use"] == "old" })
+    }
+
     /// Marks identifiers as old. Late messages may still have them.
     func retire(_ identifiers: [JSONValue]) {
         for var old in identifiers {

@@ -15,6 +15,7 @@ struct FeedMessage: Sendable {
     /// The ADT event; `nil` for other messages, which do not change a Patient.
     let event: String?
     let source: Source
+    let controlID: String
     let zone: SenderZone
     /// Whether the sender repeats all results of a report each time.
     let isSnapshot: Bool
@@ -36,6 +37,7 @@ struct FeedMessage: Sendable {
             event == "A45"
             ? mapped.drafts.map { $0.type == "Encounter" ? $0.referred : $0 } : mapped.drafts
         source = Source(message, zone, channel: options["sender"])
+        controlID = message.header[10].text
         isSnapshot = options["snapshot"] == "true"
         isCancelledByFiller =
             !mapped.drafts.contains { $0.type == "DiagnosticReport" }

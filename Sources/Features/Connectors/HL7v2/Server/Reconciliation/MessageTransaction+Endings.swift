@@ -6,6 +6,8 @@ import Intake
 extension MessageTransaction {
     /// The event of a record that a message ended, and not staff.
     static let ended = "ended"
+    /// The event of an order that its placer stated as current.
+    private static let affirmed = "affirmed"
     static let statuses = ["status", "clinicalStatus", "verificationStatus"]
 
     /// Of the records that the message is about, by their references.
@@ -41,6 +43,26 @@ extension MessageTransaction {
         }
     }
 
+    /// The same where the repeat has overtaken the end of an order.
+    func settleLateEnding(of order: ReconciledRecord, stated: JSONValue) {
+        let (time, isPlacer) = (message.source.time, order.sender == message.source.sender)
+        guard stated.isOver else {
+            if isPlacer, !stated.status.isEmpty { order[latest: Self.affirmed] = time }
+            return
+        }
+        let affirmed = order[latest: Self.affirmed]
+        guard !order.content.isOver, order.content.status != "completed",
+            !(isPlacer && time.isOlder(than: affirmed))
+        else { return }
+        if affirmed != nil, !time.isOlder(than: affirmed) {
+            order.content["status"] = stated["status"]
+        }
+        step.followUp(
+            "late end \(order.reference)",
+            "This ends \(order.reference), but a newer message treats it as current. It is "
+                + "\(order.content.status) now; ask the senders which is right")
+    }
+
     /// An order message identifies no sample, so it cannot withdraw results.
     func reviewCancellations() async throws {
         guard message.isCancelledByFiller else { return }
@@ -69,7 +91,7 @@ extension JSONValue {
         MessageTransaction.statuses.compactMap { self[$0]?.string ?? self[$0]?.firstCode }
     }
 
-    fileprivate var isOver: Bool { !Self.endings.isDisjoint(with: statusCodes) }
+    var isOver: Bool { !Self.endings.isDisjoint(with: statusCodes) }
 
     /// An Observation's `value[x]`.
     var findings: [JSONValue] {

@@ -23,6 +23,21 @@ extension MessageTransaction {
         {
             throw Unmappable("This report is already final, and OBR-22 gives no later time.")
         }
+        // These guards hold too where the repeat has overtaken what it would undo.
+        let isOvertaken =
+            time.isOlder(than: report.statedAt)
+            && time.revisedMs ?? .max >= report.statedAt?.revisedMs ?? .min
+        func askAboutRepeat() {
+            step.followUp(
+                "overtaken \(report.reference) \(time)",
+                "This finalises or corrects \(report.reference), but a newer message without a "
+                    + "later OBR-22 undoes that, and its values stand; ask which are right")
+        }
+        if isOvertaken, ResultStage(report.content) == .open,
+            ["final", "corrected"].contains(elements.status)
+        {
+            askAboutRepeat()
+        }
         // It may have had another place among the samples of its first message.
         if let old = drafts[index].key, let new = finder.moved.content(of: report).keys.first,
             old != new
@@ -46,6 +61,12 @@ extension MessageTransaction {
                 !isReissued, !time.isOlder(than: old.statedAt)
             {
                 throw Unmappable("This would undo a correction, and OBR-22 gives no later time.")
+            }
+            if isOvertaken, let new = sent[number], new.content.status == "corrected",
+                old.resource.status == "final", time.isOlder(than: old.statedAt),
+                new.content.findings != old.content.findings
+            {
+                askAboutRepeat()
             }
             records[places[number]] = [stored[pair.stored]]
             if pair.isGuess { guesses.insert(places[number]) }
@@ -94,6 +115,14 @@ extension MessageTransaction {
             for result in others + sent { result.withdraw(.cancelled, at: source.time) }
         }
         finder.settle(others + sent, of: report)
+        let isAmended =
+            ResultStage(elements) == .amended || places.contains { drafts[$0].isCorrection }
+        finder.note(report, isAmended: isAmended, at: source.time)
+        if !others.isEmpty {
+            for series in Dictionary(grouping: others + sent, by: \.content.keys.last).values {
+                finder.reviewAmendments(among: series, sent: sent, of: report)
+            }
+        }
         try await finder.withdrawDerived(from: others + sent, at: source.time)
         if elements.status == "corrected", !isWhole,
             others.contains(where: { $0.withdrawal == nil })
@@ -127,7 +156,15 @@ extension MessageTransaction {
         }
         result.note(stage, at: source.time)
         result.state(elements, defaults, by: source, isWhole: draft.mode == .replace)
+        finder.note(result, isAmended: draft.isCorrection, at: source.time)
         return restored
+    }
+}
+
+extension Draft {
+    /// Of a result. One that could not be obtained (OBX-11 `X`) implies no earlier one.
+    fileprivate var isCorrection: Bool {
+        reading?.amends == true && statement(links: [:]).elements.status != "cancelled"
     }
 }
 

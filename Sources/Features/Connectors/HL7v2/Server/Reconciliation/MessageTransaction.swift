@@ -37,6 +37,7 @@ struct MessageTransaction {
         transaction.settleEndings(since: before)
         try await transaction.reviewCancellations()
         try await transaction.replaceLists(of: patient, survivor: context.patient)
+        try await transaction.reviewTies()
         return try await step.entries() + VisitMove.targets(of: message, context)
     }
 
@@ -160,6 +161,7 @@ struct MessageTransaction {
             (record.sender, record[latest: RecordFinder.placed]) = (source.sender, source.time)
         }
         record.state(elements, defaults, by: source, isWhole: draft.mode == .replace)
+        if draft.type.hasSuffix("Request") { settleLateEnding(of: record, stated: elements) }
         // A transfer that is entered after the discharge does not reopen the visit.
         if draft.type == "Encounter", record.content.status == "in-progress",
             record.content["period"]?["end"] != nil

@@ -80,6 +80,7 @@ extension RecordFinder {
             try moved.requireHere([sample])
             settle(try await results(of: sample), of: sample)
         }
+        reviewAmendments(among: all, sent: others + [report], of: report)
         if all.count > 1, report.row == nil, ResultStage(report.content) == .amended {
             let isReplaced = all.map(\.withdrawal) != before
             step.warn(

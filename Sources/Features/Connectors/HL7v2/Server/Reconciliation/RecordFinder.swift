@@ -22,6 +22,10 @@ struct RecordFinder {
     let step: Reconciliation
     let zone: SenderZone
     var moved = MovedCandidates()
+    private let misses = Misses()
+
+    /// The keys that no report has. A new order's would be searched twice.
+    private final class Misses { var keys = Set<String>() }
 
     /// The event of an order that its sender placed, and did not merely change.
     static let placed = "placed"
@@ -116,7 +120,11 @@ struct RecordFinder {
     /// The first reports for the same order and test.
     func samples(like report: JSONValue) async throws -> [ReconciledRecord] {
         let keys = [report.keys.first, report.testKey, report.sampleKey].compactMap { $0 }
-        return try await candidates("DiagnosticReport", Array(Set(keys)), atMost: Self.samplesMax)
+        guard !misses.keys.isSuperset(of: keys) else { return [] }
+        let found = try await candidates(
+            "DiagnosticReport", Array(Set(keys)), atMost: Self.samplesMax)
+        if found.isEmpty { misses.keys.formUnion(keys) }
+        return found
     }
 
     private func candidates(_ type: String, _ values: [String], atMost limit: Int = candidatesMax)
@@ -132,19 +140,10 @@ struct RecordFinder {
     /// Gives records of Cairn 0.5.0 the sender and the time of the messages that they came from.
     @discardableResult
     func dated(_ all: [ReconciledRecord]) async throws -> [ReconciledRecord] {
-        let records = step.reader.records
         for record in all where record.isUndated {
             guard let row = record.row else { continue }
-            var sources: [Source] = []
-            let notes = try records.provenances("target", row).map(\.row).filter(\.isImportNote)
-            for note in notes.sorted(by: { $0.lastUpdatedMs < $1.lastUpdatedMs }).suffix(
-                Self.originalsMax)
-            {
-                guard let message = try await original(of: note) else { continue }
-                if message.type == "ADT" || !["Encounter", "Patient"].contains(row.type) {
-                    sources.append(Source(message, zone))
-                }
-            }
+            let sources = try await step.reader.messages(stating: row, atMost: Self.originalsMax)
+                .map { Source($0, zone) }
             guard let first = sources.first else { continue }
             let source = Source(
                 sender: sources.allSatisfy { $0.sender == first.sender } ? first.sender : "",
@@ -154,32 +153,20 @@ struct RecordFinder {
         }
         return all
     }
-
-    private func original(of provenance: VersionRow) async throws -> HL7Message? {
-        let records = step.reader.records
-        for id in try records.index.files(namedBy: provenance.record)
-        where try records.index.current(type: "Binary", fhirID: id)?.deleted == false {
-            let file = try await records.file(id: id)
-            guard file.sidecar.mediaType == HL7Importer.mediaType || !file.sidecar.form.isFile
-            else { continue }
-            return try? HL7Message(parsing: try await step.reader.content(of: file))
-        }
-        return nil
-    }
 }
 
 extension RecordFinder {
     /// For a step after the commit: among a Patient's records, and those merged into them.
     init(_ patient: VersionRow, _ reader: RecordReader, _ zone: SenderZone) throws {
         self.init(
-            step: Reconciliation(reader, subjects: try reader.subjects(mergedInto: patient)),
+            step: try Reconciliation(
+                reader, patient: patient, subjects: try reader.subjects(mergedInto: patient)),
             zone: zone)
     }
 
     /// Stores what such a step has changed.
     func commit() async throws {
-        let entries = try step.entries(namesUnchanged: false)
-        if !entries.isEmpty { _ = try await step.reader.commit(entries) }
+        try await step.commit(title: "HL7 v2 merge or move")
     }
 }
 

@@ -1,0 +1,16 @@
+package import AccessPolicy
+package import RecordStore
+
+/// An importer of messages, whose key leaves out the time of sending.
+package protocol FeedImporter: Importer {
+    /// Another key for an input that repeats a stored one and yet is no resend; else `nil`.
+    ///
+    /// - Parameter first: the stored one's Provenance.
+    func key(
+        ofRepeat input: ImportInput, first: VersionRow, _ patient: VersionRow,
+        _ reader: RecordReader
+    ) async throws -> String?
+
+    /// Whatever looks like a code in an input that cannot be mapped, with its system's URI.
+    func codings(in input: ImportInput) -> [(system: String, code: String)]
+}
