@@ -1,4 +1,5 @@
 import Foundation
+import Synchronization
 
 /// The lower-case words, numbers and signs of a text, from which patterns are taken one by one.
 /// What no pattern takes is what was not understood.
@@ -70,6 +71,19 @@ struct Tokens {
         return value
     }
 
+    private typealias Element = (words: Set<String>, isOptional: Bool)
+    /// Patterns are constants of the program, so this stays small.
+    private static let patterns = Mutex<[String: [Element]]>([:])
+
+    private static func elements(of pattern: String) -> [Element] {
+        if let known = patterns.withLock({ $0[pattern] }) { return known }
+        let elements: [Element] = pattern.split(separator: " ").map {
+            (Set($0.split { "|?".contains($0) }.map(String.init)), $0.last == "?")
+        }
+        patterns.withLock { $0[pattern] = elements }
+        return elements
+    }
+
     /// Replaces each match of a pattern, unless `replacement` returns `nil`.
     ///
     /// - Parameters:
@@ -77,9 +91,12 @@ struct Tokens {
     ///     `?` makes an element optional.
     ///   - replacement: gets the numbers, and one token for each element, empty if it is absent.
     mutating func replace(_ pattern: String, _ replacement: ([Double], [String]) -> [String]?) {
-        let elements = pattern.split(separator: " ").map {
-            (words: $0.split { "|?".contains($0) }.map(String.init), isOptional: $0.last == "?")
-        }
+        let elements = Self.elements(of: pattern)
+        guard
+            elements.allSatisfy({
+                $0.isOptional || !$0.words.isDisjoint(with: items) || $0.words.contains("#")
+            })
+        else { return }
         var start = 0
         while start < items.count {
             var (end, matched) = (start, [String]())
