@@ -128,7 +128,7 @@ struct EmergencySetTests {
         _ = try await medicine("MedicationRequest", "completed")
         let wanted = try await [
             patient, consent("adr"), document("42348-3"), medicine("MedicationRequest", "active"),
-            medicine("MedicationStatement", "active"),
+            medicine("MedicationStatement", "active"), medicine("MedicationRequest", "on-hold"),
         ]
         let name = try required(hospital.records.index.subject(of: patient))
         let made = try await hospital.node.sharing.sender.emergencySet(of: name)

@@ -50,7 +50,6 @@ struct EntryForm: Sendable {
             title, action: path(chart.patient.id) + (call.query.map { "?\($0)" } ?? ""),
             fields: try await fields(chart), button: button, cancel: back
         ) { html in
-            html.patient(chart.patient, nowMs: handler.nowMs)
             if let visit { html.paragraph("Open visit: \(visit.summary)", style: "quiet") }
             if let hint { html.paragraph(hint, style: "quiet") }
         }

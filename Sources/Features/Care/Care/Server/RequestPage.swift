@@ -60,7 +60,6 @@ extension CareHandler {
         let hasAnswers = all.contains { !$0.answers.isEmpty }
         let content: PageSection = { html in
             html.styleSheet("care.css")
-            if let patient { html.patient(patient, nowMs: nowMs) }
             Self.question(request, from: sender, &html)
             html.section(
                 "Attachments", id: "attachments", listing: attachments,

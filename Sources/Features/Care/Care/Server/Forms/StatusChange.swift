@@ -91,7 +91,6 @@ struct StatusChange: Sendable {
             isAppointment ? "Appointment" : label, action: path(record.id), fields: fields,
             button: label, cancel: isAppointment ? nil : back
         ) { html in
-            if let patient { html.patient(patient, nowMs: handler.nowMs) }
             html.element("p", isAppointment ? record.appointmentLine : record.summary)
             guard isAppointment else { return }
             html.styleSheet("care.css")

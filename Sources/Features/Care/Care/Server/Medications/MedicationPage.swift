@@ -99,9 +99,11 @@ extension CareHandler {
     {
         let (id, reference) = (entry.stored.row.fhirID, entry.stored.row.reference)
         let purpose = entry.json["reasonCode"]?.concept.map { "for \($0)" }
+        let isUncoded = entry.json["medicationCodeableConcept"].map { $0.code == nil } == true
         var row = Row(
             title: entry.title, path: "/patients/\(patient.id)#\(reference)", badge: entry.caveat,
-            directions: DosageText.words(of: entry.json), notes: [line(try source(entry), purpose)])
+            directions: DosageText.words(of: entry.json),
+            notes: [line(try source(entry), purpose, isUncoded ? "uncoded" : nil)])
         if let reason = (entry.reportedStop ?? entry.json)["statusReason"]?.concept {
             let note = entry.json.items("note").last { $0["text"]?.string == "Stopped" }
             let person = entry.reportedStop?["informationSource"] ?? note?["authorReference"]
