@@ -66,7 +66,7 @@ extension Set<Reader> {
             ],
             .pharmacist: [
                 "Patient", "Encounter", "Observation", "Device", "Condition", "MedicationRequest",
-                "Claim",
+                "MedicationStatement", "Claim",
             ],
         ]
         let roles = needs.filter { $0.value.contains(type) }.map(\.key)
