@@ -117,6 +117,7 @@ import Testing
         try await console.fill("other", "okafor")
         try await console.click("Search")
         try await console.look("correction-move", at: "Nneka Okafor")
+        try await Self.codeADiagnosis(console)
 
         try await console.logIn(patient)
         try await console.open("/corrections")
@@ -124,6 +125,31 @@ import Testing
         try await Self.erase(console, patient: patient, officer: officer)
         #expect(try await server.client().get("/fhir/Observation/k").status == 404)
         try await console.browser.quit()
+    }
+
+    /// Uses the type-ahead field by keyboard, also after the form has come back.
+    private static func codeADiagnosis(_ console: Console) async throws {
+        let (browser, down, enter) = (console.browser, "\u{e015}", "\u{e007}")
+        func choose(_ text: String, seeing name: String) async throws {
+            try await browser.wait("document.querySelector('#field-problem[role=combobox]')")
+            try await console.fill("field-problem", "")
+            try await browser.run("document.getElementById('field-problem').focus()")
+            try await browser.devtools("Input.insertText", ["text": text])
+            try await console.look("type-ahead", at: name)
+            try await browser.press(down + enter)
+            try await console.see("Coded as ICD-10-CM")
+        }
+        try await console.open("/care/patients/42/problem")
+        try await choose("astma", seeing: "1 similar spelling")
+        try await console.fill("field-code", "C50.9")
+        try await browser.press(enter)
+        try await console.look("wrong-code", at: "Breast cancer")
+        try await console.fill("field-code", "")
+        try await choose("diabetes", seeing: "Type 2 diabetes mellitus")
+        try await browser.press(enter)
+        try await browser.wait("location.pathname === '/patients/42'")
+        let stored = try await console.server.client().get("/fhir/Condition?patient=42&code=E10")
+        #expect("\(stored)".contains(#""total":1"#))
     }
 
     private static func erase(_ console: Console, patient: String, officer: String) async throws {

@@ -142,7 +142,7 @@ import Testing
                 values + [
                     ("time", moment()), ("form-key", String(repeating: "\(place)", count: 32)),
                 ]
-            #expect(try await doctor.save(path, fields: sent) == page)
+            #expect(try await doctor.save(path, fields: sent).contains(page))
             // Each search below finds one record, although this arrives twice.
             #expect([204, 409, 422].contains(try await doctor.post(path, fields: sent).status))
         }

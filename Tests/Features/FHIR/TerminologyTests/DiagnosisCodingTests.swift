@@ -70,6 +70,7 @@ import Testing
             [
                 ("Asthma", "C50.9", "Malignant neoplasm of breast"),
                 ("Asthma", "J45.7", "not a code of"),
+                ("Asthma", "Z82.5", "Family history"),
                 ("Fracture of left radius", "S52.501A", "right radius"),
                 ("Type 1 diabetes", "E11.9", "Type 2"), ("Lung cancer", "C50.9", "breast"),
                 ("Fracture", "S52.501Z", "not a code of"), ("Right wrist fracture", "s52501a", nil),

@@ -90,7 +90,12 @@ import Testing
         defer { files.remove() }
         let folder = "\(files.root)/\(Downloads.rxNorm)"
         let zip = try files.zip(Downloads.rxNorm)
+        let table = [Downloads.loincHeader] + (1...400).map { "\($0)-1,,ACTIVE,K" }
         for (path, same) in [
+            (
+                try files.write("cr", [table.joined(separator: "\r")]),
+                try files.write("crlf", table)
+            ),
             (zip, folder), (folder + "/rrf/RXNCONSO.RRF", folder),
             (try files.zip("SnomedCT", limit: 10), files.root + "/SnomedCT"),
         ] {

@@ -42,6 +42,9 @@ struct EntryForm: Sendable {
         let call = handler.call
         try handler.parameters.requireOnly(query)
         let chart = try await Chart(handler, patient: try call.resourceID(0))
+        if name == Self.allergy.name, let id = try call.parameters().first?.value {
+            return try await chart.allergyCheckPage(id)
+        }
         let back =
             returnsToMedicines
             ? CareHandler.medicinesPath(chart.patient.id) : "/patients/\(chart.patient.id)"
@@ -62,6 +65,9 @@ struct EntryForm: Sendable {
             let saved = try await handler.save(entries, values, as: handler.reader)
             if name == Self.medicine.name, let row = saved.first?.row {
                 return .saved(next: "\(back)?check=\(row.fhirID)")
+            }
+            if name == Self.allergy.name, let row = saved.first?.row {
+                return .saved(next: try await chart.allergyCheckPath(row.fhirID) ?? back)
             }
             let request = saved.compactMap(\.row).first { $0.type == "ServiceRequest" }
             return .saved(next: request.map { "/care/requests/\($0.fhirID)" } ?? back)

@@ -55,6 +55,8 @@ struct ReleaseFile {
     /// Visits the lines that are not empty, without line ends or a byte order mark.
     func lines(_ visit: (Bytes) throws -> Void) throws {
         var (rest, number) = ([UInt8](), 1)
+        let start = try head().utf8
+        let lineEnd: UInt8 = start.contains(0x0d) && !start.contains(0x0a) ? 0x0d : 0x0a
         func emit() throws {
             if number == 1, rest.starts(with: [0xef, 0xbb, 0xbf]) { rest.removeFirst(3) }
             while rest.last == 0x0d { rest.removeLast() }
@@ -66,7 +68,7 @@ struct ReleaseFile {
             try read { piece in
                 var at = 0
                 while at < piece.count {
-                    let end = piece.offset(of: 0x0a, from: at)
+                    let end = piece.offset(of: lineEnd, from: at)
                     guard rest.count + end - at <= Self.lineBytesMax else {
                         throw RowError("it is longer than \(Self.lineBytesMax) bytes")
                     }

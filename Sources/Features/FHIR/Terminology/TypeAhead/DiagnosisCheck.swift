@@ -48,7 +48,14 @@ package struct DiagnosisCheck: Sendable {
         display = entry.display
         let names = lineage.flatMap(\.names) + starters.flatMap(\.names)
         let words = Words.significant(text)
-        let agrees = !words.isEmpty && Self.count(words, in: names) == words.count
+        // "Asthma" is also a word of "Family history of asthma".
+        let namesAnother =
+            source == .icd10CM
+            && StarterTerm.all(.diagnosis).contains {
+                $0.term.code?.prefix(3) != code.prefix(3)
+                    && $0.names.map(Words.significant).contains(words)
+            }
+        let agrees = !namesAnother && !words.isEmpty && Self.count(words, in: names) == words.count
         verdict = agrees ? .agrees : .differs("\(code) means “\(entry.display)”.")
     }
 

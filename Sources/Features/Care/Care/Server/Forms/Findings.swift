@@ -39,6 +39,7 @@ extension EntryForm {
 
     static let allergy = EntryForm(
         name: "allergy", label: "Allergy", title: "Record an allergy", roles: CareRoles.clinicians,
+        query: ["check"],
         fields: { _ in
             Field("substance", "Substance").typeAhead(.allergen) + [
                 Field(

@@ -1,0 +1,48 @@
+import ConsoleKit
+import Formulary
+import HTTPKit
+import Hummingbird
+import NodeSupport
+
+/// Checks an allergy against current medicines. It is saved first: no warning may hold it back.
+extension Chart {
+    /// The path of its check's page; `nil` if that would have nothing to report.
+    func allergyCheckPath(_ id: String) async throws -> String? {
+        if case .success(let report) = try await check(handler.read("AllergyIntolerance", id)),
+            report.alerts.isEmpty, report.notChecked.isEmpty
+        {
+            return nil
+        }
+        return "\(EntryForm.allergy.path(patient.id))?check=\(id)"
+    }
+
+    func allergyCheckPage(_ id: String) async throws -> Response {
+        let allergy = try await handler.read("AllergyIntolerance", id)
+        guard allergy.patientID == patient.id else {
+            throw NodeError(.notFound, "this patient has no such allergy")
+        }
+        let result = try await check(allergy)
+        return await handler.page(title: "Allergy saved") { html in
+            html.patient(patient, nowMs: handler.nowMs)
+            html.element("p", "Recorded allergy: \(allergy.reading.title)")
+            switch result {
+            case .success(let report): html.safetyReport(report)
+            case .failure(let error):
+                html.paragraph(
+                    "Not checked against current medicines: \(error.message).", style: "alert")
+            }
+            html.buttonRow("Review medicines", CareHandler.medicinesPath(patient.id))
+            html.buttonRow("Back to the chart", "/patients/\(patient.id)")
+        }
+    }
+
+    private func check(_ allergy: CareRecord) async throws -> Result<SafetyReport, NodeError> {
+        do {
+            return .success(
+                try await SafetyHandler(handler.context).safetyCheck(
+                    allergy: ProposedMedicine(resource: allergy.json), for: patient.stored))
+        } catch let error as NodeError {
+            return .failure(error)
+        }
+    }
+}
