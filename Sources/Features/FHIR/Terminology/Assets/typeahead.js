@@ -13,7 +13,8 @@ document.head.append(make("link", { rel: "stylesheet", href: new URL("typeahead.
 export function enhance(marker) {
   const name = marker.name.replace(/\.terms$/, "");
   const [input, chosen] = [name, `${name}.code`].map((key) => marker.form.elements.namedItem(key));
-  if (input.role) return;
+  // A review page passes all three on as hidden fields.
+  if (input?.type !== "text" || input.role) return;
   const list = make("ul", { id: `${input.id}-list`, role: "listbox", ariaLabel: "Suggestions", hidden: true, tabIndex: -1 });
   const status = make("p", { id: `${input.id}-status`, role: "status", className: "quiet" });
   const box = make("div", { className: "suggestions" });
@@ -69,7 +70,7 @@ export function enhance(marker) {
 
   function describe(found, text) {
     const exact = found.terms.find((term) => term.display.toLowerCase() === text.toLowerCase());
-    if (chosen && exact) return coding(exact);
+    if (chosen && (exact || document.activeElement !== input)) return coding(exact);
     const count = found.terms.length;
     const result = count
       ? `${count} ${found.corrected ? "similar spelling" : "suggestion"}${count > 1 ? "s" : ""}.`

@@ -82,7 +82,7 @@ extension Chart {
     fileprivate var diagnosisFields: [Field] {
         let missing = [(TermSystem.icd10CM, "ICD-10"), (.snomed, "SNOMED CT")]
             .filter { !terms.isImported($0.0) }.map(\.1)
-        var hint = "If you chose no suggestion: ICD-10, such as J45.9, or a SNOMED CT id."
+        var hint = "ICD-10, such as J45.9, or a SNOMED CT id. It replaces a suggestion's code."
         if !missing.isEmpty {
             hint +=
                 " \(missing.joined(separator: " and ")) codes are not checked, because the "
