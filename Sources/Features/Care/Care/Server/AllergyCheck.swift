@@ -23,7 +23,6 @@ extension Chart {
         }
         let result = try await check(allergy)
         return await handler.page(title: "Allergy saved") { html in
-            html.patient(patient, nowMs: handler.nowMs)
             html.element("p", "Recorded allergy: \(allergy.reading.title)")
             switch result {
             case .success(let report): html.safetyReport(report)
