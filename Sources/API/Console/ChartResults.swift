@@ -50,7 +50,9 @@ struct ChartResults {
             .codes("status", ["entered-in-error"], negated: true))
         table = ResultTable(values: values, hasOlder: hasOlder)
         do {
-            critical = try await unacknowledged?.map(line) ?? []
+            let found = try await unacknowledged
+            critical = try found?.results.map(line) ?? []
+            if found?.isComplete == false { isIncomplete = true }
         } catch let error as NodeError where [.damaged, .unavailable].contains(error.code) {
             isIncomplete = true
         }

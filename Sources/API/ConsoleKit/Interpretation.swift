@@ -37,11 +37,14 @@ package protocol ObservationInterpreter: Sendable {
 
 /// The service that interprets results and tracks their acknowledgement.
 package protocol ResultSource: Sendable {
+    /// `isComplete` is false if some results could not be read.
+    typealias Unacknowledged = (results: [(stored: StoredVersion, path: String)], isComplete: Bool)
+
     /// For one request.
     var interpreter: any ObservationInterpreter { get }
 
     /// The critical Observations and DiagnosticReports of a Patient and those linked to it that
     /// nobody has acknowledged, the newest first, each with the page on which that is done.
     func unacknowledgedCritical(ofPatient patient: Identifier, _ reader: RecordReader)
-        async throws -> [(stored: StoredVersion, path: String)]
+        async throws -> Unacknowledged
 }

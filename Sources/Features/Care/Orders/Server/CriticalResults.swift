@@ -62,7 +62,7 @@ final class CriticalResults: ResultSource {
     var interpreter: any ObservationInterpreter { access.testCatalogue }
 
     func unacknowledgedCritical(ofPatient patient: Identifier, _ reader: RecordReader)
-        async throws -> [(stored: StoredVersion, path: String)]
+        async throws -> Unacknowledged
     {
         let about = IndexClause.subject(anyOf: try reader.combined(patient).subjects)
         // Apart, so that a monitor's readings do not displace the laboratory's.
@@ -74,7 +74,7 @@ final class CriticalResults: ResultSource {
     /// This member's recent ones that are on no doctor's or nurse's own list, also those
     /// that a correction has made harmless: somebody may have acted on the first value.
     func withoutRequester(_ reader: RecordReader, isClinician: (Identifier) throws -> Bool)
-        async throws -> [(stored: StoredVersion, path: String)]
+        async throws -> Unacknowledged
     {
         let recent = DateMatch.within(days: Self.recentDays, of: access.clock())
         let clauses: [IndexClause] = [
@@ -107,14 +107,26 @@ final class CriticalResults: ResultSource {
     private func unacknowledged(
         among found: [FoundRecord], and revised: [FoundRecord] = [], _ reader: RecordReader,
         where counts: (Order) async throws -> Bool
-    ) async throws -> [(stored: StoredVersion, path: String)] {
+    ) async throws -> Unacknowledged {
         var (all, parser) = ([(stored: StoredVersion, path: String)](), ResultParser(access))
-        let critical = try await sift(found, &parser)
+        var isComplete = true
+        let start = ContinuousClock.now
+        // One damaged record must not hide the others.
+        func open(_ row: VersionRow) async throws -> StoredVersion? {
+            do {
+                return try await access.records.open([row], isDecided: true).first
+            } catch let error as NodeError where error.isOfOne(since: start) {
+                isComplete = false
+                return nil
+            }
+        }
+        let critical = try await sift(found, &parser, open)
         let valueIDs = Set(critical.filter { $0.row.type == "Observation" }.map(\.row.fhirID))
         let listed = Set(critical.map(\.row))
         for one in critical + revised.filter({ !listed.contains($0.row) })
         where try acknowledgements.rows(withKey: ResultPart.key(one.row)).isEmpty {
-            let part = try await parser.part(await access.records.open(one.row, isDecided: true))
+            guard let stored = try await open(one.row) else { continue }
+            let part = try await parser.part(stored)
             // A report is critical through these values, which are listed themselves.
             guard valueIDs.isDisjoint(with: part.valueIDs) else { continue }
             let order = try await order(of: part, reader)
@@ -126,7 +138,7 @@ final class CriticalResults: ResultSource {
             let path = order.flatMap { $0.custodian == nil ? $0.path : nil } ?? part.path
             all += try await reader.opened(all: [one]).map { ($0, path) }
         }
-        return all
+        return (all, isComplete)
     }
 
     /// The visible order for a test that a result, or its report, answers.
@@ -150,7 +162,10 @@ final class CriticalResults: ResultSource {
     }
 
     /// The critical ones, the newest first.
-    private func sift(_ found: [FoundRecord], _ parser: inout ResultParser) async throws
+    private func sift(
+        _ found: [FoundRecord], _ parser: inout ResultParser,
+        _ open: (VersionRow) async throws -> StoredVersion?
+    ) async throws
         -> [FoundRecord]
     {
         let digest = parser.catalogue.digest
@@ -168,9 +183,7 @@ final class CriticalResults: ResultSource {
         }
         await access.records.bring(unknown)
         for row in unknown {
-            guard let stored = try await access.records.open([row], isDecided: true).first else {
-                continue
-            }
+            guard let stored = try await open(row) else { continue }
             let part = try await parser.part(stored)
             let isResult = !part.isWithdrawn && part.flag != nil
             let new = Facts(

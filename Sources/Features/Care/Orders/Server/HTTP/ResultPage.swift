@@ -87,7 +87,10 @@ extension OrderHandler {
                 try node.people.person($0)?.knownRoles
                     .isDisjoint(with: OrdersFeature.acknowledging) == false
             }
-            for (stored, path) in found.prefix(OrderHandler.linesMax) {
+            if !found.isComplete {
+                items.append(WorkItem("Some results cannot be read", path: nil))
+            }
+            for (stored, path) in found.results.prefix(OrderHandler.linesMax) {
                 let part = try await reader.access.part(stored)
                 let patient = try await patient(part.patientID).map(OrderHandler.label)
                 let detail = [
