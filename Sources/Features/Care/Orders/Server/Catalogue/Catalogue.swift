@@ -79,6 +79,7 @@ struct Catalogue: Sendable {
     }
 
     private static func codes(_ concept: JSONView?) -> [String] {
-        CodeableConceptView(concept)?.codings.filter { $0.system == loinc }.compactMap(\.code) ?? []
+        CodeableConceptView(concept)?.codings.filter { $0.system ?? loinc == loinc }.compactMap(
+            \.code) ?? []
     }
 }
