@@ -3,8 +3,7 @@ extension FeatureRoutes {
         permissions: [
             ("GET /results/{type}/{id}", "p"), ("POST /results/{type}/{id}/acknowledge", "D"),
         ],
-        questions: [
-            Question("GET", "/results/Observation/parent-sugar"),
-            Question("POST", "/results/Observation/parent-sugar/acknowledge"),
-        ])
+        questions: [Question("GET", "/results/Observation/parent-sugar")],
+        // For doctors, and a nurse asks. It finds its result as the page does.
+        apart: ["acknowledgeResultWithoutOrder"])
 }
