@@ -4,7 +4,6 @@ import FHIR
 import LedgerCore
 import NodeSupport
 import RecordStore
-import SearchIndex
 
 /// A patient's unacknowledged critical results, latest vital signs and recent results.
 struct ChartResults {
@@ -74,7 +73,7 @@ struct ChartResults {
     }
 
     private mutating func readVitals() async throws {
-        let valid = IndexClause.codes("status", ["cancelled", "entered-in-error"], negated: true)
+        let valid = CodeFilter.codes("status", ["cancelled", "entered-in-error"], negated: true)
         var values = [Measurement]()
         for codes in Self.signs {
             values += try await read(Self.signMax, .codes("code", codes), valid).values
@@ -101,11 +100,11 @@ struct ChartResults {
         }
     }
 
-    private mutating func read(_ limit: Int, _ clauses: IndexClause...) async throws
+    private mutating func read(_ limit: Int, _ filters: CodeFilter...) async throws
         -> (values: [Measurement], hasOlder: Bool)
     {
         let (rows, hasOlder) = try reader.latest(
-            ofPatient: patient, types: ["Observation"], where: clauses, atMost: limit)
+            ofPatient: patient, types: ["Observation"], where: filters, atMost: limit)
         let (versions, unread) = try await reader.readable(rows)
         if unread > 0 { isIncomplete = true }
         return (try Measurement.all(in: versions, interpret), hasOlder)

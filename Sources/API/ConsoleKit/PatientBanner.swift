@@ -4,7 +4,6 @@ import FHIRAPI
 import LedgerCore
 import NodeSupport
 package import RecordStore
-import SearchIndex
 
 /// Who a page is about: name, age, death, weight and allergies, from all linked records that the
 /// caller may read.
@@ -28,7 +27,7 @@ package struct PatientBanner {
 
     private static let unreadable = "Cannot be read at the moment"
     private static let hidden = "Not shown to your role"
-    /// Of one type: far more allergies than anybody has, with all repetitions by imported documents.
+    /// Of one type: far more allergies than anybody has, with repetitions by imported documents.
     private static let recordsMax = 2_000
     /// Searched for one that has a value.
     private static let weightsMax = 5
@@ -103,12 +102,12 @@ package struct PatientBanner {
 
     private mutating func readWeight(_ record: Identifier, _ reader: RecordReader) async throws {
         if reader.rolesHide("Observation") { weight.note = Self.hidden }
-        let clauses: [IndexClause] = [
+        let filters: [CodeFilter] = [
             .codes("code", Self.weightCodes),
             .codes("status", ["cancelled", "entered-in-error"], negated: true),
         ]
         let latest = try reader.latest(
-            ofPatient: record, types: ["Observation"], where: clauses, atMost: Self.weightsMax)
+            ofPatient: record, types: ["Observation"], where: filters, atMost: Self.weightsMax)
         let (versions, unread) = try await reader.readable(latest.rows)
         guard unread == 0 else { return weight.note = Self.unreadable }
         for stored in versions {

@@ -2,13 +2,17 @@ import AccessAudit
 package import LedgerCore
 import NodeSupport
 package import RecordStore
-package import SearchIndex
+import SearchIndex
 
-extension IndexClause {
+/// Narrows the records that `RecordReader.latest` considers.
+package struct CodeFilter: Sendable {
+    fileprivate let clause: IndexClause
+
     /// A token parameter with one of these codes, in any system.
     package static func codes(_ parameter: String, _ codes: [String], negated: Bool = false) -> Self
     {
-        .token(parameter: parameter, anyOf: codes.map { .anySystem(code: $0) }, negated: negated)
+        let matches = codes.map { TokenMatch.anySystem(code: $0) }
+        return Self(clause: .token(parameter: parameter, anyOf: matches, negated: negated))
     }
 }
 
@@ -18,11 +22,11 @@ extension RecordReader {
     ///
     /// - Returns: also whether the caller may read older ones.
     package func latest(
-        ofPatient patient: Identifier, types: [String], where clauses: [IndexClause] = [],
+        ofPatient patient: Identifier, types: [String], where filters: [CodeFilter] = [],
         atMost limit: Int
     ) throws -> (rows: [VersionRow], hasOlder: Bool) {
         let person = try combined(patient)
-        let clauses = [.subject(anyOf: person.subjects)] + clauses
+        let clauses = [.subject(anyOf: person.subjects)] + filters.map(\.clause)
         let all = try types.flatMap {
             try records.index.rows(IndexQuery(type: $0, clauses: clauses, limit: .max), in: .whole)
         }
