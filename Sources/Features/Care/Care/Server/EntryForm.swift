@@ -153,18 +153,6 @@ extension CareHandler {
     }
 }
 
-extension HTML {
-    /// Whom a form is about, so that nobody writes into the wrong chart.
-    mutating func patient(_ patient: CareRecord, nowMs: Int64) {
-        element("p", [("class", "lead")]) { html in
-            html.element("a", [("href", "/patients/\(patient.id)")]) {
-                $0.element("strong", patient.name)
-            }
-            html.text(" " + Person.line(patient.json, today: FHIRTime.date(nowMs)))
-        }
-    }
-}
-
 extension Field {
     /// When something happened.
     static func time(_ label: String) -> Field {
