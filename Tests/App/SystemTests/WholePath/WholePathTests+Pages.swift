@@ -55,6 +55,8 @@ extension WholePathTests {
         try await desk.fill(["pack": "(01)09528731000034(21)SB11871003"])
         try await desk.click("Dispense")
         try await desk.see("the pack is Salbutamol")
+        // The browser logs the refusal's status.
+        _ = try await desk.browser.complaints()
         try await desk.fill(["pack": "(01)09528731000027(21)IG77301001"])
         try await look("counter", desk.browser)
         try await desk.click("Dispense")

@@ -107,11 +107,13 @@ extension PrescriptionHandler {
         ) { html in
             html.styleSheet("prescriptions.css")
             if let supply { html.supply(supply, for: view) }
-            html.overrides(check.overrides)
             if check.report.notChecked.contains(Self.unreadOverride) {
                 html.alert(Self.unreadOverride)
             }
-            html.safetyReport(check.report)
+            // The prescriber's overrides do not hold for a substitute.
+            let isSubstitute = supply?.isSubstitute == true
+            html.safetyReport(check.report, with: isSubstitute ? [] : check.overrides)
+            if isSubstitute { html.overrides(check.overrides) }
             html.prescription(view)
         }
         var errors = problem.map { [FormError(nil, $0)] } ?? check.open.errors(in: values)

@@ -1,6 +1,7 @@
 import CQREncode
 import ConsoleKit
 import FHIR
+import Formulary
 import PrescriptionsContract
 
 /// Parts of the pages about prescriptions.
@@ -19,6 +20,17 @@ extension HTML {
 
     mutating func overrides(_ overrides: [AlertOverride]) {
         for override in overrides { alert(override.sentence, style: "override") }
+    }
+
+    /// A report in which an overridden alert appears once, with its reason.
+    mutating func safetyReport(_ report: SafetyReport, with known: [AlertOverride]) {
+        overrides(known.filter { !report.alerts.map(\.text).contains($0.alert) })
+        var report = report
+        report.alerts = report.alerts.map { alert in
+            let text = known.first { $0.alert == alert.text }?.sentence ?? alert.text
+            return SafetyAlert(kind: alert.kind, severity: alert.severity, text: text)
+        }
+        safetyReport(report)
     }
 
     /// Names the pack on the counter, and how it differs from the prescription.

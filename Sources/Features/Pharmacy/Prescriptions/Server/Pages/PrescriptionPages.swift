@@ -172,22 +172,23 @@ extension PrescriptionHandler {
             DispenseRecord.query(
                 DispenseRecord.prescriptionSystem, ["\(view.id)"], limit: Self.listMax)
         ).map(\.json)
-        let overrides = try await overrides(of: own.source) + dispenses.flatMap(\.overrides)
+        let overrides = try await overrides(of: own.source)
         let isOpen = ![.dispensed, .cancelled, .expired].contains(view.status)
         let token =
             isOpen && own.blocking == nil && mayHoldToken(of: own.source.found)
             ? own.source.token.text : nil
         return await page(title: view.medicine) { html in
             html.styleSheet("prescriptions.css")
-            html.overrides(overrides)
+            html.overrides(dispenses.flatMap(\.overrides))
             if isDoctor, isOpen, let report = own.report {
-                html.safetyReport(report)
+                html.safetyReport(report, with: overrides)
                 if let open = own.blocking {
                     Form("", action: path + "/override", fields: open.fields, button: "Override")
                         .write(&html, errors: values.map(open.errors) ?? [])
                 }
-            } else if isOpen, own.blocking != nil {
-                html.alert(Self.awaitsReview.sentences)
+            } else {
+                html.overrides(overrides)
+                if isOpen, own.blocking != nil { html.alert(Self.awaitsReview.sentences) }
             }
             html.element("div", [("class", "rx")]) { html in
                 if let token {
