@@ -41,6 +41,10 @@ extension RecordReader {
     ) throws -> (decision: AccessDecision, subject: Identifier?) {
         // Only the owning feature may reveal a private record.
         if found.row.isPrivate { return (.shareOver, nil) }
+        if let cause = found.row.followedUp {
+            let decision = try records.index.found(record: cause).map { try decide($0.data, .read) }
+            if decision?.isPermitted != true { return (decision ?? .shareOver, found.data.subject) }
+        }
         guard found.row.type == "Binary" else {
             return (try decide(found.data, operation), found.data.subject)
         }
@@ -91,6 +95,8 @@ extension RecordReader {
         }
         if isForQueue, data.type == "Task", data.judgedIn == 0 {
             house.restricted.bits &= ~Sensitivity.restricted.bit
+            // No consent can open an item without a patient, and somebody has to match it.
+            if data.subject == nil { house.restricted = .none }
         }
         // A guardian's staff role must not reveal the classes hidden from them.
         if let classes = data.subject.flatMap({ request.unseen[$0] }) {
@@ -100,6 +106,19 @@ extension RecordReader {
             data, operation, for: request, caller, at: house, since: moment, granted: granted,
             steps: steps)
         return try linkedRefusal(of: data, operation, despite: decision) ?? decision
+    }
+}
+
+extension VersionRow {
+    /// The record whose readers alone may know of this queue item or its file. Its id ends theirs.
+    var followedUp: Identifier? {
+        guard
+            type == "Task" && isImportNote
+                || type == "Binary" && fhirID.hasPrefix(Records.importPrefix)
+        else { return nil }
+        return fhirID.split(separator: "-on-").dropFirst().first.flatMap {
+            Identifier(hex: String($0))
+        }
     }
 }
 

@@ -18,7 +18,8 @@ extension RecordReader {
             let label = LabelFilter.Key(
                 subject: row.subject, type: row.type, sensitivity: found.data.sensitivity.bits)
             // Copies depend on their shares, and files on the records that reference them.
-            let isLabelled = found.data.share == nil && row.type != "Binary"
+            let isLabelled =
+                found.data.share == nil && row.type != "Binary" && found.row.followedUp == nil
             let known = isLabelled ? filter.verdicts.withLock { $0[label] } : .byRecord
             if case .all(let isPermitted) = known { return isPermitted }
             let isPermitted = try judge(found, .read).decision.isPermitted

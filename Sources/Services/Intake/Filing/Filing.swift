@@ -53,11 +53,15 @@ struct Filing {
         defer { turn.end() }
         var earlier = try stored("import-\(key)")
         if let first = earlier, let feed = importer as? any FeedImporter,
-            let patient = try patient(of: first),
-            let own = try await feed.key(ofRepeat: input, first: first.row, patient.row, reader)
+            let patient = try patient(of: first)
         {
-            key = Self.key(of: Array(own.utf8), importer.format)
-            earlier = try stored("import-\(key)")
+            if let own = try await feed.key(ofRepeat: input, first: first.row, patient.row, reader)
+            {
+                key = Self.key(of: Array(own.utf8), importer.format)
+                earlier = try stored("import-\(key)")
+            } else if !isDryRun {
+                try await feed.noteResend(input, of: first, patient.row, reader)
+            }
         }
         let isReplay = waiting != nil
         if !isReplay {
@@ -137,7 +141,8 @@ struct Filing {
         let id = known?.row.fhirID ?? "\(Identifier(using: &random))"
         let chart = item.isSerial ? await intake.turns.take(["chart \(id)"]) : nil
         defer { chart?.end() }
-        var outcome = try await write(item, described, as: id, provenance: provenance)
+        var outcome = try await write(
+            item, described, as: id, provenance: provenance, isConfirmed: isConfirmed)
         if try known.map(reader.knows) ?? !isDryRun { outcome.patient = id }
         owner = id
         if !isDryRun { try await item.finish?(id, reader) }
@@ -145,7 +150,8 @@ struct Filing {
     }
 
     private mutating func write(
-        _ item: ImportItem, _ described: JSONView, as id: String, provenance: String
+        _ item: ImportItem, _ described: JSONView, as id: String, provenance: String,
+        isConfirmed: Bool
     ) async throws -> ImportOutcome {
         let original = file ?? Original(input, importer.format, by: author)
         var attempt = 1
@@ -156,6 +162,10 @@ struct Filing {
                 original: original.reference, reader: reader)
             do {
                 var transaction = try ImportTransaction(try await item.entries(context))
+                if !isConfirmed, !transaction.changed.isEmpty, let patient = context.existing {
+                    try await (importer as? any FeedImporter)?.requireNoResend(
+                        after: input, changing: transaction.changed, patient, reader)
+                }
                 if context.existing == nil { transaction.create(described, id: id) }
                 if !original.isSeparate { transaction.add(original.entry) }
                 try transaction.addProvenance(provenance, of: self, original, context)

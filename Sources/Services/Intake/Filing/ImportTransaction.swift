@@ -8,6 +8,8 @@ import RecordStore
 struct ImportTransaction {
     private(set) var entries: [JSONObject] = []
     private(set) var importedCount = 0
+    /// The stored records that the importer changes.
+    private(set) var changed = Set<String>()
     /// How the Provenance refers to each of the importer's resources.
     private var targets: [String] = []
     /// The importer's resources of the `surroundings` types.
@@ -34,6 +36,7 @@ struct ImportTransaction {
             }
             if let url = view["request"]?["url"]?.string, case .relative = ReferenceTarget(url) {
                 targets.append(url)
+                if view["request"]?["ifMatch"] != nil { changed.insert(url) }
             } else if let url = view["fullUrl"]?.string {
                 targets.append(url)
             } else {

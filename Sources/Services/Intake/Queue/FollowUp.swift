@@ -1,4 +1,5 @@
 import AccessPolicy
+import Contracts
 import FHIR
 import RecordStore
 import Synchronization
@@ -13,9 +14,10 @@ extension ImportContext {
     /// Takes a follow-up out of the queue, since this input answers it.
     func closeFollowUp(_ topic: String) { warnings.followUps.withLock { $0[topic] = ("", nil) } }
 
-    /// A follow-up about a record with these labels, of which the sender must learn nothing.
-    func followUp(_ topic: String, _ reason: String, hiddenBy labels: Set<String>) {
-        warnings.followUps.withLock { $0["\(topic) \(labels.sorted())"] = (reason, labels) }
+    /// A follow-up about a record that is hidden from the sender. Only its readers see it.
+    func followUp(_ topic: String, _ reason: String, about hidden: FoundRecord) {
+        let labels = Set(hidden.data.sensitivity.codes)
+        warnings.followUps.withLock { $0["\(topic) \(hidden.row.record)"] = (reason, labels) }
     }
 }
 
@@ -38,7 +40,10 @@ extension ImportContext {
         let records = reader.records
         var files: [String: [UInt8]] = [:]
         for (topic, (reason, hiddenBy)) in warnings.followUps.withLock({ $0 }) {
-            let id = Filing.name(Array("\(patient) \(topic)".utf8))
+            var id = Filing.name(Array("\(patient) \(topic)".utf8))
+            if hiddenBy != nil, let record = topic.split(separator: " ").last {
+                id = "\(id.prefix(16))-on-\(record)"
+            }
             if reason.isEmpty {
                 guard var task = try await QueueItem.find(id, reader), task.state == .waiting,
                     try !task.isHidden(from: reader)

@@ -1,7 +1,7 @@
 import AccessAudit
 package import AccessPolicy
 package import FHIR
-import NodeSupport
+package import NodeSupport
 package import RecordStore
 import SearchIndex
 
@@ -35,7 +35,7 @@ extension IntakeService {
     {
         var items: [QueueItem] = []
         try await reader.scan(Array(found)) { stored in
-            if let item = try QueueItem(stored) { items.append(item) }
+            if let item = try QueueItem(stored) { items.append(try item.shown(to: reader)) }
             return true
         }
         return items
@@ -66,8 +66,18 @@ extension IntakeService {
         guard correction.patient == nil || !correction.createsPatient else {
             throw NodeError(.unprocessable, "choose a patient or register a new one, not both")
         }
-        let (filing, outcome) = try await refile(id, correction, reader, mayBeDiscarded: true)
+        let isRestricted =
+            try await QueueItem.find(id, reader).map {
+                try $0.isRestricted(for: reader) && !$0.isHidden(from: reader)
+            } == true
+        // The original would be read through the Provenance of a harmless correction.
+        guard !isRestricted || correction.content == nil else { throw QueueItem.restriction }
+        var (filing, outcome) = try await refile(id, correction, reader, mayBeDiscarded: true)
         try await resume(after: filing, outcome)
+        if isRestricted {
+            outcome.warnings = []
+            outcome.queued?.reason = "It still needs review, and its content is restricted."
+        }
         return outcome
     }
 
@@ -137,11 +147,13 @@ extension IntakeService {
         defer { turn.end() }
         var item = try await QueueItem.read(id, reader)
         guard item.state != .stored else { throw Self.isStored }
-        guard item.state == .waiting || patient != nil else { return item }
+        let shown = try item.shown(to: reader)
+        guard item.state == .waiting || patient != nil else { return shown }
         var owner = try patient.map(reader.chosenPatient)
         if owner == nil, item.patient == nil { owner = try await match(item, reader) }
         item.discard(because: reason, patient: owner?.row.fhirID ?? item.patient)
         _ = try await reader.commit([item.entry])
+        item.title = shown.title
         // The answer names no Patient who is hidden from the caller.
         if let owner, try !reader.knows(owner) { item.discard(because: reason, patient: nil) }
         return item
@@ -172,6 +184,31 @@ extension IntakeService {
     }
 
     private static let isStored = NodeError(.conflict, "this item was already stored")
+}
+
+extension QueueItem {
+    /// Whether the caller sees it only to match it, and MUST NOT be shown its content.
+    package func isRestricted(for reader: RecordReader) throws -> Bool {
+        var reader = reader
+        reader.isForQueue = false
+        return try patient == nil && isHidden(from: reader)
+    }
+
+    /// What the caller may be shown: a title or a reason may quote the content.
+    package func shown(to reader: RecordReader) throws -> QueueItem {
+        guard try isRestricted(for: reader) else { return self }
+        var item = self
+        item.title = String(title.prefix { $0 != ":" })
+        item.reason = "It has no patient yet, and its content is restricted."
+        if isContested { item.reason += " Part of it \(Unmappable.contested)." }
+        return item
+    }
+
+    package static var restriction: NodeError {
+        NodeError(
+            .forbidden, "this item's content is restricted",
+            hint: "choose its patient, or have the sender correct it")
+    }
 }
 
 extension RecordReader {

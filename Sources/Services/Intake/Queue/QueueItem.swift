@@ -46,7 +46,6 @@ package struct QueueItem: Equatable, Sendable {
     static let isItem = IndexClause.token(
         parameter: "code", anyOf: [.exact(system: system, code: code)])
     private static let prefix = Records.queuePrefix
-    private static let confidentiality = "http://terminology.hl7.org/CodeSystem/v3-Confidentiality"
     private static let optionPrefix = "option "
 
     /// How an item's identifier gives a name, which may hold a patient's number.
@@ -159,13 +158,9 @@ package struct QueueItem: Equatable, Sendable {
             )
         }
         // Nothing tells how sensitive an input is that was not mapped.
-        let restricted = JSONObject.coding(Self.confidentiality, "R")
-        let isRestricted = isOpen && patient != nil
+        let labels = JSONObject.labels(patient == nil ? classes : classes.union(["r"]))
         let task = JSONObject([
-            "meta": isRestricted
-                ? JSONObject([
-                    "security": [restricted] + JSONObject.labels(classes.subtracting(["r"]))
-                ]) : nil,
+            "meta": isOpen ? JSONObject(["security": labels]) : nil,
             "identifier": state == .waiting
                 ? awaited.map { JSONObject.identifier(Self.system, $0) } : nil,
             "status": state.rawValue, "statusReason": JSONObject(["text": reason]),

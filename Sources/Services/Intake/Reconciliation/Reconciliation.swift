@@ -190,12 +190,12 @@ package final class Reconciliation {
             guard record.sender == sender, record.withdrawal == nil, try isMember(record) else {
                 continue
             }
-            // Each different list asks again. No label may hide the item, so it gives no cause.
+            // Each different list asks again.
             let items = listed.compactMap { ($0.content["code"] ?? $0.content["payor"])?.sorted }
             context.followUp(
                 "list \(type) \(sender) \(items.map { Filing.name($0.bytes) }.sorted())",
                 "Compare the patient's \(type) list with that of \(sender)",
-                hiddenBy: Set(found.data.sensitivity.codes))
+                about: found)
         }
     }
 

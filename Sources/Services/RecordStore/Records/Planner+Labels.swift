@@ -15,9 +15,9 @@ extension Planner {
             let label = SensitivityLabel(of: resource, by: sensitivity)
             write.medicine = Choice(names: label.codes)
         }
-        // A non-clinical record without a patient needs no label.
+        // A non-clinical record without a patient needs no label, unless it holds an import.
         guard
-            patient != nil || !write.related.isEmpty
+            patient != nil || !write.related.isEmpty || write.row.isImportNote
                 || SensitivityLabel.isClinical(write.sidecar.type)
         else { return }
         let label = SensitivityLabel(of: resource, by: sensitivity)

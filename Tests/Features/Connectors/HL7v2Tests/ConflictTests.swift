@@ -1,4 +1,5 @@
 import AccessPolicy
+import CairnClient
 import Contracts
 import FHIR
 import FeatureKit
@@ -18,6 +19,7 @@ import Testing
             try await feed.numbers()
             try await feed.labels()
             try await feed.hiddenItem()
+            try await feed.unmatchedItem()
         }
     }
 }
@@ -105,6 +107,13 @@ private final class Sender {
         try await check(["1 " + bed("A"), "2 " + bed("B"), "3 " + bed("A")], ward, "A")
         #expect(try await send("4 " + bed("A")).json.at("items.status") == "duplicate")
         try await check(["11 " + bed("A"), "22 " + bed("B"), "31 " + bed("A")], ward, "B")
+        let resent = ["1 " + bed("A"), "3 " + bed("A")]
+        try await check(resent, "Encounter meta.versionId", "1")
+        try await check(resent + ["22 " + bed("B")], ward, "B")
+        try await check(resent + ["4 " + bed("B")], ward, "B")
+        try await check(resent + ["2 " + bed("B")], ward, "A", asks: 1)
+        let late = try await stored("Task").row.fhirID.replacing("intake-", with: "/api/v1/intake/")
+        #expect(try await doctor.post(late + "/replay", json: "{}").json.at("status") == "stored")
         let (placed, stop) = ("1 RDE^O11" + order, "2 RDE^O11; ORC|DC|1^EHR")
         let (echo, status) = (
             "3 RDE^O11 @3=PHARMACY; ORC|SC|1^EHR|||IP", "MedicationRequest status"
@@ -194,5 +203,44 @@ private final class Sender {
             try await own("Task").map {
                 $0.at("statusReason.text")?.contains("AllergyIntolerance list")
             } == [true])
+        let id = String(try await stored("Task").row.fhirID.trimmingPrefix("intake-"))
+        for (person, sees) in [(doctor, true), (nurse, false)] {
+            for list in ["/api/v1/intake", "/fhir/Task?_count=100"] {
+                #expect(try await person.get(list).text.contains(id) == sees)
+            }
+            for path in ["/api/v1/intake/", "/fhir/Task/intake-", "/fhir/Binary/import-"] {
+                #expect(try await person.get(path + id).status == (sees ? 200 : 404))
+            }
+        }
+    }
+
+    func unmatchedItem() async throws {
+        try await check(["1 ADT^A28" + pid()], results, "")
+        let message =
+            "2 ORU^R01; PID|1||||Roe^Ann; OBR|1||F1|K; OBX|1|ST|7917-8^^LN||reactive @11=F"
+        let id = try #require(try await send(message).json.at("items.queue_id"))
+        let (item, task) = ("/api/v1/intake/\(id)", "/fhir/Task/intake-\(id)")
+        let file = try await doctor.get(task).json.items("input").last?.at("valueAttachment.url")
+        let nurse = try await doctor.member.enrol(.nurse)
+        let officer = try await doctor.member.enrol(.privacyOfficer)
+        for restricted in [Sensitivity.psy, .hiv] {
+            var policy = WireAccessPolicy()
+            policy.restricted = restricted.bit
+            _ = try await officer.stamp("basis", ConsentContractCommand.policy(policy).bytes)
+            for path in [item + "/content", task, "/fhir/\(file ?? "")"] {
+                #expect(try await (nurse.get(path).status == 200) == (restricted == .psy))
+            }
+            let page = try await nurse.page("/intake/\(id)")
+            #expect(page.contains("Roe") && page.contains("reactive") == (restricted == .psy))
+        }
+        #expect(try await nurse.get("/api/v1/intake").text.contains(id))
+        #expect(try await nurse.get(item).text.contains("Roe"))
+        #expect(try await nurse.post(item + "/replay", json: #"{"content":"QUJD"}"#).status == 403)
+        let choice = #"{"patient":"\#(try await stored("Patient").row.fhirID)"}"#
+        let reply = try await nurse.post(item + "/replay", json: choice)
+        #expect(try reply.json.at("status") == "stored", "\(reply.text)")
+        for path in [item + "/content", "/fhir/\(file ?? "")"] {
+            #expect(try await nurse.get(path).status == 404)
+        }
     }
 }

@@ -62,7 +62,8 @@ private struct Stay {
         let stream = [0] + frames[0] + [0, 0] + frames[1]
         let answers = try await feed.exchange([Array(stream[..<40]), Array(stream[40...])])
         #expect(answers.map { $0["MSA"]?[1].text } == ["AA", "AA"])
-        #expect(try await only("Provenance").at("agent.who.identifier.value") == "\(sender.id)")
+        let note = try await only("Provenance?_tag:not=resend")
+        #expect(note.at("agent.who.identifier.value") == "\(sender.id)")
         #expect(try await only("Encounter").at("period.start") == "2026-03-01T08:00:00+01:00")
 
         try await feed.send(

@@ -187,6 +187,19 @@ import Testing
         #expect(try await numbers(gone, scanner) == ["2"])
         try await decide("unlink")
         #expect(try await scanner.qido("studies?PatientID=C3").count == 1)
+
+        // What an A47 leaves, and then the old number's next owner.
+        let old = #"{"system":"urn:mrn","value":"C3""#
+        for (id, numbers, underOld) in [
+            (ids[0], old + #","use":"old"},{"system":"urn:mrn","value":"N5"}"#, 1),
+            ("next", old + "}", 0), (ids[0], #"{"system":"urn:mrn","value":"N5"}"#, 0),
+        ] {
+            try await scanner.member.put("Patient", id, #","identifier":[\#(numbers)]"#)
+            let bytes = try await scanner.get(kept.path(1), accept: "application/dicom").bytes
+            #expect(try DICOMFile(checking: bytes).text(.patientID) == "N5")
+            #expect(try await scanner.qido("studies?PatientID=N5").count == 1)
+            #expect(try await scanner.qido("studies?PatientID=C3").count == underOld)
+        }
     }
 
     private func restrict(_ scanner: TestPerson) async throws {

@@ -6,8 +6,8 @@ import LedgerCore
 import RecordStore
 import SearchIndex
 
-/// Lets studies follow a merge. A merge only links two Patients and can be undone, so it is applied
-/// when searching and retrieving, and the stored files stay as they came.
+/// Lets studies follow a merge or a changed number. Both can be undone, so they are applied when
+/// searching and retrieving, and the stored files stay as they came.
 struct MergedPatients {
     let reader: RecordReader
 
@@ -16,7 +16,7 @@ struct MergedPatients {
 
     private var records: Records { reader.records }
 
-    /// The subjects of the merged Patients that a query may mean.
+    /// The subjects of the merged or renumbered Patients that a query may mean.
     func subjects(for query: AttributeQuery) throws -> [Identifier] {
         let keys = query.matches.filter { Attributes.ofPatient.contains($0.tag) }
         guard !keys.isEmpty else { return [] }
@@ -33,8 +33,10 @@ struct MergedPatients {
             guard key.tag == .patientName, !query.isFuzzy else { return nil }
             return .string(parameter: "name", anyOf: [.prefix(start)])
         }
+        let isByNumber = keys.contains { $0.tag == .patientID && $0.isExact }
         let patients = IndexQuery(
-            type: "Patient", clauses: clauses + [.missing(parameter: "link", false)],
+            type: "Patient",
+            clauses: clauses + (isByNumber ? [] : [.missing(parameter: "link", false)]),
             sort: .lastUpdatedDescending, limit: Self.patientsMax)
         let found = try records.index.rows(patients, in: reader.scope)
         return Set(try found.flatMap { try reader.combined($0.row.record).subjects }).sorted()
@@ -43,16 +45,19 @@ struct MergedPatients {
     /// A study's attributes under each record number of its patient, the survivor's first.
     func identities(_ own: Attributes, of study: FoundRecord) async throws -> [Attributes] {
         let patients = try await patients(of: study)
-        guard patients.count > 1 else { return [own] }
+        guard !patients.isEmpty else { return [own] }
         let sent = patients.flatMap { $0.items("identifier") }
             .first { $0["value"]?.string == own[.patientID] }
+        let isOld = sent.map(Self.isOld)
+        let isTaken = try isOld != false && isAnothers(own[.patientID], sent, than: patients)
+        guard patients.count > 1 || isOld == true || isTaken else { return [own] }
         let system = sent?["system"]?.string
         var identities: [Attributes] = []
         for patient in patients {
             let all = patient.items("identifier").filter { $0["value"] != nil }
             let alike = all.filter { $0["system"]?.string == system }
             let others = all.filter { $0["system"]?.string != system && Self.isRecordNumber($0) }
-            for number in alike + others {
+            for number in (alike + others).sorted(by: { !Self.isOld($0) && Self.isOld($1) }) {
                 var values = Attributes.values(of: patient, number: number)
                 let isAlike = number["system"]?.string == system
                 values[.issuerOfPatientID] =
@@ -61,7 +66,28 @@ struct MergedPatients {
                 identities.append(own.naming(values))
             }
         }
-        return identities + [own]
+        let current = identities.filter { $0[.patientID] != own[.patientID] }
+        return isTaken && !current.isEmpty ? current : identities + [own]
+    }
+
+    private static func isOld(_ number: JSONView) -> Bool { number["use"]?.string == "old" }
+
+    /// Whether another Patient has a number, in the system of `sent` if that is known.
+    private func isAnothers(_ value: String?, _ sent: JSONView?, than patients: [JSONView]) throws
+        -> Bool
+    {
+        guard let value else { return false }
+        let number: TokenMatch =
+            sent?["system"]?.string.map { .exact(system: $0, code: value) }
+            ?? .anySystem(code: value)
+        let clauses: [IndexClause] = [
+            .token(parameter: "identifier", anyOf: [number]), CopyMark.absent,
+        ]
+        let query = IndexQuery(type: "Patient", clauses: clauses, limit: patients.count + 1)
+        let ids = patients.map { $0["id"]?.string }
+        return try records.index.rows(query, in: reader.scope).contains {
+            !ids.contains($0.row.fhirID)
+        }
     }
 
     /// What a study's files must say of their patient; `nil` if they name the survivor already.
@@ -73,11 +99,14 @@ struct MergedPatients {
         return (Attributes.ofPatient + [.sex]).reduce(into: [:]) { $0[$1] = first[$1] }
     }
 
-    /// The readable Patients that the study's custodian has merged with its patient.
+    /// The readable Patients that the study's custodian has merged with its patient; none if
+    /// that one has only ever had one number.
     private func patients(of study: FoundRecord) async throws -> [JSONView] {
         guard let subject = study.data.subject,
             let own = try records.index.records(ofSubject: subject, type: "Patient").first,
-            try !records.references("link", of: own.record).isEmpty
+            try own.version > 1
+                || records.index.ask({ try $0.entries(own.record) })
+                    .count(where: { ["identifier", "link"].contains($0.parameter) }) > 1
         else { return [] }
         var patients: [JSONView] = []
         for found in try reader.combined(own.record).patients

@@ -58,7 +58,7 @@ extension IntakeHandler {
 
     func discardPage() async throws -> Response {
         let reader = try reader.forQueue
-        let item = try await QueueItem.read(call.argument(0), reader)
+        let item = try await QueueItem.read(call.argument(0), reader).shown(to: reader)
         let form = Form(
             "Discard this import", action: "/intake/\(item.id)/discard",
             fields: [Field("reason", "Reason", isRequired: true)], button: "Discard",

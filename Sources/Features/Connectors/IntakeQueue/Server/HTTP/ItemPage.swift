@@ -15,9 +15,10 @@ extension IntakeHandler {
 
     func itemPage() async throws -> Response {
         let reader = try reader.forQueue
-        let item = try await QueueItem.read(call.argument(0), reader)
+        let item = try await QueueItem.read(call.argument(0), reader).shown(to: reader)
+        let isReadable = try !item.isRestricted(for: reader)
         if let patient = item.patient, item.state == .stored || item.isFollowUp {
-            let task = item.isFollowUp ? introduction(item, nil) : nil
+            let task = item.isFollowUp ? introduction(item, nil, isReadable) : nil
             return await page(title: item.title) { html in
                 if let task {
                     task(&html)
@@ -33,19 +34,12 @@ extension IntakeHandler {
         }
         let input = try await node.intake.input(of: item, reader)
         let importer = node.intake.importer(named: item.format)
-        let text = importer?.format.isText == true ? EditableText(input.bytes) : nil
-        // The item can be replayed or discarded without this, so a failure must not hide the page.
-        let described = await FailureLog.attempt("reading the patient of a queued import") {
-            () -> JSONView? in
-            guard let importer, input.large == nil || importer.format.readsRanges,
-                let read = try await importer.readable(input)
-            else { return nil }
-            return try JSONDocument(parsing: read.patient).root
-        }
+        let text = isReadable && importer?.format.isText == true ? EditableText(input.bytes) : nil
+        let described = await patient(in: input, of: item)
         let form = Form(
             item.title, action: "/intake/\(item.id)",
             fields: try await replayFields(described, text, reader), button: "Replay",
-            cancel: "/intake", introduction: introduction(item, described))
+            cancel: "/intake", introduction: introduction(item, described, isReadable))
         return try await answer(form: form) { values in
             var correction = try await correction(values, reader)
             if let text, let typed = values["text"], !text.equals(typed) {
@@ -63,11 +57,26 @@ extension IntakeHandler {
             if outcome.status == .queued, let queued = outcome.queued {
                 throw FormError(nil, queued.reason)
             }
-            return .saved(next: "/intake/\(item.id)")
+            return .saved(next: isReadable ? "/intake/\(item.id)" : "/intake")
         }
     }
 
-    private func introduction(_ item: QueueItem, _ described: JSONView?) -> PageSection {
+    /// The Patient that an input describes.
+    func patient(in input: ImportInput, of item: QueueItem) async -> JSONView? {
+        let importer = node.intake.importer(named: item.format)
+        // The item can be replayed or discarded without this, so a failure must not hide the page.
+        return await FailureLog.attempt("reading the patient of a queued import") {
+            () -> JSONView? in
+            guard let importer, input.large == nil || importer.format.readsRanges,
+                let read = try await importer.readable(input)
+            else { return nil }
+            return try JSONDocument(parsing: read.patient).root
+        }
+    }
+
+    private func introduction(_ item: QueueItem, _ described: JSONView?, _ isReadable: Bool)
+        -> PageSection
+    {
         let patient = described.map(words(about:))
         return { html in
             let state = item.state == .discarded ? "Discarded: " : ""
@@ -76,8 +85,10 @@ extension IntakeHandler {
             html.element("p", [("class", "quiet")]) { html in
                 html.text("\(item.origin), received ")
                 html.time(ms: item.receivedMs)
-                html.text(" · ")
-                html.element("a", [("href", "/api/v1/intake/\(item.id)/content")], "Download")
+                if isReadable {
+                    html.text(" · ")
+                    html.element("a", [("href", "/api/v1/intake/\(item.id)/content")], "Download")
+                }
                 guard item.state == .waiting else { return }
                 html.text(" · ")
                 html.element("a", [("href", "/intake/\(item.id)/discard")], "Discard")
@@ -86,7 +97,7 @@ extension IntakeHandler {
     }
 
     /// Name, birth date and identifiers in one line.
-    private func words(about patient: JSONView) -> String {
+    func words(about patient: JSONView) -> String {
         let born = patient["birthDate"]?.string.map { "born \(FHIRTime.words($0))" }
         let numbers = FindPage.shownIdentifiers(patient).prefix(2).map { $0["value"]?.string }
         return ([patient["name"]?.humanName ?? "No name", born] + numbers).compactMap { $0 }

@@ -33,13 +33,23 @@ struct IntakeHandler: RouteHandler {
 
     /// The one that the path names.
     func item() async throws -> QueueItem {
-        try await QueueItem.read(call.argument(0), try reader.forQueue)
+        let reader = try reader.forQueue
+        var item = try await QueueItem.read(call.argument(0), reader).shown(to: reader)
+        if try item.isRestricted(for: reader),
+            let described = await patient(
+                in: try await node.intake.input(of: item, reader), of: item)
+        {
+            item.reason += " Sent for: \(words(about: described))"
+        }
+        return item
     }
 
     func content() async throws -> Response {
         try requireNoQuery()
         let reader = try reader.forQueue
-        let content = try await QueueItem.read(call.argument(0), reader).content
+        let item = try await QueueItem.read(call.argument(0), reader)
+        guard try !item.isRestricted(for: reader) else { throw QueueItem.restriction }
+        let content = item.content
         let body: ResponseBody
         if content.sizeBytes > IntakeService.fileBytesMax {
             let file = try await reader.file(id: content.id)
