@@ -26,7 +26,7 @@ struct ChartResults {
     /// LOINC codes of blood pressure, pulse, respiration, temperature and oxygen saturation. Each
     /// sign is read by itself, so that a monitor's pulses cannot crowd out a blood pressure.
     private static let signs = [
-        [Measurement.pressure, "55284-4", "35094-2", Measurement.systolic, Measurement.diastolic],
+        Measurement.panels + [Measurement.systolic, Measurement.diastolic],
         ["8867-4"], ["9279-1"], ["8310-5", "8331-1"], ["2708-6", "59408-5"],
     ]
     /// Records read of one sign, of all other vital signs, and for the table.

@@ -23,6 +23,7 @@ struct Measurement {
     private let subject: Identifier?
 
     static let (systolic, diastolic, pressure) = ("8480-6", "8462-4", "85354-9")
+    static let panels = [pressure, "55284-4", "35094-2"]
 
     var day: String { String((time ?? "").prefix(10)) }
     var when: String { time.map(FHIRTime.words) ?? "undated" }
@@ -68,9 +69,14 @@ struct Measurement {
     ) {
         let reading = Reading(resource: resource)
         let quantity = part.quantity("valueQuantity")
+        // HL7 v2's "120/80" arrives as a ratio.
+        let ratio = part["code"]?.hasCode(Set(Self.panels)) == true ? part["valueRatio"] : nil
+        let halves = ["numerator", "denominator"].compactMap { ratio?.quantity($0) }
         status = resource["status"]?.string ?? ""
         let isCancelled = status == "cancelled"
-        let number = quantity?.digits.map { (quantity?.comparator ?? "") + $0 }
+        let numbers = (halves.count == 2 ? halves : [quantity].compactMap(\.self))
+            .compactMap { one in one.digits.map { (one.comparator ?? "") + $0 } }
+        let number = numbers.isEmpty ? nil : numbers.joined(separator: "/")
         guard let value = isCancelled ? "Cancelled" : number ?? reading.value(of: part) else {
             return nil
         }
@@ -80,7 +86,7 @@ struct Measurement {
             part.codes("code", in: "http://loinc.org").first
             ?? part.codes("code").first(where: [Self.systolic, Self.diastolic].contains)
             ?? (part.codes("code") + [title.lowercased()]).joined(separator: "|")
-        unit = QuantityView.plain(quantity?.unitText ?? "")
+        unit = QuantityView.plain((quantity ?? halves.first)?.unitText ?? "")
         self.interpretation = isCancelled ? Interpretation() : interpretation
         time = reading.time.start
         timeMs = time.flatMap(FHIRTime.range)?.lowMs ?? stored.row.lastUpdatedMs

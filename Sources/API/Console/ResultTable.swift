@@ -95,7 +95,10 @@ struct ResultTable {
                     if place == days.count { notes.append(FHIRTime.words(value.day)) }
                     html.recordLink(value.reference, level: meaning.level) { html in
                         html.element("b", value.value)
-                        if meaning.level > .normal { html.element("span", " " + meaning.word) }
+                        // Also the sender's own word, such as "Positive".
+                        if !["Normal", "No range", "Not interpreted"].contains(meaning.word) {
+                            html.element("span", " " + meaning.word)
+                        }
                         for case let note? in notes { html.element("small", note) }
                     }
                 }

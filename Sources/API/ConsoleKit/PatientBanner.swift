@@ -51,6 +51,9 @@ package struct PatientBanner {
         }
     }
 
+    /// Whether any linked record says so.
+    package var hasDied: Bool { death != nil }
+
     private mutating func readDeath(_ record: Identifier, _ reader: RecordReader) async throws {
         let linked = try reader.versions(
             ofPatient: record, type: "Patient", atMost: Self.recordsMax)
@@ -114,7 +117,10 @@ package struct PatientBanner {
             let reading = Reading(resource: try stored.parsed())
             guard let value = reading.finding else { continue }
             let date = reading.time.start.map { FHIRTime.words(String($0.prefix(10))) }
-            return weight = (QuantityView.plain(value), date ?? "undated")
+            let meaning = reader.access.services.all((any ResultSource).self).first?.interpreter
+                .interpret(reading.resource, patient: patient)
+            let flag = meaning.flatMap { $0.level > .normal ? " (\($0.word.lowercased()))" : nil }
+            return weight = (QuantityView.plain(value) + (flag ?? ""), date ?? "undated")
         }
     }
 

@@ -16,6 +16,7 @@ import Testing
             try await banner(doctor)
             try await vitals(doctor)
             try await table(doctor)
+            try await fromFeeds(doctor)
             #expect(try await doctor.get("/patients/p/timeline?part=x").status == 400)
         }
     }
@@ -55,6 +56,25 @@ import Testing
         try await doctor.expect(
             ["190 /min Critical high", "36.8 °C Normal", "furlongs No range"], without: "39.5",
             in: #"id="vitals""#)
+    }
+
+    private func fromFeeds(_ doctor: TestPerson) async throws {
+        try await doctor.measure("w4", "29463-7", "2025-04-01", "850", "kg")
+        try await doctor.expect(["850 kg (impossible)"], without: "71.5", in: #"class="banner""#)
+        let common = #""status":"final","subject":{"reference":"Patient/p"},"#
+        try await doctor.store(
+            "Observation", "ratio",
+            common + """
+                "code":{"coding":[{"system":"http://loinc.org","code":"55284-4"}]},
+                "valueRatio":{"numerator":{"value":60,"unit":"mmHg"},"denominator":{"value":30}}
+                """)
+        try await doctor.expect(
+            ["60/30 mmHg · Critical low"], without: "850", in: #"id="critical""#)
+        try await doctor.store(
+            "Observation", "index",
+            common
+                + #""code":{"text":"IgM"},"valueInteger":7,"interpretation":[{"text":"Positive"}]"#)
+        try await doctor.expect(["7 Positive"], without: "777", in: #"id="result-table""#)
     }
 
     private func table(_ doctor: TestPerson) async throws {

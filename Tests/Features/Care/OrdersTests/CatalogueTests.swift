@@ -83,7 +83,23 @@ struct CatalogueTests {
             120/95 | High
             120/<70 | Not interpreted
             2823-3 4 mmol/L | Critical high | | | 'interpretation':[{'coding':[{'code':'HH'}]}]
-            2823-3 6.4 mmol/L | High | | | 'interpretation':[{'coding':[{'code':'H'}]}]
+            2823-3 5 mmol/L | High | | | 'interpretation':[{'coding':[{'code':'H'}]}]
+            2823-3 5.3 mmol/L | Normal | | | 'interpretation':[{'coding':[{'code':'N'}]}]
+            2823-3 >10 mmol/L | Critical high | | | 'interpretation':[{'coding':[{'code':'H'}]}]
+            718-7 3.1 gm/dL | Critical low | | | 'interpretation':[{'coding':[{'code':'N'}]}]
+            1-8 9 mmol/L | High | | | 'interpretation':[{'coding':[{'code':'N'}]}],\(range)}]
+            85354-9 '60/30' | Critical low
+            85354-9 '60 / 30 mm[Hg]' | Critical low | | | 'interpretation':[{'coding':[{'code':'L'}]}]
+            55284-4 '120/80 mmHg' | Normal
+            55284-4 '120/80' | No range
+            55284-4 '16/10 kPa' | No range
+            777-3 4 10E9/L | Critical low
+            6690-2 0.3 x10E3/uL | Critical low
+            6690-2 7000 cells/mm3 | Normal
+            2524-7 12 mmol/L | Critical high
+            9269-2 '3' | Critical low
+            2951-2 1400 mmol/L | Critical high, impossible
+            29463-7 85 kg | Impossible | 2020-03-01
             2823-3 4 mmol/L | Doubtful | | | 'interpretation':[{'text':'Doubtful'}]
             2823-3 5.8 mmol/L | Normal | | | \(range)}]
             2823-3 '>10' | Critical high | | | \(range)}]
@@ -128,6 +144,20 @@ struct CatalogueTests {
         }
         for typed in ["", "<", "<>1", "1,250", "1e3", "nan", "1.", "1.2.3", "1234567", "٤"] {
             #expect(MeasuredValue(typed) == nil, "\(typed)")
+        }
+    }
+
+    @Test func aWeightIsComparedWithTheLastOne() throws {
+        try check(
+            """
+            29463-7 28 kg | asked
+            29463-7 137 [lb_av] | saved
+            29463-7 137 kg | asked
+            29463-7 28 kg | saved | 2011-01-01
+            """
+        ) { last, patient in
+            Plausibility(catalogue, patient: patient)
+                .weightChange(toKg: 62, at: "2025-06-01", from: last) == nil ? "saved" : "asked"
         }
     }
 

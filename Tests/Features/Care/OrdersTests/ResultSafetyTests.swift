@@ -12,7 +12,27 @@ struct ResultSafetyTests {
             try await hl7(stage, doctor)
             try await amend(stage, doctor)
             try await insurer(stage, doctor)
+            try await wrongPatient(stage, doctor)
         }
+    }
+
+    private func wrongPatient(_ stage: OrderStage, _ doctor: TestPerson) async throws {
+        try await stage.hospital.put(
+            "Patient", "d", #","birthDate":"1940-01-01","deceasedDateTime":"2001-08-02""#)
+        let order = ["test": "Calcium", "priority": "urgent", "performer": "\(stage.hospital.id)"]
+        let vitals = "/care/patients/d/vitals"
+        for (path, values, words) in [
+            ("/new-order/d", order, "has died"),
+            (vitals, ["weight": "62", "time": stage.now], "has died"),
+            (vitals, ["weight": "137", "time": stage.now], "The weight was 62 kg"),
+        ] {
+            let reply = try await doctor.post(path, form: values)
+            #expect(reply.status == 422 && reply.shows(words), "\(reply.text)")
+            try await doctor.save(
+                path, values.merging(["confirmed": reply.value("confirmed")]) { $1 })
+        }
+        let early = ["problem": "Asthma", "certainty": "confirmed", "onset": "1939-01-01"]
+        #expect(try await doctor.post("/care/patients/d/problem", form: early).shows("be before"))
     }
 
     private func put(_ id: String, _ value: String, daysAgo: Int64 = 0, _ stage: OrderStage)

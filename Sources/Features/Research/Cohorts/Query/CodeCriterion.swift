@@ -28,6 +28,15 @@ struct CodeCriterion {
             }
     }
 
+    /// Whether a value is ordinary words. A search may name local codes such as COPD or dm-type.
+    static func isPlainName(_ value: some StringProtocol) -> Bool {
+        isName(value)
+            && value.split(separator: " ").allSatisfy { word in
+                word.allSatisfy(\.isNumber)
+                    || word.allSatisfy(\.isLetter) && word.dropFirst().allSatisfy(\.isLowercase)
+            }
+    }
+
     /// Refuses a `CODE*` that was not resolved: it would match nobody.
     static func requireSpeltOut(_ criterion: Criterion) throws {
         let values = criterion.parameters.filter { $0.name.hasPrefix("code") }
@@ -47,7 +56,7 @@ struct CodeCriterion {
         for field in all {
             let values = criteria.filter { $0.type == field.type }.flatMap(\.parameters)
                 .filter { $0.name == "code" }.flatMap { $0.value.split(separator: ",") }
-            for name in values.filter(isName).prefix(namesMax) {
+            for name in values.filter(isPlainName).prefix(namesMax) {
                 guard let offer = try terms.offer(for: String(name), field.kind) else { continue }
                 throw NodeError(
                     .badRequest, "\"\(name.prefix(40))\" is not a code; no budget was spent",

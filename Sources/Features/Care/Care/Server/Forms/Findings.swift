@@ -30,7 +30,7 @@ extension EntryForm {
                         },
                         "category": [JSONObject.hl7("condition-category", "problem-list-item")],
                         "code": try chart.diagnosis(values),
-                        "onsetDateTime": try chart.handler.past("onset", values),
+                        "onsetDateTime": try chart.day("onset", values),
                         "recordedDate": chart.handler.now, "recorder": chart.author,
                         "note": JSONObject.texts(values["comment"]),
                     ])

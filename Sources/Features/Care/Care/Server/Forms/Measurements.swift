@@ -147,6 +147,7 @@ extension EntryForm {
                 "profile": ["http://hl7.org/fhir/StructureDefinition/vitalsigns"]
             ])
             let signs = [pressure] + VitalSign.single.map { $0.members(values) }
+            try await chart.compareWeight(values)
             return try chart.observations(
                 "vital-signs", signs.map { $0?.adding(["meta": meta]) }, values)
         })
@@ -183,6 +184,21 @@ extension EntryForm {
 }
 
 extension Chart {
+    fileprivate func compareWeight(_ values: FormValues) async throws {
+        guard let kg = values.number("weight")?.value, let time = values["time"] else { return }
+        let earlier = try await handler.ownRecords(
+            "Observation", of: patient,
+            [
+                ("code", "29463-7,3141-9"), ("status:not", "cancelled,entered-in-error"),
+                ("date", "le\(time)"), ("_sort", "-date"),
+            ])
+        guard let last = earlier.first,
+            let warning = Plausibility(handler.reader.access, patient: patient.json)
+                .weightChange(toKg: kg, at: time, from: last.json)
+        else { return }
+        confirm([warning])
+    }
+
     fileprivate func observations(
         _ category: String, _ findings: [JSONObject?], _ values: FormValues
     ) throws -> [JSONObject] {

@@ -44,8 +44,17 @@ struct Analyte: Sendable {
     static func folded(_ unit: String) -> String {
         let plain = unit.lowercased().filter { $0 != " " }
         let text = String(plain.map { "µμ".contains($0) ? "u" : $0 == "^" ? "*" : $0 })
-        return text.hasPrefix("x10") ? String(text.dropFirst()) : text
+        return text.split(separator: "/", omittingEmptySubsequences: false).map { part in
+            let part = part.hasPrefix("x10") || part.hasPrefix("×10") ? part.dropFirst() : part
+            return spellings[part] ?? part
+        }.joined(separator: "/")
     }
+
+    private static let spellings: [Substring: Substring] = [
+        "10e3": "10*3", "10³": "10*3", "10**3": "10*3", "thousand": "10*3", "thou": "10*3",
+        "10e9": "10*9", "10⁹": "10*9", "10**9": "10*9", "cells": "", "mcl": "ul", "mm3": "ul",
+        "mm³": "ul", "cumm": "ul", "mcg": "ug", "mcmol": "umol", "gm": "g", "lbs": "lb",
+    ]
 
     static func folded(_ units: [String?]) -> [String] {
         units.compactMap { $0.map(folded) }.filter { !$0.isEmpty }

@@ -46,7 +46,12 @@ extension Catalogue: ObservationInterpreter {
         flag: Flag?, interpretation: Interpretation
     ) {
         var result = Interpretation()
-        let own = flag(of: element, subject, &result)
+        var own = flag(of: element, subject, &result)
+        if let pressure = pressureFlag(of: element, subject), own == nil || pressure.isCritical {
+            (own, result.isFromCatalogue) = (Flag.gravest([own, pressure]), true)
+        }
+        let isImpossible = isImpossible(element, subject)
+        if isImpossible { (own, result.isFromCatalogue) = (Flag.gravest([own, .abnormal]), true) }
         let parts = element.items("component").map { assess($0, subject) }
         var flag = Flag.gravest([own] + parts.map(\.flag))
         let isPartial = parts.contains { $0.flag == nil } || element["valueQuantity"] != nil
@@ -56,6 +61,9 @@ extension Catalogue: ObservationInterpreter {
         if let flag {
             result.level = flag.isCritical ? .critical : flag == .normal ? .normal : .abnormal
             result.word = flag.display
+            if isImpossible {
+                result.word = flag.isCritical ? "\(flag.display), impossible" : "Impossible"
+            }
         } else if let words = element["interpretation"]?.concept {
             result.word = words
         } else if ([result] + result.components).contains(where: { $0.range != nil }) {
@@ -64,19 +72,51 @@ extension Catalogue: ObservationInterpreter {
         return (flag, result)
     }
 
+    /// A form refuses such a value, but FHIR and HL7 store it.
+    private func isImpossible(_ element: JSONView, _ subject: RangeSubject) -> Bool {
+        guard let analyte = analyte(for: element["code"]), let observed = ObservedValue(element)
+        else { return false }
+        let flag = analyte.scale(observed.units)?.range(.possible, subject)?.flag(observed.value)
+        return flag == .low || flag == .high
+    }
+
+    /// Of a blood pressure in one value, as HL7 v2 often has it: the text or the ratio "120/80".
+    private func pressureFlag(of element: JSONView, _ subject: RangeSubject) -> Flag? {
+        guard element["code"]?.hasCode(["85354-9", "55284-4", "35094-2"]) == true else {
+            return nil
+        }
+        let ratio = ["numerator", "denominator"].compactMap {
+            element["valueRatio"]?.quantity($0)
+        }.map { "\($0.comparator ?? "")\($0.digits ?? "") \($0.code ?? $0.unit ?? "")" }
+        let texts = element["valueString"]?.string?.split(separator: "/").map(String.init) ?? ratio
+        let halves = texts.compactMap(MeasuredValue.leading)
+        guard texts.count == 2, halves.count == 2 else { return nil }
+        let units = Analyte.folded(halves.map(\.rest))
+        let flags = zip(Plausibility.pressures, halves.map(\.value)).map { code, value -> Flag? in
+            let stated = analytes[code]?.scale(units)
+            let scale = units.isEmpty ? analytes[code]?.onlyScale : stated
+            return scale?.range(.critical, subject)?.criticalFlag(value)
+                ?? stated?.range(.reference, subject)?.flag(value)
+        }
+        let flag = Flag.gravest(flags)
+        let isOpen = flags.contains(nil) || element["interpretation"] != nil
+        return flag == .normal && isOpen ? nil : flag
+    }
+
     private func flag(of element: JSONView, _ subject: RangeSubject, _ result: inout Interpretation)
         -> Flag?
     {
         let sent = element.items("referenceRange").lazy.compactMap { SentRange($0, subject) }.first
         result.range = sent?.text
         result.isFromCatalogue = Catalogue.source(of: element) == source
-        // The catalogue's range beside the sender's flag could contradict it.
-        if let flag = Flag(sentWith: element) { return flag }
-        guard let observed = ObservedValue(element) else { return nil }
+        // Many senders never flag more than "H" or "L", and some send "N" by default.
+        let given = Flag(sentWith: element)
+        guard given?.isCritical != true, let observed = ObservedValue(element) else { return given }
         var flag = sent?.flag(observed)
         if flag != .normal, let analyte = analyte(for: element["code"]) {
             let stated = analyte.scale(observed.units.isEmpty ? sent?.units ?? [] : observed.units)
-            if sent == nil, let range = stated?.range(.reference, subject) {
+            // The catalogue's range beside the sender's flag could contradict it.
+            if sent == nil, given == nil, let range = stated?.range(.reference, subject) {
                 (flag, result.range) = (range.flag(observed.value), range.text)
                 result.isFromCatalogue = true
             }
@@ -89,6 +129,7 @@ extension Catalogue: ObservationInterpreter {
                 (flag, result.isFromCatalogue) = (critical, true)
             }
         }
+        if let given { return Flag.gravest([given, flag]) }
         // The sender said something else, in words or codes that are unknown here.
         return flag == .normal && element["interpretation"] != nil ? nil : flag
     }

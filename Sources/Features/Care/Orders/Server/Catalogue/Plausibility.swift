@@ -14,7 +14,9 @@ package struct Plausibility {
     private let catalogue: Catalogue
     private let patient: JSONView?
 
-    private static let pressures = ["8480-6", "8462-4"]
+    static let pressures = ["8480-6", "8462-4"]
+    /// A child needs more than a month, and a fifth of its age, to gain half its weight.
+    private static let (weightRatioMax, growthDaysMin, adultDays) = (1.5, 30.0, 18 * 365.25)
 
     package init(_ access: AccessControl, patient: JSONView?) {
         self.init(access.testCatalogue, patient: patient)
@@ -47,7 +49,37 @@ package struct Plausibility {
         if let doubt = all.first(where: \.isImpossible) {
             throw FormError(doubt.code.flatMap(field), doubt.text)
         }
-        return all.isEmpty ? [] : all.map(\.text) + [catalogue.label]
+        let isLate = earlier.map(isAfterDeath) != true && observations.contains(where: isAfterDeath)
+        return (isLate ? ["This patient has died. Check the time and the patient."] : [])
+            + (all.isEmpty ? [] : all.map(\.text) + [catalogue.label])
+    }
+
+    /// Also true where the date of death is unknown.
+    private func isAfterDeath(_ observation: JSONView) -> Bool {
+        guard let died = patient?["deceasedDateTime"]?.filled?.prefix("2000-01-01".count) else {
+            return patient?["deceasedBoolean"]?.bool == true
+        }
+        return (observation.clinicalDate?.text ?? "").prefix(died.count) > died
+    }
+
+    /// A warning if a weight is far from the one before it, as when pounds are typed as kilograms.
+    package func weightChange(toKg kg: Double, at time: String?, from last: JSONView) -> String? {
+        guard let quantity = last.quantity("valueQuantity"), let value = quantity.value,
+            let scale = catalogue.analyte(for: last["code"]).flatMap({ analyte in
+                analyte.scale(Analyte.folded([quantity.code, quantity.unit])).flatMap { own in
+                    analyte.scale(["kg"]).map { own.factor / $0.factor }
+                }
+            }), let date = last.clinicalDate?.text
+        else { return nil }
+        let ages = [date, time].compactMap { RangeSubject(patient, at: $0).days?.lowerBound }
+        let mayHaveGrown =
+            ages.count == 2 && ages[0] < Self.adultDays
+            && ages[1] - ages[0] > max(Self.growthDaysMin, ages[0] / 5)
+        let ratio = kg / (value * scale)
+        guard ratio < 1 / Self.weightRatioMax || ratio > Self.weightRatioMax && !mayHaveGrown
+        else { return nil }
+        return "The weight was \(ValueRange.digits(value)) \(quantity.unitText ?? "") on "
+            + "\(FHIRTime.words(date)). Check the number, the unit and the patient."
     }
 
     private func doubts(_ observation: JSONView) -> [Doubt] {
@@ -91,7 +123,7 @@ package struct Plausibility {
         return nil
     }
 
-    /// Whether a result is flagged as critical, or lies beyond a critical limit without a flag.
+    /// Whether a result is flagged as critical, or lies beyond a critical limit.
     package func isCritical(_ result: JSONView) -> Bool {
         catalogue.interpret(result, patient: patient).level == .critical
     }

@@ -54,7 +54,7 @@ extension HTML {
                 html.text(" ")
                 if let flag {
                     let badge = flag.isCritical ? "badge urgent" : "badge"
-                    html.element("span", [("class", badge)], flag.display)
+                    html.element("span", [("class", badge)], value.interpretation.word)
                 } else if value.flag == nil, value.interpretation.word != Interpretation().word {
                     html.element("span", [("class", "badge")], value.interpretation.word)
                 }

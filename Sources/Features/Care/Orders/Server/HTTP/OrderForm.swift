@@ -41,6 +41,9 @@ extension OrderHandler {
         return try await answer(form: form) { values in
             let choice = try choice(values)
             let performer = try performer(of: choice, values["performer"], performers)
+            let banner = try await PatientBanner(patient, missing: [], reader)
+            let warnings = banner.hasDied ? ["\(banner.name) has died. Check the patient."] : []
+            if let page = await confirmation(of: warnings, form, values) { return page }
             let repeats = try await RepeatCheck(choice.test, patient: patient.row.fhirID, reader)
             let problem = OrderHandler.problem(withReason: values["reason"])
             if !repeats.isEmpty, let problem {
@@ -159,6 +162,7 @@ extension OrderHandler {
         form.button = "Order anyway"
         form.fields =
             first.fields.map { Field($0.name, "", .hidden, initial: values[$0.name] ?? "") } + [
+                Field("confirmed", "", .hidden, initial: values["confirmed"] ?? ""),
                 Field("asked", "", .hidden, initial: "yes"),
                 Field(
                     "reason", "Reason for the repeat", isRequired: true,

@@ -66,7 +66,9 @@ final class OrderHandler: RouteHandler {
     /// "Maren Castellanos, born 3 March 1961".
     static func label(_ patient: JSONView) -> String {
         let born = patient["birthDate"]?.filled.map { ", born \(FHIRTime.words($0))" }
+        let hasDied = patient["deceasedDateTime"] != nil || patient["deceasedBoolean"]?.bool == true
         return (patient["name"]?.humanName ?? "Unnamed patient") + (born ?? "")
+            + (hasDied ? ", deceased" : "")
     }
 
     /// "Dr. Lindqvist, Clinic".
