@@ -21,6 +21,7 @@ struct Measurement {
     let timeMs: Int64
     let status: String
     private let subject: Identifier?
+    private var spread: String?
 
     static let (systolic, diastolic, pressure) = ("8480-6", "8462-4", "85354-9")
     static let panels = [pressure, "55284-4", "35094-2"]
@@ -29,9 +30,9 @@ struct Measurement {
     var when: String { time.map(FHIRTime.words) ?? "undated" }
     var isCancelled: Bool { status == "cancelled" }
     var valueWithUnit: String { unit.isEmpty ? value : "\(value) \(unit)" }
-    /// The status, unless it goes without saying.
+    /// The status, unless it goes without saying; else the extremes of a mean.
     var remark: String? {
-        ["preliminary", "amended", "corrected"].contains(status) ? status : nil
+        ["preliminary", "amended", "corrected"].contains(status) ? status : spread
     }
 
     /// The values of Observations, newest first, and of simultaneous ones the gravest.
@@ -42,24 +43,47 @@ struct Measurement {
         for stored in versions {
             let resource = try stored.parsed()
             let whole = interpret(resource)
+            if let mean = mean(resource, stored, whole) {
+                all.append(mean)
+                continue
+            }
             var values = resource.items("component").enumerated().compactMap { place, part in
                 let own = whole.components.dropFirst(place).first ?? Interpretation()
                 return Measurement(part, of: resource, stored, own)
             }
             values = pairingPressures(values)
             // A sender may flag the panel instead of its components.
-            if values.allSatisfy({ $0.interpretation.level < whole.level }) {
+            let own = Measurement(resource, of: resource, stored, whole)
+            if own == nil, values.allSatisfy({ $0.interpretation.level < whole.level }) {
                 for place in values.indices where whole.level > .normal {
                     values[place].interpretation.level = whole.level
                     values[place].interpretation.word =
                         values.count > 1 ? "Panel: \(whole.word)" : whole.word
                 }
             }
-            all += [Measurement(resource, of: resource, stored, whole)].compactMap(\.self) + values
+            all += [own].compactMap(\.self) + values
         }
         return pairingPressures(all).sorted {
             ($0.timeMs, $0.interpretation.level) > ($1.timeMs, $1.interpretation.level)
         }
+    }
+
+    /// A monitor's summary as one value. Its sum and count are no measurements.
+    private static func mean(_ resource: JSONView, _ stored: StoredVersion, _ whole: Interpretation)
+        -> Measurement?
+    {
+        let extremes = ["minimum", "maximum"].compactMap { code in
+            resource.items("component").first { $0["code"]?.hasCode([code]) == true }?
+                .quantity("valueQuantity")?.digits
+        }
+        guard resource["method"]?.hasCode(["average"]) == true, extremes.count == 2,
+            var mean = Measurement(resource, of: resource, stored, whole)
+        else { return nil }
+        if let number = mean.bounds?.lowerBound, number >= 10 {
+            mean.value = "\((number * 10).rounded() / 10)"
+        }
+        mean.spread = "mean of " + extremes.joined(separator: "–")
+        return mean
     }
 
     /// `nil` if the Observation or component has no value.

@@ -186,7 +186,14 @@ enum PatientPage {
     ) {
         guard !missing.isEmpty else { return }
         html.element("ul", [("class", "missing"), ("aria-label", "Missing records")]) { html in
-            for member in missing {
+            let silent = missing.filter { $0.reason == .unreachable }.map(\.name)
+            if silent.count > 2 {
+                html.element(
+                    "li",
+                    silent.joined(separator: ", ")
+                        + " cannot be reached. Their records may be missing or out of date.")
+            }
+            for member in missing where silent.count <= 2 || member.reason != .unreachable {
                 html.element("li") { html in
                     html.element("span", member.sentence)
                     guard member.reason != .unreachable else { return }

@@ -163,8 +163,14 @@ struct Summary {
             guard reading.mistake == nil, resource["abatementDateTime"] == nil,
                 resource["clinicalStatus"]?.hasCode(["inactive", "remission", "resolved"]) != true
             else { return }
-            let since = reading.time.start.map { "since \(FHIRTime.words(String($0.prefix(7))))" }
-            lines.append((reading.time.start ?? "", record.line(since ?? "")))
+            let hasOnset = resource["onsetDateTime"] != nil || resource["onsetPeriod"] != nil
+            let since = reading.time.start.map {
+                "\(hasOnset ? "since" : "recorded") \(FHIRTime.words(String($0.prefix(7))))"
+            }
+            let doubt = resource.codes("verificationStatus")
+                .first(where: ["provisional", "differential", "unconfirmed"].contains)
+            let more = [doubt, since].compactMap(\.self).joined(separator: ", ")
+            lines.append((reading.time.start ?? "", record.line(more)))
         }
         problems = unread + Summary.agreeing(lines.sorted { $0.key > $1.key }.map(\.line))
     }
@@ -201,6 +207,7 @@ struct Summary {
         for type in Summary.newsTypes {
             rows += try reader.newest(ofPatient: patient, type: type, atMost: Summary.newsReadMax)
         }
+        var monitored = Set<String>()
         // Sort by clinical time, because years of records may be imported in one day.
         var lines = [(key: String, line: Line)]()
         await reader.bring(rows)
@@ -212,6 +219,7 @@ struct Summary {
             }
             let reading = record.reading
             if reading.mistake != nil { continue }
+            if record.resource["device"] != nil { monitored.insert(record.reference) }
             let when = reading.time.start.map { FHIRTime.words(String($0.prefix(10))) }
             // Drop a final period, because the date follows.
             let finding = reading.finding.map { $0.hasSuffix(".") ? String($0.dropLast()) : $0 }
@@ -223,6 +231,11 @@ struct Summary {
                 (reading.time.start ?? "", record.line(more, isGrave: meaning.level == .critical)))
         }
         let sorted = lines.sorted { ($0.key, $1.line.what) > ($1.key, $0.line.what) }
-        news = Summary.unread(unread) + sorted.prefix(Summary.newsMax).map(\.line)
+        // One line for each of a monitor's series, which would otherwise fill the list.
+        var seen = Set<String>()
+        let varied = sorted.map(\.line).filter {
+            !monitored.contains($0.reference) || seen.insert($0.what).inserted
+        }
+        news = Summary.unread(unread) + varied.prefix(Summary.newsMax)
     }
 }

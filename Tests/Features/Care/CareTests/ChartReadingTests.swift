@@ -17,6 +17,7 @@ import Testing
             try await vitals(doctor)
             try await table(doctor)
             try await fromFeeds(doctor)
+            try await monitorAndProblem(doctor)
             #expect(try await doctor.get("/patients/p/timeline?part=x").status == 400)
         }
     }
@@ -75,6 +76,34 @@ import Testing
             common
                 + #""code":{"text":"IgM"},"valueInteger":7,"interpretation":[{"text":"Positive"}]"#)
         try await doctor.expect(["7 Positive"], without: "777", in: #"id="result-table""#)
+    }
+
+    private func monitorAndProblem(_ doctor: TestPerson) async throws {
+        let subject = #""subject":{"reference":"Patient/p"},"#
+        let parts = [("minimum", 12), ("maximum", 28), ("sum", 660)].map {
+            #"{"code":{"coding":[{"code":"\#($0)"}]},"valueQuantity":{"value":\#($1),"unit":"/min"}}"#
+        }
+        for (day, mean) in [(1, "17.77"), (2, "15.333")] {
+            try await doctor.store(
+                "Observation", "mean\(day)",
+                subject + """
+                    "status":"final","effectiveDateTime":"2025-05-0\(day)","device":{"display":"M"},
+                    "code":{"coding":[{"system":"http://loinc.org","code":"9279-1"}]},
+                    "method":{"coding":[{"code":"average"}]},
+                    "valueQuantity":{"value":\(mean),"unit":"/min"},
+                    "component":[\(parts.joined(separator: ","))]
+                    """)
+        }
+        try await doctor.expect(
+            ["15.3 /min High at times", "mean of 12–28"], without: "660", in: #"id="vitals""#)
+        try await doctor.store(
+            "Condition", "c",
+            subject + """
+                "code":{"text":"Gout"},"recordedDate":"2020-01-05",
+                "verificationStatus":{"coding":[{"code":"provisional"}]}
+                """)
+        let page = try await doctor.page("/patients/p")
+        #expect(page.contains("provisional, recorded January 2020") && !page.contains("17.77"))
     }
 
     private func table(_ doctor: TestPerson) async throws {

@@ -62,7 +62,8 @@ import Testing
         try await doctor.expectFirst([
             ("s52501a", .diagnosis, "S52.501A"), ("W19.XXXA", .diagnosis, "W19.XXXA"),
             ("sarcodosis", .diagnosis, "D86"), ("Meniere’s disease", .diagnosis, "H81.0"),
-            ("coeliac disease", .diagnosis, "K90.0"),
+            ("coeliac disease", .diagnosis, "K90.0"), ("chest pain", .diagnosis, "R07.9"),
+            ("type II diabetes", .diagnosis, "E11"),
             ("hypotension orthostatc", .diagnosis, "I95.1"),
         ])
         try await enter(
@@ -70,7 +71,8 @@ import Testing
             [
                 ("Asthma", "C50.9", "Malignant neoplasm of breast"),
                 ("Asthma", "J45.7", "not a code of"),
-                ("Asthma", "Z82.5", "Family history"),
+                ("Asthma", "Z82.5", "Family history"), ("Stroke", "Z82.3", "Family history"),
+                ("r07.9", "", nil),
                 ("Fracture of left radius", "S52.501A", "right radius"),
                 ("Type 1 diabetes", "E11.9", "Type 2"), ("Lung cancer", "C50.9", "breast"),
                 ("Fracture", "S52.501Z", "not a code of"), ("Right wrist fracture", "s52501a", nil),
@@ -85,7 +87,7 @@ import Testing
         let saved = try await doctor.find("Condition?patient=p").map {
             $0.at("code.coding.code") ?? ""
         }
-        #expect(saved.sorted() == ["", "J45", "J45.9", "K90.0", "S52.501A", "S52.501A"])
+        #expect(saved.sorted() == ["", "J45", "J45.9", "K90.0", "R07.9", "S52.501A", "S52.501A"])
     }
 
     /// Each entry is saved, or comes back with these words.

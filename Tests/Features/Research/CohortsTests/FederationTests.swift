@@ -116,6 +116,7 @@ import Testing
             let refusal = try await people.researcher.post("/cohorts", form: form)
             #expect(refusal.status >= 400 && refusal.text.contains("E11*,44054006 (Type 2"))
         }
+        #expect(["COPD", "heart-failure", "t2dm"].allSatisfy { !CodeCriterion.isPlainName($0) })
         let page = try await people.researcher.post(
             "/cohorts",
             form: [

@@ -71,6 +71,8 @@ export function enhance(marker) {
   function describe(found, text) {
     const exact = found.terms.find((term) => term.display.toLowerCase() === text.toLowerCase());
     if (chosen && (exact || document.activeElement !== input)) return coding(exact);
+    const named = marker.value === "diagnosis" && text.length > 3 && found.terms.find((term) => term.code === text.toUpperCase());
+    if (chosen && named) return `${named.display}. ${coding(named)}`;
     const count = found.terms.length;
     const result = count
       ? `${count} ${found.corrected ? "similar spelling" : "suggestion"}${count > 1 ? "s" : ""}.`

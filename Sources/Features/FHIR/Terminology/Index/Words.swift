@@ -8,10 +8,16 @@ enum Words {
     private static let fillers = Set(of("of the and in to for s"))
 
     /// The words of a text without case, accents or the British "ae" and "oe". "0.5mg" has two.
+    /// "Type II" reads as "type 2".
     static func of(_ text: String) -> [Word] {
         let bytes = Array(IndexText.fold(text).replacingPunctuation.utf8)
         var (words, word) = ([Word](), Word())
         func end() {
+            if words.last?.elementsEqual("type".utf8) == true, (1...3).contains(word.count),
+                word.allSatisfy({ $0 == UInt8(ascii: "i") })
+            {
+                word = Array("\(word.count)".utf8)
+            }
             if !word.isEmpty { words.append(word) }
             word = []
         }

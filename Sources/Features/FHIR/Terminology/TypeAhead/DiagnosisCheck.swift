@@ -14,6 +14,8 @@ package struct DiagnosisCheck: Sendable {
 
     /// Words shorter than this must be equal. Longer ones may differ in their ending.
     private static let stemBytesMin = 5
+    /// With these words, a code does not say that the patient has the disease.
+    private static let contexts = Set(Words.of("family history screening exposure carrier"))
     private static let icd10 = "http://hl7.org/fhir/sid/icd-10"
 
     /// The code system's URL, and the code in its standard spelling.
@@ -55,7 +57,10 @@ package struct DiagnosisCheck: Sendable {
                 $0.term.code?.prefix(3) != code.prefix(3)
                     && $0.names.map(Words.significant).contains(words)
             }
-        let agrees = !namesAnother && !words.isEmpty && Self.count(words, in: names) == words.count
+        let omitsContext = !Self.contexts.intersection(Words.of(entry.display)).isSubset(of: words)
+        let agrees =
+            !namesAnother && !omitsContext && !words.isEmpty
+            && Self.count(words, in: names) == words.count
         verdict = agrees ? .agrees : .differs("\(code) means “\(entry.display)”.")
     }
 

@@ -20,14 +20,21 @@ extension Field {
 
 extension TermStore {
     /// What a type-ahead field holds; `nil` if it is empty. Text that is exactly a suggestion's
-    /// name takes its code. Other text has none.
+    /// name takes its code, and a diagnosis code its name. Other text has none.
     ///
     /// - Throws: `FormError` if the chosen code does not belong to the text.
     package func term(_ name: String, _ kind: TermKind, in values: FormValues) throws -> Term? {
         guard let text = values[name] else { return nil }
         func isTyped(_ term: Term) -> Bool { term.display.lowercased() == text.lowercased() }
         guard let token = values["\(name).code"] else {
-            let found = try matches(TermQuery(text), kind).first(where: isTyped)
+            let all = try matches(TermQuery(text), kind)
+            // "C50" could be meant, but "T12" is a vertebra.
+            if kind == .diagnosis, text.count > 3,
+                let coded = all.first(where: { $0.code == text.uppercased() })
+            {
+                return coded
+            }
+            let found = all.first(where: isTyped)
             return Term(system: found?.system, code: found?.code, display: text)
         }
         var known = localTerms(of: kind).map(\.term)

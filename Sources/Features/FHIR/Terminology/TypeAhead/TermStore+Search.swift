@@ -20,7 +20,8 @@ extension TermStore {
         return ([], false)
     }
 
-    /// Ranked: the exact name or code, whole words, this site's entries, then short names.
+    /// Ranked: the exact name or code, whole words, this site's entries, names before synonyms,
+    /// then short names.
     func matches(_ query: TermQuery, _ kind: TermKind) throws -> [Term] {
         guard !query.words.isEmpty else { return [] }
         let local = localTerms(of: kind)
@@ -35,7 +36,14 @@ extension TermStore {
             else { continue }
             let isExact = isByCode && term.code == code || term.display.lowercased() == text
             let size = (isByCode ? term.code ?? "" : term.display).utf8.count
-            ranked.append(([isExact ? 0 : 1, partial, position < local.count ? 0 : 1, size], term))
+            // ICD names the plain disease "Anemia, unspecified".
+            let name = term.display.lowercased()
+            let isPlain =
+                name.hasSuffix(", unspecified")
+                && Words.significant(name).count == query.words.count + 1
+            let isBySynonym = !isByCode && query.partialWords(in: name) == nil
+            let origin = position < local.count ? 0 : isBySynonym ? 3 : isPlain ? 1 : 2
+            ranked.append(([isExact ? 0 : 1, partial, origin, size], term))
         }
         let terms = ranked.sorted { $0.rank.lexicographicallyPrecedes($1.rank) }.map(\.term)
         var seen = Set(terms.filter { $0.code != nil }.map { $0.display.lowercased() })

@@ -88,9 +88,10 @@ extension Chart {
                 " \(missing.joined(separator: " and ")) codes are not checked, because the "
                 + "terminology is not imported."
         }
+        let label = missing.count == 2 ? "Code (not checked)" : "Code"
         let source = "Suggestions are from a short, model-written list."
         return Field("problem", "Problem", isRequired: true, hint: missing.count == 2 ? source : "")
-            .typeAhead(.diagnosis) + [Field("code", "Code", hint: hint)]
+            .typeAhead(.diagnosis) + [Field("code", label, hint: hint)]
     }
 
     /// A typed code takes the place of a suggestion's.

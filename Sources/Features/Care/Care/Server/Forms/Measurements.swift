@@ -191,7 +191,7 @@ extension Chart {
             [
                 ("code", "29463-7,3141-9"), ("status:not", "cancelled,entered-in-error"),
                 ("date", "le\(time)"), ("_sort", "-date"),
-            ])
+            ], atMost: 5)
         guard let last = earlier.first,
             let warning = Plausibility(handler.reader.access, patient: patient.json)
                 .weightChange(toKg: kg, at: time, from: last.json)

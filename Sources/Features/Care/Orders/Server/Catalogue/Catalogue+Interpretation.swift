@@ -58,7 +58,9 @@ extension Catalogue: ObservationInterpreter {
         if own == nil, flag == .normal, isPartial { flag = nil }
         result.components = parts.map(\.interpretation)
         if result.components.contains(where: \.isFromCatalogue) { result.isFromCatalogue = true }
-        if let flag {
+        if flag == .normal, let extreme = extremeFlag(of: element, subject) {
+            (flag, result.level, result.word) = (extreme, .abnormal, "\(extreme.display) at times")
+        } else if let flag {
             result.level = flag.isCritical ? .critical : flag == .normal ? .normal : .abnormal
             result.word = flag.display
             if isImpossible {
@@ -70,6 +72,15 @@ extension Catalogue: ObservationInterpreter {
             result.word = "Not interpreted"
         }
         return (flag, result)
+    }
+
+    /// A monitor's mean may be normal while its minimum or maximum is not.
+    private func extremeFlag(of element: JSONView, _ subject: RangeSubject) -> Flag? {
+        element.items("component").filter { $0["code"]?.hasCode(["minimum", "maximum"]) == true }
+            .compactMap(ObservedValue.init).compactMap {
+                analyte(for: element["code"])?.scale($0.units)?.range(.reference, subject)?
+                    .flag($0.value)
+            }.first { $0 != .normal }
     }
 
     /// A form refuses such a value, but FHIR and HL7 store it.
