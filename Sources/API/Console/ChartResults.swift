@@ -22,6 +22,7 @@ struct ChartResults {
     private var vitals: [Measurement] = []
     private(set) var table = ResultTable(values: [], hasOlder: false)
     private var isIncomplete = false
+    private var isCut = false
 
     /// LOINC codes of blood pressure, pulse, respiration, temperature and oxygen saturation. Each
     /// sign is read by itself, so that a monitor's pulses cannot crowd out a blood pressure.
@@ -51,6 +52,7 @@ struct ChartResults {
         do {
             let found = try await unacknowledged
             critical = try found?.results.map(line) ?? []
+            isCut = found?.isCut == true
             if found?.isComplete == false { isIncomplete = true }
         } catch let error as NodeError where [.damaged, .unavailable].contains(error.code) {
             isIncomplete = true
@@ -120,6 +122,9 @@ struct ChartResults {
             html.paragraph(
                 "Some results or vital signs of \(name) cannot be read at the moment. "
                     + "They may be critical.", style: "alert")
+        }
+        if isCut {
+            html.paragraph("Older records were not searched for critical values.", style: "source")
         }
         guard !critical.isEmpty else { return }
         html.element("section", [("id", "critical")]) { html in

@@ -70,7 +70,7 @@ extension ConsoleHandler {
     private var resultSource: (any ResultSource)? { services.all((any ResultSource).self).first }
 
     /// Interprets a patient's Observations.
-    private func interpreting(for stored: StoredVersion) throws
+    func interpreting(for stored: StoredVersion) throws
         -> @Sendable (JSONView) -> Interpretation
     {
         let (interpreter, patient) = (resultSource?.interpreter, try stored.parsed())

@@ -1,4 +1,5 @@
 import AccessPolicy
+import CivilTime
 import ConsoleKit
 import FHIR
 import HTTPKit
@@ -81,9 +82,14 @@ struct Timeline {
 
         /// Longest text that is drawn; longer ones are truncated.
         private static let textBytesMax = 256
+        /// Comparing decades of values with their ranges would delay the page.
+        private static let interpretedMs: Int64 = Duration.days(90).signedMs
 
         /// A record without a clinical time is placed at the time it was stored.
-        init(_ row: VersionRow, _ resource: JSONView, custodian: Identifier?, nowMs: Int64) {
+        init(
+            _ row: VersionRow, _ resource: JSONView, custodian: Identifier?, nowMs: Int64,
+            _ interpret: (JSONView) -> Interpretation
+        ) {
             self.custodian = custodian
             let reading = Reading(resource: resource)
             let (start, end) = reading.time
@@ -108,7 +114,11 @@ struct Timeline {
                 isMeasured
                     ? pair.first?["comparator"]?.filled ?? ""
                     : Timeline.words(reading, lane: lane, nowMs: nowMs))
-            flag = Timeline.flag(resource)
+            let isJudged =
+                row.type == "Observation" && reading.mistake == nil
+                && startMs > nowMs - Point.interpretedMs
+            let level = isJudged ? interpret(resource).level : .unknown
+            flag = max(Timeline.flag(resource), level == .critical ? 2 : level == .abnormal ? 1 : 0)
         }
 
         /// A placeholder for an unreadable record, at the time it was stored.
@@ -302,7 +312,7 @@ extension ConsoleHandler {
             rows.reverse()
         }
         var timeline = Timeline(try MemberNames(node))
-        for part in try await points(rows, reader) {
+        for part in try await points(rows, reader, interpreting(for: stored)) {
             for point in part { timeline.add(point) }
         }
         return Response.guarded(
@@ -311,7 +321,8 @@ extension ConsoleHandler {
 
     /// Reads versions on all cores, in order.
     private func points(
-        _ rows: [VersionRow], _ reader: RecordReader
+        _ rows: [VersionRow], _ reader: RecordReader,
+        _ interpret: @escaping @Sendable (JSONView) -> Interpretation
     ) async throws -> [[Timeline.Point]] {
         let size = 256
         let nowMs = Int64(clamping: reader.records.clock())
@@ -332,7 +343,8 @@ extension ConsoleHandler {
                             if Timeline.isPaperwork(row, resource) { continue }
                             let custodian = stored.sidecar.origin?.custodian
                             part.append(
-                                Timeline.Point(row, resource, custodian: custodian, nowMs: nowMs))
+                                Timeline.Point(
+                                    row, resource, custodian: custodian, nowMs: nowMs, interpret))
                         } catch let error as NodeError where error.isOfOne(since: start) {
                             let found = try reader.records.index.found(record: row.record)
                             let custodian = found.flatMap(reader.custodian)

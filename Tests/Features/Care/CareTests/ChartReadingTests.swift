@@ -36,6 +36,8 @@ import Testing
         try await check(
             "Ada &lt;i&gt;", "75 years", "Deceased 2 August 2025", "71.5 kg 1 February 2025",
             "Allergies Unknown", without: "No known")
+        let none = try await doctor.post("/care/patients/p/allergy", form: ["substance": "None"])
+        #expect(none.status == 422)
         let patient = #""patient":{"reference":"Patient/p"}"#
         try await doctor.store("AllergyIntolerance", "1", patient + #","code":{"text":"NKDA"}"#)
         try await check("Allergies NKDA", without: "Unknown")
@@ -71,6 +73,7 @@ import Testing
                 """)
         try await doctor.expect(
             ["60/30 mmHg · Critical low"], without: "850", in: #"id="critical""#)
+        #expect(try await doctor.get("/patients/p/timeline").text.contains(#"30",2]"#))
         try await doctor.store(
             "Observation", "index",
             common
@@ -100,7 +103,8 @@ import Testing
             "Condition", "c",
             subject + """
                 "code":{"text":"Gout"},"recordedDate":"2020-01-05",
-                "verificationStatus":{"coding":[{"code":"provisional"}]}
+                "verificationStatus":{"coding":[{"code":"provisional",
+                "system":"http://terminology.hl7.org/CodeSystem/condition-ver-status"}]}
                 """)
         let page = try await doctor.page("/patients/p")
         #expect(page.contains("provisional, recorded January 2020") && !page.contains("17.77"))

@@ -61,9 +61,9 @@ import Testing
     private func withICD10CM(_ doctor: TestPerson) async throws {
         try await doctor.expectFirst([
             ("s52501a", .diagnosis, "S52.501A"), ("W19.XXXA", .diagnosis, "W19.XXXA"),
-            ("sarcodosis", .diagnosis, "D86"), ("Meniere’s disease", .diagnosis, "H81.0"),
+            ("sarcodosis", .diagnosis, "D86.9"), ("Meniere’s disease", .diagnosis, "H81.0"),
             ("coeliac disease", .diagnosis, "K90.0"), ("chest pain", .diagnosis, "R07.9"),
-            ("type II diabetes", .diagnosis, "E11"),
+            ("haed ct", .test, "24725-4"), ("type II diabetes", .diagnosis, "E11"),
             ("hypotension orthostatc", .diagnosis, "I95.1"),
         ])
         try await enter(

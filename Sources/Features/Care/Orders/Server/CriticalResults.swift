@@ -65,9 +65,14 @@ final class CriticalResults: ResultSource {
         async throws -> Unacknowledged
     {
         let about = IndexClause.subject(anyOf: try reader.combined(patient).subjects)
-        // Apart, so that a monitor's readings do not displace the laboratory's.
+        // Apart, so that a monitor's readings do not displace the laboratory's or a nurse's.
         let found =
-            try results([about], reader) + newest("Observation", [about, Self.vitalSigns], reader)
+            try [true, false].flatMap { isManual in
+                try [Self.vitalSigns, .not(Self.vitalSigns)].map {
+                    try newest(
+                        "Observation", [about, $0, .missing(parameter: "device", isManual)], reader)
+                }
+            } + [newest("DiagnosticReport", [about], reader)]
         return try await unacknowledged(among: found, reader) { _ in true }
     }
 
@@ -81,8 +86,12 @@ final class CriticalResults: ResultSource {
             .lastUpdated(anyOf: [recent]), CopyMark.absent,
             .not(.date(parameter: "date", anyOf: [.before(recent.lowMs - Self.historyMs)])),
         ]
-        let found = try results(clauses, reader)
-        let revised = try found.filter { try $0.row.version > 1 && wasAcknowledged($0.row) }
+        let found = try ResultPart.types.map {
+            try newest($0, clauses + [.not(Self.vitalSigns)], reader)
+        }
+        let revised = try found.joined().filter {
+            try $0.row.version > 1 && wasAcknowledged($0.row)
+        }
         return try await unacknowledged(among: found, and: revised, reader) { order in
             guard order.custodian == nil else { return false }
             return try await access.records.requester(of: order).map(isClinician) != true
@@ -94,10 +103,6 @@ final class CriticalResults: ResultSource {
         try !acknowledgements.rows(withKey: "\(row.record)").isEmpty
     }
 
-    private func results(_ clauses: [IndexClause], _ reader: RecordReader) throws -> [FoundRecord] {
-        try ResultPart.types.flatMap { try newest($0, clauses + [.not(Self.vitalSigns)], reader) }
-    }
-
     private func newest(_ type: String, _ clauses: [IndexClause], _ reader: RecordReader) throws
         -> [FoundRecord]
     {
@@ -105,7 +110,7 @@ final class CriticalResults: ResultSource {
     }
 
     private func unacknowledged(
-        among found: [FoundRecord], and revised: [FoundRecord] = [], _ reader: RecordReader,
+        among found: [[FoundRecord]], and revised: [FoundRecord] = [], _ reader: RecordReader,
         where counts: (Order) async throws -> Bool
     ) async throws -> Unacknowledged {
         var (all, parser) = ([(stored: StoredVersion, path: String)](), ResultParser(access))
@@ -120,7 +125,7 @@ final class CriticalResults: ResultSource {
                 return nil
             }
         }
-        let critical = try await sift(found, &parser, open)
+        let critical = try await sift(Array(found.joined()), &parser, open)
         let valueIDs = Set(critical.filter { $0.row.type == "Observation" }.map(\.row.fhirID))
         let listed = Set(critical.map(\.row))
         for one in critical + revised.filter({ !listed.contains($0.row) })
@@ -138,7 +143,7 @@ final class CriticalResults: ResultSource {
             let path = order.flatMap { $0.custodian == nil ? $0.path : nil } ?? part.path
             all += try await reader.opened(all: [one]).map { ($0, path) }
         }
-        return (all, isComplete)
+        return (all, isComplete, found.contains { $0.count >= Self.siftedMax })
     }
 
     /// The visible order for a test that a result, or its report, answers.

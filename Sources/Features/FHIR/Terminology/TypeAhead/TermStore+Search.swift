@@ -17,7 +17,11 @@ extension TermStore {
             let found = try matches(query, kind).filter { !codedOnly || $0.code != nil }
             if !found.isEmpty { return (Array(found.prefix(Self.suggestionsMax)), edits > 0) }
         }
-        return ([], false)
+        // The typo "haed" looks like the British "haem".
+        let swapped = text.replacing("ae", with: "ea")
+        let found = try swapped == text ? [] : matches(TermQuery(swapped), kind)
+        let terms = found.filter { !codedOnly || $0.code != nil }.prefix(Self.suggestionsMax)
+        return (Array(terms), !terms.isEmpty)
     }
 
     /// Ranked: the exact name or code, whole words, this site's entries, names before synonyms,

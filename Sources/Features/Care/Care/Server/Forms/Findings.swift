@@ -131,7 +131,9 @@ extension Chart {
                 throw FormError("none", "An allergy is recorded. Resolve or correct it first.")
             }
             code = .concept(Systems.snomed, Self.noKnownAllergy, "No known allergy")
-        } else if values["substance"] == nil {
+        } else if ["", "none", "nil", "no", "n/a", "-"].contains(
+            values["substance"]?.lowercased() ?? "")
+        {
             throw FormError("substance", "Name the substance, or tick “No known allergy”.")
         }
         let status = { JSONObject.hl7("allergyintolerance-clinical", $0) }

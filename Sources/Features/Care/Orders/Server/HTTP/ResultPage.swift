@@ -105,6 +105,13 @@ extension OrderHandler {
                             : part.isWithdrawn ? "Withdrawn" : "Corrected",
                         isUrgent: part.isCritical))
             }
+            if found.isCut {
+                items.append(
+                    WorkItem(
+                        "Only the latest \(CriticalResults.siftedMax) results were searched",
+                        path: nil, detail: "Earlier critical results are on their patients' charts."
+                    ))
+            }
         } catch let error as NodeError where [.damaged, .unavailable].contains(error.code) {
             let detail = ConsolePage.sentence(error.message)
             items.append(WorkItem("Results could not be checked", path: nil, detail: detail))
