@@ -10,12 +10,15 @@ import Testing
     }
 
     private func check(
-        years: Double? = 40, kg: Double? = 70, allergy: String? = nil, taking: String? = nil
+        years: Double? = 40, kg: Double? = 70, allergy: String? = nil, taking: String? = nil,
+        dose: String? = nil
     ) throws -> SafetyCheck {
         var random = SystemRandomNumberGenerator()
         let record = Identifier(using: &random)
         func entries(_ text: String?) -> [MedicationProfile.Entry] {
-            text.map { [.init(item: .init(text: $0), memberName: "Clinic", record: record)] } ?? []
+            text.map {
+                [.init(item: .init(text: $0, dose: dose), memberName: "Clinic", record: record)]
+            } ?? []
         }
         let patient = MedicationProfile(
             nowMs: 0, allergies: entries(allergy), medicines: entries(taking),
@@ -39,6 +42,8 @@ import Testing
             Penicillin | Amoxicilin | allergy! | read as amoxicillin
             Allergy to penicillin (finding) | AMOXIL 500mg caps | allergy! | -
             Penicillin V | cefalexin | allergy! | -
+            PEN, sulfa | amoxicillin | allergy! | -
+            Lantus pen | amoxicillin | - | -
             PCN | amoxicillin | allergy! | -
             pennicilin | Co-Amoxiclav 500/125 | allergy! | read as
             beta lactam | ceftriaxone sodium | allergy! | -
@@ -70,6 +75,7 @@ import Testing
         for row in Self.rows(table) {
             expect(try check(allergy: row[0]).report(medicine: .init(text: row[1])), row)
             expect(try check(taking: row[1]).report(allergy: .init(text: row[0])), row)
+            expect(try check(allergy: row[0], taking: row[1]).review(), row)
         }
     }
 
@@ -80,6 +86,9 @@ import Testing
             warfrin | Eliquis | interaction! | read as warfarin
             simvastatin | Biaxin | interaction! | -
             MTX | TMP-SMX | interaction! | -
+            Viagra | nitroglycerin ointment | interaction! | -
+            warfarin | Daktarin gel | interaction! | -
+            warfarin | diclofenac gel | interaction | -
             Viagra | nitroglycerin | interaction! | -
             St. John's Wort | sertraline HCl | interaction! | -
             losartan potassium | metformin | - | -
@@ -166,6 +175,22 @@ import Testing
             expect(
                 try check().report(medicine: .init(text: row[0], dose: row[1])), row, withDose: true
             )
+        }
+    }
+
+    @Test func ordersOfOneIngredientAddUp() throws {
+        let table = """
+            co-codamol 30/500 | 2 tabs qds | paracetamol | 500 mg bd | dose! duplicate! | -
+            co-codamol 30/500 | 1 tab qds | paracetamol | 500 mg qds | duplicate! | -
+            Tylenol | as directed | paracetamol | 1 g qds | duplicate! | The total
+            Tylenol | 1 g prn | paracetamol | 1 g bd | duplicate! | The total
+            Advil 800 mg tds | | ibuprofen | 400 mg tds | dose! duplicate | -
+            diclofenac gel | 2 g qds | diclofenac | 50 mg tds | duplicate | -
+            MTX | 20 mg weekly | methotrexate | 15 mg weekly | dose! duplicate! | -
+            """
+        for row in Self.rows(table) {
+            let check = try check(taking: row[0], dose: row[1])
+            expect(check.report(medicine: .init(text: row[2], dose: row[3])), row, withDose: true)
         }
     }
 

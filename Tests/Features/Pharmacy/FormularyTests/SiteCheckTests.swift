@@ -9,6 +9,7 @@ import Crypto
 import FHIR
 import FeatureKit
 import Foundation
+import JWTKit
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -19,6 +20,14 @@ import Testing
 
 /// The check over stored records, with a site's own files, and CDS Hooks in both directions.
 @Suite struct SiteCheckTests {
+    /// What CDS Hooks requires of a client's JWT.
+    private struct Claims: JWTPayload {
+        let iss, aud, jti: String
+        let iat, exp: Int
+
+        func verify(using _: some JWTAlgorithm) {}
+    }
+
     private static let subject = #","subject":{"reference":"Patient/ada"}"#
 
     private func check(_ medicine: String, as person: TestPerson) async throws -> String {
@@ -95,7 +104,7 @@ import Testing
         }
         expect(
             try await check("Tylenol", as: doctor),
-            has: ["at 34.93 kg", "is out of date", "Clinic cannot be reached"])
+            has: ["at 34.93 kg", "is out of date", "Clinic cannot be reached", "Ask the patient"])
         let technician = try await site.enrol(.laboratoryTechnician).caller
         let access = site.node.access
         let reader = try access.reader(
@@ -128,6 +137,15 @@ import Testing
         try await take("hidden", #"{"text":"lithium"}"#, label: "GDIS", at: site)
         expect(try await check("ibuprofen", as: pharmacist), has: [before, "bleeding"])
         expect(try await check("ibuprofen", as: doctor), has: ["lithium toxicity"])
+
+        // What arrives through FHIR passes no form, so the medication list checks it.
+        try await site.put(
+            "AllergyIntolerance", "late",
+            #","patient":{"reference":"Patient/ada"},"code":{"text":"Coumadin"}"#)
+        try await take("late", #"{"text":"naproxen"}"#, at: site)
+        expect(
+            try await pharmacist.page("/care/patients/ada/medicines"),
+            has: ["conflicts with an allergy: Coumadin", "bleeding"], lacks: ["lithium"])
     }
 
     private func decisionSupport(
@@ -155,6 +173,11 @@ import Testing
             has: ["order-sign", "Bearer ey", "zorblax", "rxnorm", "34.93", #""1970""#],
             lacks: ["lithium", "disulfiram", "Lovelace", #"ada""#, "\(doctor.id)"])
         expect(try await officer.get(log).text, has: ["export"])
+        let keys = try await JWTKeyCollection().add(jwksJSON: doctor.get("/oauth/keys").text)
+        let token = service.requests.joined().firstMatch(of: /Bearer (\S+)/)?.1 ?? ""
+        let claims = try await keys.verify(String(token), as: Claims.self)
+        #expect([claims.iss, claims.aud] == [site.url, "http://127.0.0.1:\(service.port)/rx"])
+        #expect((1...300).contains(claims.exp - claims.iat))
         service.answer(with: "{}")
         expect(
             try await check("aspirin", as: doctor),

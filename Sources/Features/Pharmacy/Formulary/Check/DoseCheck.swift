@@ -11,6 +11,8 @@ struct DoseCheck {
     var report: SafetyReport
     /// The weight's record, once it has been used.
     var used: [Identifier] = []
+    /// The current medicines that have the ingredient too.
+    var others: [SafetyCheck.Taken] = []
 
     /// Whose limits still bound a child for whom the formulary has none.
     private static let adultMonths = 30.0 * 12
@@ -39,7 +41,57 @@ struct DoseCheck {
                 )
             }
             for step in directions.steps { compare(step, with: limits) }
+            if !others.isEmpty { compareSum(with: limits.flatMap(\.maxima)) }
         }
+    }
+
+    /// Adds what the patient already takes, unless the new order is too much by itself.
+    private mutating func compareSum(with maxima: [DoseLimit.Maximum]) {
+        let subject = "The total of \(ingredient) with"
+        if maxima.allSatisfy({ $0.span == .dose }) {
+            report.skip("\(subject) the current medicines: there is no daily limit.")
+        }
+        for maximum in maxima where maximum.span != .dose {
+            guard let factor = maximum.isPerKg ? weightKg() : 1, var sum = most(in: maximum)
+            else { continue }
+            let limit = Measure(maximum.amount.value * factor, maximum.amount.unit)
+            let tolerated = limit.value * (maximum.isPerKg ? Self.rounding : 1)
+            if sum.exceeds(tolerated) { return }
+            var counted = [MedicationProfile.Entry]()
+            for (entry, product) in others {
+                var other = DoseCheck(
+                    ingredient: ingredient, product: product,
+                    directions: Directions(entry.item.dose.map { Tokens($0) } ?? product.rest),
+                    patient: patient, report: report)
+                other.report.notChecked = []
+                let amount = other.most(in: maximum)
+                if amount == nil || !other.report.notChecked.isEmpty
+                    || other.directions.parts.contains(where: {
+                        $0.timesPerDay == nil || !$0.unread.isEmpty
+                    })
+                {
+                    report.skip(
+                        "\(subject) \(entry.name.quoted), whose dose could not be read in full.")
+                }
+                guard let amount else { continue }
+                sum += amount
+                counted.append(entry)
+            }
+            guard sum.exceeds(tolerated) else { continue }
+            let names = counted.map(\.name.quoted).sorted().joined(separator: " and ")
+            return report.alert(
+                .dose, .severe,
+                "Dose: together with \(names), \(Measure(sum, limit.unit).words) of \(ingredient) "
+                    + "a \(maximum.span) is above the limit of \(limit.words).",
+                used + counted.map(\.record))
+        }
+    }
+
+    /// The most that any step gives in a limit's span and unit.
+    private mutating func most(in maximum: DoseLimit.Maximum) -> Double? {
+        directions.steps.compactMap {
+            total($0, maximum.span, maximum.amount.unit, kg: patient.weight?.kg)
+        }.max()
     }
 
     private mutating func applicable(_ limits: [DoseLimit], _ byRoute: String) -> [DoseLimit] {

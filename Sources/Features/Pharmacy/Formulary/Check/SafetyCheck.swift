@@ -6,6 +6,8 @@ struct SafetyCheck {
     var ingredientsOfCode: [String: [String]] = [:]
     var ingredientsOfName: (String) -> [String] = { _ in [] }
 
+    typealias Taken = (entry: MedicationProfile.Entry, product: Product)
+
     /// Shorter unknown words are abbreviations that unrelated medicines share.
     private static let wordLettersMin = 4
 
@@ -21,7 +23,7 @@ struct SafetyCheck {
             product, "The medicine", medicine, "Allergies, interactions, duplicates and dose",
             &report)
         for entry in patient.allergies where !entry.item.deniesAllergies {
-            let allergen = resolve(entry.item)
+            let allergen = resolve(allergy: entry.item)
             noteDoubts(allergen, "The allergy", entry.item, nil, &report)
             if let (severity, reason) = reaction(
                 to: product, allergen, isSameCode: medicine.sharesCode(with: entry.item))
@@ -30,8 +32,8 @@ struct SafetyCheck {
                     .allergy, severity, "Allergy: \(entry.sentence) \(reason)", [entry.record])
             }
         }
-        for entry in patient.medicines {
-            let current = resolve(entry.item)
+        let taken: [Taken] = patient.medicines.map { ($0, resolve($0.item)) }
+        for (entry, current) in taken {
             noteDoubts(
                 current, "The current medicine", entry.item, "Interactions and duplicates", &report)
             if let reason = overlap(
@@ -54,7 +56,7 @@ struct SafetyCheck {
         while let last = named.substances.popLast() {
             noteInteractions(named, Product(substances: [last]), nil, &report)
         }
-        checkDose(medicine.dose, of: product, &report)
+        checkDose(medicine.dose, of: product, beside: taken, &report)
         for gap in patient.gaps { report.skip(gap) }
         return report
     }
@@ -62,7 +64,7 @@ struct SafetyCheck {
     func report(allergy: ProposedMedicine) -> SafetyReport {
         var report = SafetyReport(recognised: true, checkedAs: [], source: knowledge.label)
         guard !allergy.deniesAllergies else { return report }
-        let allergen = resolve(allergy)
+        let allergen = resolve(allergy: allergy)
         report.recognised = allergen.isRecognisedAllergen
         report.checkedAs = allergen.ingredients + allergen.names(.group)
         noteDoubts(allergen, "The allergy", allergy, nil, &report)
@@ -81,6 +83,46 @@ struct SafetyCheck {
         return report
     }
 
+    /// The current medicines against the allergies and each other, however each was recorded.
+    func review() -> SafetyReport {
+        let taken: [Taken] = patient.medicines.map { ($0, resolve($0.item)) }
+        let names = Set(taken.flatMap(\.product.ingredients)).sorted()
+        var report = SafetyReport(
+            recognised: !names.isEmpty, checkedAs: names, source: knowledge.label)
+        for allergy in patient.allergies where !allergy.item.deniesAllergies {
+            let allergen = resolve(allergy: allergy.item)
+            noteDoubts(allergen, "The allergy", allergy.item, nil, &report)
+            for (entry, current) in taken {
+                guard
+                    let (severity, reason) = reaction(
+                        to: current, allergen, isSameCode: allergy.item.sharesCode(with: entry.item)
+                    )
+                else { continue }
+                report.alert(
+                    .allergy, severity,
+                    "\(entry.name.quoted) conflicts with an allergy: \(allergy.sentence) \(reason)")
+            }
+        }
+        for (place, (entry, current)) in taken.enumerated() {
+            noteDoubts(current, "The medicine", entry.item, "Allergies and interactions", &report)
+            for other in taken[..<place] { noteInteractions(current, other.product, nil, &report) }
+        }
+        for gap in patient.gaps + ["Doses and duplicates."] { report.skip(gap) }
+        return report
+    }
+
+    /// In a list of allergies, "pen" is no device.
+    private func resolve(allergy: ProposedMedicine) -> Product {
+        var allergen = resolve(allergy)
+        let parts = Tokens(allergy.text).items.split { [",", ";", "/", "+", "and"].contains($0) }
+        if parts.contains(where: { $0.first == "pen" }) {
+            for meant in knowledge.product("penicillins").substances {
+                allergen.add(Substance(kind: .lookAlike, name: meant.name, tags: meant.tags))
+            }
+        }
+        return allergen
+    }
+
     /// Everything that the text, the other names and the codes stand for.
     private func resolve(_ item: ProposedMedicine) -> Product {
         var product = knowledge.product(item.text, lookUp: ingredientsOfName)
@@ -90,6 +132,10 @@ struct SafetyCheck {
             let other = knowledge.product(name, lookUp: ingredientsOfName)
             for substance in other.substances { product.add(substance) }
             product.corrections += other.corrections
+        }
+        if product.substances.allSatisfy({ !$0.tags.isDisjoint(with: knowledge.local) }) {
+            let routes = Directions(Tokens(item.dose ?? "")).routes
+            product.staysLocal = routes.union([product.route].compactMap(\.self)) == ["topical"]
         }
         return product
     }
@@ -171,7 +217,7 @@ struct SafetyCheck {
         _ report: inout SafetyReport
     ) {
         let origin = entry.map { " \($0.sentence)." } ?? ""
-        let isTopical = [product.route, current.route].contains("topical")
+        let isTopical = product.staysLocal || current.staysLocal
         for (one, two, proviso) in pairs(product.substances, current.substances)
         where one.name != two.name {
             let rules = knowledge.interactions.filter { $0.joins(one, two) }
@@ -185,14 +231,16 @@ struct SafetyCheck {
         }
     }
 
-    private func checkDose(_ dose: String?, of product: Product, _ report: inout SafetyReport) {
+    private func checkDose(
+        _ dose: String?, of product: Product, beside taken: [Taken], _ report: inout SafetyReport
+    ) {
         guard !product.ingredients.isEmpty else { return }
         var tokens = Tokens(dose ?? "")
         var directions = Directions(tokens)
         let inName = Directions(product.rest)
         let isInName = product.form != "patch" && inName.parts.contains { $0.timesPerDay != nil }
         if isInName, !tokens.items.isEmpty {
-            compare(inName, product, &report)
+            compare(inName, product, taken, &report)
             report.skip("The medicine's name has directions too, which may differ from the dose.")
         }
         if directions.parts.allSatisfy(\.amounts.isEmpty) {
@@ -210,7 +258,7 @@ struct SafetyCheck {
                 {
                     tokens.items = ["1", "tablet", ","] + tokens.items
                 }
-                return compare(Directions(tokens), product, &report)
+                return compare(Directions(tokens), product, taken, &report)
             }
         }
         let unread = directions.parts.flatMap(\.unread)
@@ -232,15 +280,19 @@ struct SafetyCheck {
         if directions.steps.count > 1 {
             report.skip("The total dose on a day when one step follows another.")
         }
-        compare(directions, product, &report)
+        compare(directions, product, taken, &report)
     }
 
-    private func compare(_ directions: Directions, _ product: Product, _ report: inout SafetyReport)
-    {
+    private func compare(
+        _ directions: Directions, _ product: Product, _ taken: [Taken], _ report: inout SafetyReport
+    ) {
         for ingredient in product.ingredients {
             var check = DoseCheck(
                 ingredient: ingredient, product: product, directions: directions, patient: patient,
                 report: report)
+            check.others = taken.filter {
+                $0.product.ingredients.contains(ingredient) && !$0.product.staysLocal
+            }
             check.run(knowledge.limits[ingredient] ?? [])
             report = check.report
         }

@@ -39,10 +39,7 @@ extension MedicationProfile {
         try readDemographics([patient] + (try await open(linked, reader)))
         for stored in try await open(try reader.list("AllergyIntolerance", of: person), reader) {
             let json = try stored.parsed()
-            let states = json.items("clinicalStatus") + json.items("verificationStatus")
-            if !states.contains(where: { $0.hasCode(Self.pastStates) }) {
-                allergies.append(try entry(stored, json))
-            }
+            if Self.isCurrent(allergy: json) { allergies.append(try entry(stored, json)) }
         }
         let list = try await MedicationList(of: patient.row.record, in: reader.forPeople())
         medicines = try list.current.map {
@@ -61,6 +58,11 @@ extension MedicationProfile {
         }
         gaps += try await reader.missingMembers(asking: patient.row.record).map(\.sentence)
         if reader.withheldCopies != nil { gaps.append("Other members' records are unavailable.") }
+    }
+
+    static func isCurrent(allergy: JSONView) -> Bool {
+        let states = allergy.items("clinicalStatus") + allergy.items("verificationStatus")
+        return !states.contains { $0.hasCode(pastStates) }
     }
 
     private static func unreadable(_ row: VersionRow) -> String {

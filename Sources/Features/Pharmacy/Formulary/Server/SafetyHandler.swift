@@ -1,6 +1,7 @@
+import FHIR
 package import HTTPKit
 package import LedgerCore
-import NodeSupport
+package import NodeSupport
 package import RecordStore
 import Terminology
 
@@ -26,7 +27,10 @@ package struct SafetyHandler: RouteHandler {
     ) async throws -> SafetyReport {
         var profile = try await medicationProfile(of: patient)
         profile.medicines.removeAll { except.contains($0.record) }
-        var report = try check(medicine, profile).report(medicine: medicine)
+        var report = try SafetyCheck(medicine, profile, services).report(medicine: medicine)
+        if profile.allergies.isEmpty {
+            report.skip("Allergies: the records that you may read say nothing. Ask the patient.")
+        }
         if let service = services[FormularyStore.self].decisionSupport {
             try await CDSCall(service: service, context: context).consult(
                 medicine, storedAs: except, patient, profile, &report)
@@ -38,7 +42,13 @@ package struct SafetyHandler: RouteHandler {
     package func safetyCheck(allergy: ProposedMedicine, for patient: StoredVersion) async throws
         -> SafetyReport
     {
-        try check(allergy, try await medicationProfile(of: patient)).report(allergy: allergy)
+        try SafetyCheck(allergy, try await medicationProfile(of: patient), services).report(
+            allergy: allergy)
+    }
+
+    /// Checks the current medicines against the allergies and each other.
+    package func safetyReview(of patient: StoredVersion) async throws -> SafetyReport {
+        try SafetyCheck(nil, try await medicationProfile(of: patient), services).review()
     }
 
     /// Checks what can be checked by somebody who may not read the patient's records.
@@ -50,19 +60,36 @@ package struct SafetyHandler: RouteHandler {
         if services[FormularyStore.self].decisionSupport != nil {
             profile.gaps.append("The site's decision support service was not asked.")
         }
-        return try check(medicine, profile).report(medicine: medicine)
+        return try SafetyCheck(medicine, profile, services).report(medicine: medicine)
     }
+}
 
-    private func check(_ item: ProposedMedicine, _ profile: MedicationProfile) throws -> SafetyCheck
-    {
+extension SafetyCheck {
+    fileprivate init(
+        _ item: ProposedMedicine?, _ profile: MedicationProfile, _ services: FeatureServices
+    ) throws {
         let terms = services[TermStore.self]
-        var check = SafetyCheck(knowledge: try formulary(), patient: profile)
-        let items = [item] + (profile.allergies + profile.medicines).map(\.item)
-        for code in Set(items.flatMap(\.rxNormCodes)) {
-            check.ingredientsOfCode[code] = try terms.ingredients(rxNorm: code).map(\.display)
+        self.init(knowledge: try services[FormularyStore.self].current(), patient: profile)
+        let recorded = (profile.allergies + profile.medicines).flatMap(\.item.rxNormCodes)
+        for code in Set(recorded + (item?.rxNormCodes ?? [])) {
+            ingredientsOfCode[code] = try terms.ingredients(rxNorm: code).map(\.display)
         }
         // A name that cannot be looked up is reported as unknown.
-        check.ingredientsOfName = { (try? terms.ingredients(named: $0))?.map(\.display) ?? [] }
-        return check
+        ingredientsOfName = { (try? terms.ingredients(named: $0))?.map(\.display) ?? [] }
+    }
+}
+
+extension ProposedMedicine {
+    /// Whether an AllergyIntolerance raises a severe alert for this medicine.
+    package func conflicts(with allergy: StoredVersion, _ services: FeatureServices) throws -> Bool
+    {
+        let json = try allergy.parsed()
+        guard MedicationProfile.isCurrent(allergy: json) else { return false }
+        let entry = MedicationProfile.Entry(
+            item: ProposedMedicine(resource: json), memberName: "", record: allergy.row.record)
+        return try SafetyCheck(self, MedicationProfile(nowMs: 0, allergies: [entry]), services)
+            .report(medicine: self).alerts.contains {
+                $0.kind == .allergy && $0.severity == .severe
+            }
     }
 }

@@ -37,6 +37,9 @@ extension CareHandler {
             gaps.append("Your role does not show medicines.")
         }
         let check = try await check(in: list, patient)
+        let review =
+            list.current.isEmpty || !(may(CareRoles.clinicians) || may([.pharmacist]))
+            ? nil : try await SafetyHandler(context).safetyReview(of: patient.stored)
         let sections = [
             ("Current medicines", "current", try list.current.map { try row($0, patient, local) }),
             (
@@ -53,6 +56,12 @@ extension CareHandler {
             check?(&html)
             if let local { addButtons(local, &html) }
             for (title, id, rows) in sections {
+                // Above the medicines if it has a severe alert, and else below them.
+                if let review, id == (review.interrupts ? "current" : "vaccinations") {
+                    html.section("Allergies and interactions", id: "review") {
+                        $0.safetyReport(review)
+                    }
+                }
                 html.section(title, id: id) { Self.write(rows, &$0) }
             }
         }
