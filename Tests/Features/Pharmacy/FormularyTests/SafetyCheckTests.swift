@@ -207,9 +207,19 @@ import Testing
             4 | 16 | amoxicillin | 90 mg/kg/day bid | - | -
             4 | 16 | amoxicillin | 90 mg/kg tid | dose! | -
             4 | 16 | amoxicillin | 90 mg/kg daily tid | dose! | -
+            0.5 | - | amoxicillin | 1 g tds | dose! | no weight
+            0.5 | - | amoxicillin | 250 mg tds | - | no weight
+            0.5 | 7 | morphine | 10 mg q4h | dose! | *
+            4 | 16 | paracetamol | 15 mg/kg q4h, max 60 mg/kg/day | - | No route
+            0.5 | 85 | amoxicillin | 1 g tds | dose! | implausible
             4 | 16 | codeine | 15 mg qds | dose! | *
             4 | 16 | sertraline | 50 mg daily | - | at this age
             4 | 16 | sertraline | 500 mg daily | dose! | at this age
+            40 | 70 | paracetamol | 3 g/day | - | single dose
+            40 | 70 | paracetamol | 5 g per day | dose! | single dose
+            40 | 70 | paracetamol | 1 g q4h, max 4 g/day | - | -
+            40 | 70 | methotrexate | 2.5 mg/day | dose! | *
+            40 | 70 | fentanyl | 100 mg iv stat | dose! | -
             80 | 35 | paracetamol | 1 g qds | dose! | -
             80 | 70 | citalopram | 40 mg daily | dose! | -
             - | - | ibuprofen | 400 mg tds | - | age is not known

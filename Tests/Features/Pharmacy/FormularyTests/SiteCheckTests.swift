@@ -138,6 +138,15 @@ import Testing
         expect(try await check("ibuprofen", as: pharmacist), has: [before, "bleeding"])
         expect(try await check("ibuprofen", as: doctor), has: ["lithium toxicity"])
 
+        for (name, days) in [("clarithromycin", 3), ("itraconazole", 30)] {
+            let end = FHIRTime.date(Int64(site.clock.now()) - Int64(days) * 86_400_000)
+            try await take(
+                name, #"{"text":"\#(name)"},"effectivePeriod":{"end":"\#(end)"}"#, at: site)
+        }
+        expect(
+            try await check("Zocor", as: doctor), has: ["with clarithromycin", "just ended"],
+            lacks: ["itraconazole"])
+
         // What arrives through FHIR passes no form, so the medication list checks it.
         try await site.put(
             "AllergyIntolerance", "late",

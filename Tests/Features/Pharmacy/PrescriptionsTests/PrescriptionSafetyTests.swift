@@ -1,8 +1,11 @@
+import AccessPolicy
+import Contracts
 import FHIR
 import FeatureKit
 import Foundation
 import LedgerCore
 import PrescriptionsContract
+import RecordStore
 import Synchronization
 import Testing
 
@@ -15,6 +18,8 @@ struct PrescriptionSafetyTests {
             try await stage.overrideWhatWasShown()
             try await stage.substitute()
             try await stage.change()
+            try await stage.checkWithoutRecords()
+            try await stage.hideAllergies()
             try await stage.dieElsewhere()
         }
     }
@@ -80,8 +85,12 @@ extension PrescriptionStage {
             "Dr Okafor: Tolerated &lt;b", "cannot read here", without: "Ampicillin")
         #expect(try await pharmacists[1].find("DetectedIssue").count == 1)
         expect(try await pharmacists[0].dispense(token, "1"), "dispense_quantity")
+        expect(try await pharmacists[1].dispense(token, "1"), "dispense_quantity")
         try await allergy("Amoxil")
         expect(try await pharmacists[0].dispense(token, "1"), "nothing was dispensed", "Amoxil")
+        expect(
+            try await pharmacists[1].dispense(token, "1"), "nothing was dispensed",
+            "no prescriber has reviewed", without: "Amoxil")
         try await write("a", status: "stopped", by: pharmacists[0])
         expect(
             try await pharmacists[1].post("/pharmacy", form: ["token": token]), "was stopped",
@@ -129,6 +138,58 @@ extension PrescriptionStage {
         expect(try await doctor.get("/fhir/MedicationRequest/\(second)"), first, "Renewed")
         try await net[0].put("Patient", "42", "")
         expect(try await doctor.get("/prescribe/42?renew=\(first)"), "another patient")
+    }
+
+    private func order(
+        _ id: String, _ medicine: String, _ dose: String, for patient: String, _ more: String = ""
+    ) async throws {
+        _ = try await doctor.put(
+            "/fhir/MedicationRequest/\(id)",
+            json: """
+                {"resourceType":"MedicationRequest","id":"\(id)","status":"active","intent":"order",
+                "subject":{"reference":"Patient/\(patient)"},"dosageInstruction":[{"text":"\(dose)"}],
+                "medicationCodeableConcept":{"text":"\(medicine)"},
+                "dispenseRequest":{"quantity":{"value":9}}\(more)}
+                """)
+    }
+
+    private static let restricted =
+        #","meta":{"security":[{"code":"R","#
+        + #""system":"http://terminology.hl7.org/CodeSystem/v3-Confidentiality"}]}"#
+
+    /// The pharmacy has only the date of birth and the pack.
+    fileprivate func checkWithoutRecords() async throws {
+        let born = FHIRTime.date(Int64(net[0].clock.now()))
+        try await net[0].put("Patient", "baby", #","birthDate":"\#(born)""#)
+        try await order("syrup", "Paracetamol syrup", "3 mL bd", for: "baby", Self.restricted)
+        let linden = pharmacists[1]
+        var form = ["token": try await token("syrup"), "quantity": "1"]
+        form["product"] = "Paracetamol 500 mg/5 mL syrup"
+        expect(try await linden.ask("dispense", form), "nothing was dispensed", "300 mg")
+        (form["product"], form["step"]) = (nil, "dispense")
+        let asked = try await linden.post("/pharmacy", form: form)
+        expect(asked, "Not dispensed yet. Scan the pack")
+        form["named"] = try asked.value("named")
+        let page = try await linden.save("/pharmacy", form)
+        expect(try await linden.get(page), "No pack was scanned")
+        let id = String(page.split(separator: "/").last ?? "")
+        let record = try net[1].node.access.records.index.found(
+            type: "MedicationDispense", fhirID: id)
+        #expect(record?.data.sensitivity.codes == ["r"])
+    }
+
+    /// One is labelled after its override, and one is recorded after the prescription.
+    fileprivate func hideAllergies() async throws {
+        try await allergy("Lipitor")
+        try await order("statin", "Simvastatin", "10 mg daily", for: "41")
+        let alerts = try await doctor.get("/prescriptions/statin").value("alerts")
+        _ = try await doctor.save(
+            "/prescriptions/statin/override", ["alerts": alerts, "override": "Mild"])
+        let token = try await token("statin")
+        for name in ["Lipitor", "Zocor"] { try await allergy(name, Self.restricted) }
+        expect(
+            try await pharmacists[1].dispense(token, "1"), "dispense_quantity", "cannot read here",
+            without: "Allergy:")
     }
 
     fileprivate func dieElsewhere() async throws {

@@ -18,6 +18,8 @@ struct DoseCheck {
     private static let adultMonths = 30.0 * 12
     /// A dose by weight is rounded to what can be measured.
     private static let rounding = 1.1
+    /// Times `heaviestKg`: a weight above this is taken for an error, such as pounds for kg.
+    private static let implausible = 1.25
 
     mutating func run(_ all: [DoseLimit]) {
         var routes = directions.routes.union([product.route].compactMap(\.self))
@@ -116,10 +118,19 @@ struct DoseCheck {
             }
     }
 
+    /// More than nearly any child of this age weighs: it finds gross errors without a weight.
+    private var heaviestKg: Double? {
+        patient.ageMonths.flatMap { $0 < 12 * 12 ? min(6 + $0, 10 + $0 / 2) : nil }
+    }
+
     /// The newest weight. Asking for it notes if it is missing or old.
     private mutating func weightKg() -> Double? {
         guard let weight = patient.weight else {
             report.skip("Dose by weight: there is no weight in the records that you may read.")
+            return nil
+        }
+        if let heaviestKg, weight.kg > heaviestKg * Self.implausible {
+            report.skip("Dose by weight: \(weight.kg.short) kg is implausible at this age.")
             return nil
         }
         let months = patient.ageMonths ?? 0
@@ -152,7 +163,7 @@ struct DoseCheck {
                 let kg = maximum.isPerKg || amounts.contains(where: \.isPerKg) ? weightKg() : nil
                 // Two amounts per kg compare without a weight.
                 let isRelative = kg == nil && maximum.isPerKg && amounts.allSatisfy(\.isPerKg)
-                guard let factor = maximum.isPerKg && !isRelative ? kg : 1,
+                guard let factor = maximum.isPerKg && !isRelative ? kg ?? heaviestKg : 1,
                     let given = total(step, span, unit, kg: isRelative ? 1 : kg),
                     given.exceeds(
                         maximum.amount.value * factor * (maximum.isPerKg ? Self.rounding : 1))
@@ -160,9 +171,11 @@ struct DoseCheck {
                 let (most, per) = (
                     Measure(maximum.amount.value * factor, unit), isRelative ? "/kg" : ""
                 )
+                let even = kg == nil ? ", even" : ""
                 let basis =
                     maximum.isPerKg && !isRelative
-                    ? " (\(maximum.amount.words)/kg at \(factor.short) kg)" : ""
+                    ? " (\(maximum.amount.words)/kg\(even) at \(factor.short) kg)"
+                    : ""
                 exceeded.append(
                     (
                         most.value,

@@ -15,6 +15,8 @@ package struct MedicationProfile: Sendable {
     let nowMs: Int64
     package internal(set) var allergies: [Entry] = []
     package internal(set) var medicines: [Entry] = []
+    /// Courses that have just run out. One that began late is still being taken.
+    var finished: [Entry] = []
     /// Why there may be more, as sentences. None depends on a record that is hidden.
     package internal(set) var gaps: [String] = []
     var death: (sentence: String, record: Identifier)?

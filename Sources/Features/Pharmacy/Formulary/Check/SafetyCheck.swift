@@ -50,6 +50,14 @@ struct SafetyCheck {
             }
             noteInteractions(product, current, entry, &report)
         }
+        for entry in patient.finished {
+            let before = report.alerts.count
+            noteInteractions(product, resolve(entry.item), entry, &report)
+            // Not in the alert, whose override must outlast the course.
+            if report.alerts.count > before {
+                report.skip("Whether \(entry.name.quoted) still acts: its course has just ended.")
+            }
+        }
         // One text may name two medicines.
         var named = product
         named.substances.removeAll { $0.kind != .ingredient }

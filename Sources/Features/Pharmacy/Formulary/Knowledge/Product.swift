@@ -41,6 +41,9 @@ package struct Product: Sendable {
         !ingredients.isEmpty && !namesAllergen && substances.allSatisfy { $0.kind == .ingredient }
     }
 
+    /// Whether the text states one.
+    package var hasStrength: Bool { !strengths.isEmpty }
+
     func names(_ kind: Substance.Kind) -> [String] {
         substances.filter { $0.kind == kind }.map(\.name)
     }

@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import CivilTime
 import ConsoleKit
 import Contracts
 import FHIR
@@ -23,6 +24,8 @@ extension MedicationProfile {
     ]
     /// Searched for one that has a value.
     private static let weightsMax = 5
+    /// How long a finished course still interacts: the length of most short courses.
+    private static let lingerMs = Duration.days(14).signedMs
 
     init(of patient: StoredVersion, _ reader: RecordReader) async throws {
         self.init(nowMs: Int64(clamping: reader.records.clock()))
@@ -44,6 +47,11 @@ extension MedicationProfile {
         let list = try await MedicationList(of: patient.row.record, in: reader.forPeople())
         medicines = try list.current.map {
             try entry($0.stored, try JSONDocument(parsing: $0.stored.served()).root)
+        }
+        for past in list.past
+        where past.json["status"]?.string == "active" && past.json["doNotPerform"]?.bool != true {
+            guard let endMs = past.endMs, endMs > nowMs - Self.lingerMs else { continue }
+            finished.append(try entry(past.stored, past.json))
         }
         gaps += list.unread.map(Self.unreadable)
         try await readWeight(patient, reader)
@@ -85,7 +93,6 @@ extension MedicationProfile {
     }
 
     private mutating func readDemographics(_ patients: [StoredVersion]) throws {
-        let today = FHIRTime.date(nowMs).split(separator: "-").compactMap { Double($0) }
         for stored in patients {
             let json = try stored.parsed()
             if let date = json["deceasedDateTime"]?.filled {
@@ -96,16 +103,18 @@ extension MedicationProfile {
             } else if json["deceasedBoolean"]?.bool == true, death == nil {
                 death = ("Deceased: the patient is recorded as having died.", stored.row.record)
             }
-            let given =
-                json["birthDate"]?.string?.split(separator: "-").compactMap { Double($0) } ?? []
-            guard ageMonths == nil, (1...3).contains(given.count), today.count == 3 else {
-                continue
-            }
-            // A partial date counts as its last day, which gives the youngest age.
-            let birth = given + [0, 12, 31].dropFirst(given.count)
-            ageMonths = max(
-                0, (today[0] - birth[0]) * 12 + today[1] - birth[1] - (today[2] < birth[2] ? 1 : 0))
+            readAge(born: json["birthDate"]?.string)
         }
+    }
+
+    mutating func readAge(born: String?) {
+        let today = FHIRTime.date(nowMs).split(separator: "-").compactMap { Double($0) }
+        let given = born?.split(separator: "-").compactMap { Double($0) } ?? []
+        guard ageMonths == nil, (1...3).contains(given.count), today.count == 3 else { return }
+        // A partial date counts as its last day, which gives the youngest age.
+        let birth = given + [0, 12, 31].dropFirst(given.count)
+        ageMonths = max(
+            0, (today[0] - birth[0]) * 12 + today[1] - birth[1] - (today[2] < birth[2] ? 1 : 0))
     }
 
     private mutating func readWeight(_ patient: StoredVersion, _ reader: RecordReader) async throws

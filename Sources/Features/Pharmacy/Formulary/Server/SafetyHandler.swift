@@ -52,8 +52,11 @@ package struct SafetyHandler: RouteHandler {
     }
 
     /// Checks what can be checked by somebody who may not read the patient's records.
-    package func safetyCheck(withoutRecords medicine: ProposedMedicine) throws -> SafetyReport {
+    package func safetyCheck(withoutRecords medicine: ProposedMedicine, born: String?) throws
+        -> SafetyReport
+    {
         var profile = MedicationProfile(nowMs: Int64(clamping: clock()))
+        profile.readAge(born: born)
         profile.gaps = [
             "Allergies, other medicines and death: the patient's records are not shared with you."
         ]

@@ -34,9 +34,8 @@ struct Directions {
     init(_ text: Tokens) {
         var tokens = text
         // "40 mg/kg/day tds" is a day's amount, but "40 mg/kg daily tds" may be a dose.
-        tokens.replace("kg /|per day|d") { _, _ in ["kg", "/day"] }
+        tokens.replace("kg|mg|g /|per day|d") { [$1[0], "/day"] }
         tokens = tokens.canonical
-        tokens.replace("max # \(Measure.units) / kg /day") { $1.dropLast() + ["/", "day"] }
         Self.simplifyPhrases(&tokens)
         Self.simplifyNumbers(&tokens)
         routes = Set(tokens.items.compactMap { Vocabulary.routes[$0] })
@@ -94,6 +93,9 @@ struct Directions {
 
     private static func step(_ text: Tokens) -> Step {
         var (tokens, step) = (text, Step())
+        tokens.replace("max \(amount) /day") {
+            $1.dropLast().filter { !$0.isEmpty } + ["/", "day"]
+        }
         tokens.take("max \(amount) / day") { numbers, words in
             step.dailyMax = Amount(
                 measure: Measure(numbers[0], words[2]), isPerKg: !words[3].isEmpty, isPerDay: true)

@@ -4,6 +4,7 @@ package import CLIKit
 import CairnClient
 import LedgerCore
 import NodeSupport
+import PrescriptionsContract
 import Vault
 
 extension PrescriptionsFeature: CommandProvider {
@@ -133,6 +134,9 @@ struct PrescriptionCommand: ParsableCommand {
             try await options.show(PrescriptionAPI.token, body) { reply in
                 for warning in reply.warnings ?? [] {
                     Output.error("warning: \(TerminalText.escaped(warning.text))\n")
+                }
+                if reply.state == .cancelled {
+                    Output.error("warning: this prescription is cancelled; write a new one\n")
                 }
                 return [reply.token ?? ""] + (Output.isTerminal ? describe(reply) : [])
             }

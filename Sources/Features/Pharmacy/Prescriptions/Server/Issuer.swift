@@ -49,6 +49,8 @@ struct PrescriptionAnswer: Codable, Sendable {
     /// The records of the overrides that are shared with the pharmacy, and the number of all.
     var overrides: [String]?
     var overrideCount: Int?
+    /// See `Issuer.unreviewedAllergy`.
+    var hasUnreviewedAllergy: Bool?
 }
 
 /// The prescriber's side: keeps the ledger in step with this member's MedicationRequests, and
@@ -267,8 +269,11 @@ final class Issuer: Sendable {
         answer.prescriber = "\(stored.sidecar.author)"
         answer.prescriberName = try await prescriberName(of: source)
         answer.ending = ending
+        var allergy: Identifier?
         if !objects, !source.isEnded {
             let all = try await overrides(of: source)
+            allergy = try await unreviewedAllergy(source, all, for: pharmacist.member)
+            answer.hasUnreviewedAllergy = allergy != nil
             answer.overrideCount = all.count
             answer.overrides = try await share(all, of: source, with: pharmacist.member)
                 .map { "\($0.row.record)" }
@@ -285,7 +290,9 @@ final class Issuer: Sendable {
         var note = AccessNote(.opening, of: source.found.data.subject, nil)
         note.step = .order
         let trail = access.trail()
-        for record in [token.record, patient.row.record] { trail.add(note, record: record) }
+        for case let record? in [token.record, patient.row.record, allergy] {
+            trail.add(note, record: record)
+        }
         try await trail.settle(request)
         return answer
     }

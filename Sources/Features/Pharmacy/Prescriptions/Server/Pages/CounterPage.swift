@@ -8,12 +8,15 @@ import PrescriptionsContract
 
 /// /pharmacy: the prescription behind a token, and dispensing from it.
 ///
-/// A pack that matches is dispensed at once. Any other is named on the page first.
+/// A pack that matches is dispensed at once. Any other is named on the page first, and so is the
+/// lack of one.
 extension PrescriptionHandler {
     /// The pharmacist has something to read or to explain.
     private struct Interruption: Error {
         let supply: Supply
     }
+
+    private static let noPack = "no pack"
 
     static var scanForm: Form {
         let token = Field(
@@ -68,9 +71,11 @@ extension PrescriptionHandler {
         ) { redeemed, supply in
             var supply = supply
             // A reason is for the product that the page named, not for one scanned since.
-            let wasNamed = values["named"] == supply.title
+            let wasNamed = values["named"] == supply.title ?? Self.noPack
+            let isUnscanned = supply.title == nil && values["step"] != nil
             if wasNamed, supply.isSubstitute { supply.substitutionReason = values["substitution"] }
-            guard wasNamed || supply.uncompared.isEmpty, supply.refusal(for: redeemed.view) == nil
+            guard wasNamed || supply.uncompared.isEmpty && !isUnscanned,
+                supply.refusal(for: redeemed.view) == nil
             else { throw Interruption(supply: supply) }
             let check = try await self.check(redeemed, token, supply)
             guard check.open.isEmpty || check.open.reason(in: values.override) != nil else {
@@ -135,7 +140,7 @@ extension PrescriptionHandler {
         return [
             Field("token", "", .hidden, initial: token.text),
             Field("step", "", .hidden, initial: "dispense"),
-            Field("named", "", .hidden, initial: supply?.title ?? ""),
+            Field("named", "", .hidden, initial: supply.map { $0.title ?? Self.noPack } ?? ""),
             Field(
                 "quantity", "Quantity", isRequired: true,
                 hint: "At most \(view.words(view.entry.available)) now.",

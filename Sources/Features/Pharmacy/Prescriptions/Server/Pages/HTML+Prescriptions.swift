@@ -35,7 +35,12 @@ extension HTML {
 
     /// Names the pack on the counter, and how it differs from the prescription.
     mutating func supply(_ supply: Supply, for view: PrescriptionView) {
-        guard let title = supply.title else { return }
+        guard let title = supply.title else {
+            return alert(
+                "Not dispensed yet. Scan the pack or enter the product. If you go on without "
+                    + "either, nothing is compared with the prescription, and the record says so.",
+                style: "incomplete")
+        }
         guard supply.isSubstitute else {
             return alert(
                 "Not dispensed yet. The pack is \(title). \(supply.caveat ?? "")",

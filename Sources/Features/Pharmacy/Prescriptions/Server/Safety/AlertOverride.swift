@@ -15,6 +15,7 @@ struct AlertOverride: Codable, Sendable {
     /// The identifier system of `Issuer.Source.overrideKey`.
     static let system = "urn:cairn:override"
     private static let actCodes = "http://terminology.hl7.org/CodeSystem/v3-ActCode"
+    private static let confidentiality = "http://terminology.hl7.org/CodeSystem/v3-Confidentiality"
     private static let codes: [SafetyAlert.Kind: String] = [
         .allergy: "ALGY", .interaction: "DRG", .duplicate: "DUPTHPY", .dose: "DOSE",
     ]
@@ -42,7 +43,9 @@ struct AlertOverride: Codable, Sendable {
 
     /// A resource's `meta` with sensitivity classes as labels.
     static func meta(_ classes: [String]) -> JSONObject {
-        let labels = Set(classes).sorted().map { JSONObject.coding(actCodes, $0.uppercased()) }
+        let labels = Set(classes).sorted().map {
+            JSONObject.coding($0 == "r" ? confidentiality : actCodes, $0.uppercased())
+        }
         return JSONObject(["security": labels])
     }
 }

@@ -1,6 +1,7 @@
 import AccessPolicy
 import Contracts
 import FHIR
+import Formulary
 import Identity
 import LedgerCore
 import LedgerRuntime
@@ -66,7 +67,7 @@ extension Issuer {
 
     /// Shares overrides with the pharmacists of the member to which the patient has taken her
     /// token. As with an order's attachments, one that is more sensitive than the prescription
-    /// needs her consent.
+    /// needs her consent. So does one that quotes such a record, or one that she withholds.
     ///
     /// - Returns: those that are shared.
     func share(_ overrides: [FoundRecord], of source: Source, with member: Identifier) async throws
@@ -75,20 +76,69 @@ extension Issuer {
         guard member != access.member else { return overrides }
         var shared = [FoundRecord]()
         for found in overrides {
-            var disclosure = Disclosure(
-                [found.row.record], to: .role(Role.pharmacist.rawValue), at: member, for: .treat,
-                on: .agreement, topic: source.found.row.record)
-            if try disclosures.obstacle(to: found, in: disclosure) == .needsConsent,
-                found.data.sensitivity.isPermitted(by: source.found.data.sensitivity)
-            {
-                disclosure.ground = .required
-            }
+            guard let disclosure = try disclosure(of: found, with: source, to: member),
+                try await implicated(in: found).allSatisfy({
+                    try self.disclosure(of: $0, with: source, to: member) != nil
+                })
+            else { continue }
             let shares = await FailureLog.attempt("sharing an override") {
                 try await disclosures.open(disclosure)
             }
             if shares?.isEmpty == false { shared.append(found) }
         }
         return shared
+    }
+
+    /// `nil` if the record may not go to a member's pharmacists along with a prescription.
+    private func disclosure(of found: FoundRecord, with source: Source, to member: Identifier)
+        throws -> Disclosure?
+    {
+        var disclosure = Disclosure(
+            [found.row.record], to: .role(Role.pharmacist.rawValue), at: member, for: .treat,
+            on: .agreement, topic: source.found.row.record)
+        guard let obstacle = try disclosures.obstacle(to: found, in: disclosure) else {
+            return disclosure
+        }
+        disclosure.ground = .required
+        let isCovered = found.data.sensitivity.isPermitted(by: source.found.data.sensitivity)
+        return obstacle == .needsConsent && isCovered ? disclosure : nil
+    }
+
+    private func implicated(in override: FoundRecord) async throws -> [FoundRecord] {
+        try await records.open(override.row).parsed().references("implicated").compactMap {
+            guard case .relative(let type, let id, _) = $0.target else { return nil }
+            return try records.index.found(type: type, fhirID: id)
+        }
+    }
+
+    /// One of this member's allergies that conflicts with a prescription and that no prescriber has
+    /// seen with it: it is newer, or the prescription was edited. Hidden ones do not count.
+    func unreviewedAllergy(_ source: Source, _ overrides: [FoundRecord], for member: Identifier)
+        async throws -> Identifier?
+    {
+        guard member != access.member, let patient = source.patient?.record else { return nil }
+        let linked = try linkSources.flatMap { try $0.linked(to: patient) }.map(\.record)
+        let subjects = try ([patient] + linked).compactMap {
+            try records.index.found(record: $0)?.data.subject
+        }
+        let query = IndexQuery(
+            type: "AllergyIntolerance", clauses: [.subject(anyOf: subjects)], limit: .max)
+        let signed = source.stored.row
+        var allergies = try records.index.rows(query, in: .whole).filter {
+            $0.data.share == nil
+                && (signed.version > 1 || $0.row.lastUpdatedMs >= signed.lastUpdatedMs)
+        }
+        for override in overrides where !allergies.isEmpty {
+            let seen = try await implicated(in: override).map(\.row.record)
+            allergies.removeAll { seen.contains($0.row.record) }
+        }
+        for found in allergies where try disclosure(of: found, with: source, to: member) != nil {
+            let medicine = try source.order.proposed(await concept(of: source))
+            if try medicine.conflicts(with: await records.open(found.row), access.services) {
+                return found.row.record
+            }
+        }
+        return nil
     }
 
     func isPractitioner(_ person: Identifier) throws -> Bool {

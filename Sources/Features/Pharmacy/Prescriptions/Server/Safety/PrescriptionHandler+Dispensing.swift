@@ -28,16 +28,17 @@ extension PrescriptionHandler {
     {
         let (view, answer) = (redeemed.view, redeemed.answer)
         let isSubstitute = supply?.isSubstitute == true
-        let medicine = try view.order.proposed(
-            isSubstitute ? JSONObject(["text": supply?.title]).parsed() : view.concept)
+        let medicine = try view.order.proposed(concept(of: supply, for: view))
         let patient = try await open(readable(present([answer.patient]))).first?.stored
         var report =
             if let patient {
                 try await SafetyHandler(context).safetyCheck(
                     medicine, for: patient, except: [token.record])
             } else {
-                try SafetyHandler(context).safetyCheck(withoutRecords: medicine)
+                try SafetyHandler(context).safetyCheck(
+                    withoutRecords: medicine, born: answer.birthDate)
             }
+        if answer.hasUnreviewedAllergy == true { report.alerts.insert(Self.lateAllergy, at: 0) }
         let shared = answer.overrides ?? []
         for _ in 0..<Self.polls {
             if try present(shared).count == shared.count { break }
@@ -52,6 +53,22 @@ extension PrescriptionHandler {
             open: OpenAlerts(report, overridden: isSubstitute ? [] : overrides),
             patient: patient?.row)
     }
+
+    /// What is checked: a substitute, or a pack that supplies the strength, or else the order.
+    private func concept(of supply: Supply?, for view: PrescriptionView) throws -> JSONView? {
+        guard let supply else { return view.concept }
+        if !supply.isSubstitute {
+            let prescribed = try SafetyHandler(context).formulary().product(view.medicine)
+            guard supply.name != nil, !prescribed.hasStrength else { return view.concept }
+        }
+        let codings = supply.isSubstitute ? nil : view.concept?["coding"]
+        return try JSONObject(["text": supply.title, "coding": codings]).parsed()
+    }
+
+    private static let lateAllergy = SafetyAlert(
+        kind: .allergy, severity: .severe,
+        text: "Allergy: the prescriber's member has a record that conflicts with the prescribed "
+            + "medicine, and no prescriber has reviewed it. Ask the prescriber.")
 
     static let unreadOverride =
         "The prescriber overrode a severe alert that you cannot read here. Ask the prescriber."
