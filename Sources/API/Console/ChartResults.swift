@@ -9,6 +9,7 @@ import RecordStore
 struct ChartResults {
     private struct Critical {
         let reference: String
+        let title: String
         let text: String
         let when: String
         /// Where it is acknowledged.
@@ -69,7 +70,7 @@ struct ChartResults {
             }
         let report = [reading.title, reading.finding, "Critical"].compactMap(\.self)
         return Critical(
-            reference: stored.row.reference,
+            reference: stored.row.reference, title: reading.title,
             text: values.isEmpty ? report.joined(separator: " · ") : values.joined(separator: "; "),
             when: reading.time.start.map(FHIRTime.words) ?? "undated", path: path)
     }
@@ -134,7 +135,8 @@ struct ChartResults {
             let rest = critical.dropFirst(Self.criticalShownMax)
             guard !rest.isEmpty else { return }
             html.element("details") { html in
-                html.element("summary", "\(rest.count) more")
+                let titles = Set(rest.map(\.title)).sorted().joined(separator: ", ")
+                html.element("summary", "\(rest.count) more: \(titles)")
                 list(rest, &html)
             }
         }

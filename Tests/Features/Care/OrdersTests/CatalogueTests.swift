@@ -161,6 +161,17 @@ struct CatalogueTests {
         }
     }
 
+    @Test func aLocalCodeCountsOnlyInItsOwnSystem() throws {
+        let file =
+            "source = Ours\n[2823-3] K\nunit = mmol/L\nother codes = urn:a|K\ncritical = 3..6"
+        let own = try CatalogueFile.read(Array(file.utf8))
+        let words = try ["a", "b"].map {
+            let result = "'code':{'coding':[{'system':'urn:\($0)','code':'K'}]},'valueString':'8'"
+            return own.interpret(try json(result), patient: nil).word
+        }
+        #expect(words == ["Critical high", "No range"])
+    }
+
     @Test func aFaultyFileIsRefusedWithItsLine() throws {
         let start = "\u{feff}source = Ours\r\n[2823-3] Potassium\r\nunit = mmol/L\r\n"
         let faults = [

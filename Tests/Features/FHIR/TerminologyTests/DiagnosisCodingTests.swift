@@ -42,7 +42,7 @@ import Testing
         #expect(Array(read.symmetricDifference(expected).prefix(20)) == [])
         let starters = Set(StarterTerm.all(.diagnosis).compactMap(\.term.code))
         #expect(starters.subtracting(read) == [])
-        return release
+        return try release.subset("C5", "D8", "E1", "H8", "I9", "J4", "K9", "R0", "S5", "W1", "Z8")
     }
 
     private func withNothingImported(_ doctor: TestPerson) async throws {
@@ -102,6 +102,20 @@ import Testing
 }
 
 extension TermRelease {
+    /// The codes with these first two characters. Indexing all of them takes seconds.
+    fileprivate func subset(_ starts: String...) throws -> TermRelease {
+        var subset = TermRelease(system, version: version)
+        let file = ReleaseFile(path: "") { _ = try lines.withUnsafeBytes($0) }
+        let wanted = Set(starts)
+        try file.lines { line in
+            guard wanted.contains(String(decoding: line.prefix(2), as: UTF8.self)),
+                let entry = TermEntry(line: ArraySlice(line))
+            else { return }
+            subset.add(entry)
+        }
+        return subset
+    }
+
     /// Found with `memchr`: a loop over all bytes takes seconds without optimisation.
     fileprivate var codes: [String] {
         var codes: [String] = []

@@ -47,7 +47,7 @@ struct Catalogue: Sendable {
     /// Of its file.
     let digest: Digest
     var entries: [CatalogueEntry] = []
-    /// By each of their LOINC codes.
+    /// By each of their LOINC codes, and by `system|code` for local ones.
     var analytes: [String: Analyte] = [:]
 
     func entry(_ code: String) -> CatalogueEntry? { entries.first { $0.code == code } }
@@ -67,6 +67,9 @@ struct Catalogue: Sendable {
 
     func analyte(for concept: JSONView?) -> Analyte? {
         Catalogue.codes(concept).compactMap { analytes[$0] }.first
+            ?? CodeableConceptView(concept)?.codings.compactMap {
+                analytes["\($0.system ?? "")|\($0.code ?? "")"]
+            }.first
     }
 
     func isOrderable(_ analyte: Analyte) -> Bool {

@@ -100,7 +100,9 @@ struct CatalogueFile {
                 throw fault("expected a whole number from 0 to \(Self.repeatDaysMax)")
             }
             section.repeatDays = days
-        case "includes", "other codes": section.lists[key] = try items.map(loinc)
+        case "includes": section.lists[key] = try items.map(loinc)
+        case "other codes":
+            section.lists[key] = try items.map { try $0.dropLast().contains("|") ? $0 : loinc($0) }
         case "synonyms", "performers": section.lists[key] = items
         default: throw fault("unknown key \"\(key)\"")
         }
