@@ -104,11 +104,15 @@ import Testing
             "medicine": "Fluconazole", "dose": "50.0", "doseUnit": "mg", "route": "26643006",
             "frequency": "QD", "dosage": markup, "sensitivity": "HIV",
         ]
+        check(try await nurse.post(path, form: form).text, has: ["Give a reason", "Warfarin"])
+        form["override"] = "INR is watched"
         form = try await confirmed(path, form, nurse, warning: "Warfarin")
         #expect(try await nurse.post(path, form: form.merging(["dose": "60"]) { $1 }).status == 422)
         check(
             try await nurse.page(nurse.save(path, form)),
             has: ["Saved: Fluconazole", "50 mg by mouth once a day; ", escaped])
+        let issues = "/fhir/DetectedIssue?_security=HIV"
+        check(try await nurse.get(issues).text, has: ["INR is watched", "MedicationStatement/"])
         let change = "\(path)?change=\(try await nurse.id(of: "MedicationStatement"))"
         check(try await nurse.page(change), has: [#"value="50""#, #"value="QD" selected"#])
         form = ["medicine": "Zinc", "reason": "Bleeding"]
@@ -151,6 +155,11 @@ import Testing
     private func stopping(_ doctor: TestPerson, _ nurse: TestPerson, _ pharmacist: TestPerson)
         async throws
     {
+        let review = try await doctor.get("/prescriptions/referred")
+        check(review.text, has: ["with fluconazole", "just ended"])
+        try await doctor.save(
+            "/prescriptions/referred/override",
+            ["alerts": review.value("alerts"), "override": "INR is watched"])
         let token = try await doctor.post(
             "/api/v1/prescriptions/token", json: #"{"prescription":"MedicationRequest/referred"}"#
         ).json.at("token")

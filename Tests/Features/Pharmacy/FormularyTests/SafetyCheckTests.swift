@@ -220,6 +220,9 @@ import Testing
             40 | 70 | paracetamol | 1 g q4h, max 4 g/day | - | -
             40 | 70 | methotrexate | 2.5 mg/day | dose! | *
             40 | 70 | fentanyl | 100 mg iv stat | dose! | -
+            40 | 70 | salbutamol 100 mcg inhaler | 40 puffs every 4 hours | dose! | -
+            40 | 70 | salbutamol | 40 puffs q4h | dose! | no strength
+            40 | 70 | salbutamol 100 mcg inhaler | 2 puffs every 4 hours | - | -
             80 | 35 | paracetamol | 1 g qds | dose! | -
             80 | 70 | citalopram | 40 mg daily | dose! | -
             - | - | ibuprofen | 400 mg tds | - | age is not known

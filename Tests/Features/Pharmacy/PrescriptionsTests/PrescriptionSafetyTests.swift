@@ -20,6 +20,8 @@ struct PrescriptionSafetyTests {
             try await stage.change()
             try await stage.checkWithoutRecords()
             try await stage.hideAllergies()
+            try await stage.checkWhatStillActs()
+            try await stage.shareOverrides()
             try await stage.dieElsewhere()
         }
     }
@@ -110,6 +112,9 @@ extension PrescriptionStage {
         form["override"] = "Prescriber agrees"
         expect(try await own.get(own.save("/pharmacy", form)), "Out of stock", "Prescriber agrees")
         expect(try await doctor.get("/prescriptions/\(id)"), "Amoxicillin 250", "Prescriber agrees")
+        expect(
+            try await doctor.get("/fhir/MedicationDispense"), "allergy alert", without: "Penicillin"
+        )
 
         // What a request leaves behind if its node dies right after the fill.
         let (pharmacy, caller) = (net[1].pharmacy, try pharmacists[1].caller)
@@ -190,6 +195,46 @@ extension PrescriptionStage {
         expect(
             try await pharmacists[1].dispense(token, "1"), "dispense_quantity", "cannot read here",
             without: "Allergy:")
+    }
+
+    fileprivate func checkWhatStillActs() async throws {
+        try await order("again", "Amoxicillin", "250 mg tds", for: "41")
+        expect(try await doctor.get("/prescriptions/again"), "Duplicate therapy: Amoxicillin 250")
+        for (name, days) in [("Fluoxetine", 30), ("Sertraline", 30), ("Citalopram", 5)] {
+            let end = FHIRTime.date(Int64(net[0].clock.now()) - Int64(days) * 86_400_000)
+            try await net[0].put(
+                "MedicationStatement", name,
+                #","status":"stopped","subject":{"reference":"Patient/41"},"#
+                    + #""medicationCodeableConcept":{"text":"\#(name)"},"#
+                    + #""effectivePeriod":{"end":"\#(end)"}"#)
+        }
+        try await order("maoi", "Phenelzine", "15 mg tds", for: "41")
+        expect(
+            try await doctor.get("/prescriptions/maoi"), "with fluoxetine", "with citalopram",
+            without: "with sertraline")
+    }
+
+    /// The quoted record is labelled, moved or gone before the share, or labelled during it.
+    fileprivate func shareOverrides() async throws {
+        let own = #","patient":{"reference":"Patient/9"}"#
+        try await net[0].put("Patient", "9", "")
+        for name in ["labelled", "moved", "gone", "later"] {
+            if name != "gone" { try await net[0].put("AllergyIntolerance", name, own) }
+            try await net[0].put(
+                "DetectedIssue", name,
+                own + #","status":"final","detail":"Quotes \#(name)","#
+                    + #""implicated":[{"reference":"AllergyIntolerance/\#(name)"}]"#)
+        }
+        try await net[0].put("AllergyIntolerance", "labelled", own + Self.restricted)
+        try await allergy("moved")
+        _ = try await net[0].share(patient: "9", with: net[1])
+        let (reader, path) = (try await net[1].enrol(.practitioner), "/fhir/DetectedIssue")
+        _ = try await reader.wait(path, for: "Quotes later")
+        #expect(try await reader.get(path).text.ranges(of: "Quotes").count == 1)
+        try await net[0].put("AllergyIntolerance", "later", own + Self.restricted)
+        try await net.eventually("the override is withdrawn") {
+            try await !reader.get(path).text.contains("Quotes")
+        }
     }
 
     fileprivate func dieElsewhere() async throws {

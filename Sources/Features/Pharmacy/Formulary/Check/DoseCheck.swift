@@ -223,6 +223,7 @@ struct DoseCheck {
     private mutating func value(_ amount: Directions.Amount, _ unit: String, kg: Double?) -> Double?
     {
         var measure = amount.measure
+        if unit == "puff" { return measure.unit == unit ? measure.value : nil }
         // A combination's tablet goes by its first strength or their sum: 500/125 is 500 or 625 mg.
         let strengths = product.strengths.map(\.amount.value)
         if product.ingredients.count > 1, measure.unit == "mg", !amount.isPerKg,

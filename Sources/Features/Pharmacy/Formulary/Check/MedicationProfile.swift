@@ -7,6 +7,8 @@ package struct MedicationProfile: Sendable {
         let item: ProposedMedicine
         package let memberName: String
         package let record: Identifier
+        /// The prescription that a substitute was dispensed for.
+        var order: Identifier?
 
         package var name: String { item.name }
         var sentence: String { "\(name.line(atMost: 200)) is recorded at \(memberName)" }
@@ -15,8 +17,8 @@ package struct MedicationProfile: Sendable {
     let nowMs: Int64
     package internal(set) var allergies: [Entry] = []
     package internal(set) var medicines: [Entry] = []
-    /// Courses that have just run out. One that began late is still being taken.
-    var finished: [Entry] = []
+    /// Medicines that have run out or were stopped, and may still act.
+    var finished: [(entry: Entry, endMs: Int64)] = []
     /// Why there may be more, as sentences. None depends on a record that is hidden.
     package internal(set) var gaps: [String] = []
     var death: (sentence: String, record: Identifier)?

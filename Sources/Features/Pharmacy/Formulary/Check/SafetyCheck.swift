@@ -50,9 +50,13 @@ struct SafetyCheck {
             }
             noteInteractions(product, current, entry, &report)
         }
-        for entry in patient.finished {
+        for (entry, endMs) in patient.finished {
+            var past = resolve(entry.item)
+            if endMs <= patient.nowMs - MedicationProfile.lingerMs {
+                past.substances.removeAll { $0.tags.isDisjoint(with: knowledge.longActing) }
+            }
             let before = report.alerts.count
-            noteInteractions(product, resolve(entry.item), entry, &report)
+            noteInteractions(product, past, entry, &report)
             // Not in the alert, whose override must outlast the course.
             if report.alerts.count > before {
                 report.skip("Whether \(entry.name.quoted) still acts: its course has just ended.")

@@ -43,8 +43,8 @@ package struct SafetyReport: Codable, Sendable {
     /// What no check covers. It is the same for every patient, and so reveals no hidden record.
     package var scope =
         "Only the formulary's rules and the records that you may read are used. Pregnancy, "
-        + "kidney and liver function, diagnoses, excipients, low doses, stopped medicines and "
-        + "earlier substitutes are never checked."
+        + "kidney and liver function, diagnoses, excipients, low doses and medicines stopped "
+        + "weeks ago or on an unknown day are never checked."
 
     /// Whether going on needs a reason.
     package var interrupts: Bool { alerts.contains { $0.severity == .severe } }

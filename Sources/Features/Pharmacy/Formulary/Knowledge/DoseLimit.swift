@@ -28,10 +28,11 @@ struct DoseLimit: Sendable {
         }
         for band in DrugKnowledge.split(patients) where band != "all" { try add(band: band) }
         for text in DrugKnowledge.split(maxima) {
-            var tokens = Tokens(items: Tokens(text).items.map { $0 == "units" ? "unit" : $0 })
+            var tokens = Tokens(
+                items: Tokens(text).items.map { ["units": "unit", "puffs": "puff"][$0] ?? $0 })
             tokens.take("weekly") { _, _ in isWeekly = true }
             tokens.take("avoid") { _, _ in isAvoided = true }
-            tokens.replace("# \(Measure.units) / kg? /? dose|day|week") { numbers, words in
+            tokens.replace("# \(Measure.units)|puff / kg? /? dose|day|week") { numbers, words in
                 guard numbers[0] > 0, let span = Span(rawValue: words[5]) else { return nil }
                 self.maxima.append(
                     Maximum(

@@ -15,7 +15,7 @@ extension DrugKnowledge {
     private static let fieldCounts: [String: ClosedRange<Int>] = [
         "formulary": 1...1, "class": 1...2, "group": 1...2, "medicine": 1...2, "product": 2...2,
         "allergen": 1...1, "unlisted": 1...1, "cross": 4...4, "interaction": 4...4, "dose": 4...4,
-        "high-risk": 1...1, "local": 1...1,
+        "high-risk": 1...1, "local": 1...1, "long-acting": 1...1,
     ]
 
     init(file: [UInt8]) throws {
@@ -75,6 +75,7 @@ extension DrugKnowledge {
             if kind == "medicine" { ingredientCount += 1 }
         case "product": try declare(list, .medicine, try declared(fields[1], as: [.medicine]))
         case "high-risk": highRisk.formUnion(try declared(fields[0], as: [.medicine, .group]))
+        case "long-acting": longActing.formUnion(try declared(fields[0], as: [.medicine, .group]))
         case "local": local.formUnion(try declared(fields[0], as: [.medicine, .group]))
         case "allergen": try declare(list, .allergen, [])
         case "unlisted": try declare(list, .unlisted, [])

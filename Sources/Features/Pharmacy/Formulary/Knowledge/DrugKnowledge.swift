@@ -39,6 +39,8 @@ package struct DrugKnowledge: Sendable {
     var classes: Set<String> = []
     /// Medicines and groups of which a second order interrupts.
     var highRisk: Set<String> = []
+    /// What still interacts for weeks after it is stopped.
+    var longActing: Set<String> = []
     /// Medicines and groups of which little is absorbed through the skin.
     var local: Set<String> = []
     /// Beginnings and endings of names, such as `cef-` and `-cillin`.

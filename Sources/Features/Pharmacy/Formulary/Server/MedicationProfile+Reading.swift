@@ -15,6 +15,7 @@ extension MedicationProfile {
     private static let subjects: KeyValuePairs = [
         "AllergyIntolerance": "Allergies", "MedicationRequest": "Prescriptions",
         "MedicationStatement": "Home medicines", "Observation": "Weights",
+        "MedicationDispense": "Substitutes",
     ]
     private static let pastStates: Set = ["refuted", "inactive", "resolved", "entered-in-error"]
     private static let weightCodes = PatientBanner.weightCodes
@@ -25,7 +26,9 @@ extension MedicationProfile {
     /// Searched for one that has a value.
     private static let weightsMax = 5
     /// How long a finished course still interacts: the length of most short courses.
-    private static let lingerMs = Duration.days(14).signedMs
+    static let lingerMs = Duration.days(14).signedMs
+    /// The same for a `long-acting` medicine: the washout of fluoxetine.
+    static let longLingerMs = Duration.days(35).signedMs
 
     init(of patient: StoredVersion, _ reader: RecordReader) async throws {
         self.init(nowMs: Int64(clamping: reader.records.clock()))
@@ -44,15 +47,33 @@ extension MedicationProfile {
             let json = try stored.parsed()
             if Self.isCurrent(allergy: json) { allergies.append(try entry(stored, json)) }
         }
-        let list = try await MedicationList(of: patient.row.record, in: reader.forPeople())
+        let list = try await MedicationList(of: patient.row.record, in: reader, withPast: true)
         medicines = try list.current.map {
             try entry($0.stored, try JSONDocument(parsing: $0.stored.served()).root)
         }
-        for past in list.past
-        where past.json["status"]?.string == "active" && past.json["doNotPerform"]?.bool != true {
-            guard let endMs = past.endMs, endMs > nowMs - Self.lingerMs else { continue }
-            finished.append(try entry(past.stored, past.json))
+        for past in list.past {
+            guard let endMs = past.lastTakenMs else { continue }
+            finished.append((try entry(past.stored, past.json), endMs))
         }
+        for stored in try await open(try reader.list("MedicationDispense", of: person), reader) {
+            let json = try stored.parsed()
+            guard json["status"]?.string == "completed",
+                json["substitution"]?["wasSubstituted"]?.bool == true
+            else { continue }
+            let named = json.references("authorizingPrescription").map(\.literal)
+            let order = (list.current + list.past).first { named.contains($0.stored.row.reference) }
+            var substitute = try entry(stored, json)
+            substitute.order = order?.stored.row.record
+            if order?.state.isCurrent == true {
+                medicines.append(substitute)
+            } else {
+                let givenMs =
+                    json["whenHandedOver"]?.string.flatMap(FHIRTime.range)?.highMs
+                    ?? stored.sidecar.lastUpdatedMs
+                finished.append((substitute, max(givenMs, order?.lastTakenMs ?? .min)))
+            }
+        }
+        finished.removeAll { [nowMs] in $0.endMs <= nowMs - Self.longLingerMs }
         gaps += list.unread.map(Self.unreadable)
         try await readWeight(patient, reader)
         for (type, subject) in Self.subjects {
@@ -137,5 +158,19 @@ extension MedicationProfile {
             else { continue }
             return weight = (value * factor, json.clinicalDate?.timeMs, record.row.record)
         }
+    }
+}
+
+extension MedicationEntry {
+    /// When a past medicine ended; `nil` if it was never taken. One that arrived already stopped
+    /// has only its own dates: the time of an import says nothing.
+    fileprivate var lastTakenMs: Int64? {
+        guard json["doNotPerform"]?.bool != true,
+            ["active", "completed", "stopped"].contains(json["status"]?.string)
+        else { return nil }
+        let changedMs = stored.sidecar.lastUpdatedMs
+        if let endMs { return json["status"]?.string == "stopped" ? min(endMs, changedMs) : endMs }
+        let assertedMs = json["dateAsserted"]?.string.flatMap(FHIRTime.range)?.highMs
+        return stored.row.version > 1 ? changedMs : assertedMs ?? startMs ?? changedMs
     }
 }

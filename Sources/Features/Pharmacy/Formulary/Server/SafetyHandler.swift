@@ -26,7 +26,8 @@ package struct SafetyHandler: RouteHandler {
         _ medicine: ProposedMedicine, for patient: StoredVersion, except: Set<Identifier> = []
     ) async throws -> SafetyReport {
         var profile = try await medicationProfile(of: patient)
-        profile.medicines.removeAll { except.contains($0.record) }
+        profile.medicines.removeAll { except.contains($0.order ?? $0.record) }
+        profile.finished.removeAll { except.contains($0.entry.order ?? $0.entry.record) }
         var report = try SafetyCheck(medicine, profile, services).report(medicine: medicine)
         if profile.allergies.isEmpty {
             report.skip("Allergies: the records that you may read say nothing. Ask the patient.")
@@ -73,7 +74,8 @@ extension SafetyCheck {
     ) throws {
         let terms = services[TermStore.self]
         self.init(knowledge: try services[FormularyStore.self].current(), patient: profile)
-        let recorded = (profile.allergies + profile.medicines).flatMap(\.item.rxNormCodes)
+        let recorded = (profile.allergies + profile.medicines + profile.finished.map(\.entry))
+            .flatMap(\.item.rxNormCodes)
         for code in Set(recorded + (item?.rxNormCodes ?? [])) {
             ingredientsOfCode[code] = try terms.ingredients(rxNorm: code).map(\.display)
         }

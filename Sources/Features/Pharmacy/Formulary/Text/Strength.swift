@@ -16,7 +16,7 @@ struct Measure: Sendable {
 
     var words: String {
         if unit == "mg", value < 1 { return "\((value * 1_000).short) micrograms" }
-        return "\(value.short) \(unit == "unit" ? "units" : unit)"
+        return "\(value.short) \(["unit", "puff"].contains(unit) ? unit + "s" : unit)"
     }
 }
 

@@ -69,7 +69,11 @@ extension ShareSender {
                 if try isOwn(one.row.record) {
                     next = try await self.part(
                         of: one, given, subject, progress, isFirst: batch.versions.isEmpty)
-                    batch.withdrawn += try await removed(by: one, given, from: subject)
+                    var gone = try await removed(by: one, given, from: subject)
+                    batch.withdrawn += gone
+                    if next?.isWithdrawn == true { gone.append(one.row.record.bytes.field) }
+                    batch.withdrawn += try await issues(
+                        quoting: gone, before: one, given, of: subject)
                     batch.withdrawn += try await claims(revealing: one, given, of: subject)
                 }
             } catch {
@@ -123,8 +127,8 @@ extension ShareSender {
                 && (billed.isEmpty || given.mayReach(one.row.record, as: billed))
         }
         // That they got the first one they only say: each is decided about.
-        var isHeldBack = false
-        if segment > 0 { isHeldBack = try await !isMeant(records.open(one.row)) }
+        var isHeldBack = try await quotesBeyond(given, one.row, of: subject)
+        if segment > 0, !isHeldBack { isHeldBack = try await !isMeant(records.open(one.row)) }
         if !isHeldBack,
             let version = try await version(
                 one, under: given.ring, segment: segment, adding: billed, where: isMeant,
@@ -208,7 +212,7 @@ extension ShareSender {
     /// Whether anybody there could read the newest version of a record. Where not, also as it was
     /// deleted, nothing of it goes there, and what is there is withdrawn; else nothing is. Or two
     /// shares of a patient would bring a record and take it away in turns, for ever.
-    private func reaches(_ given: Given, _ newest: FoundRecord) throws -> Bool {
+    func reaches(_ given: Given, _ newest: FoundRecord) throws -> Bool {
         let data = newest.data
         // Who the patient is has no time, and neither has a deletion.
         let hasTime = data.type != "Patient" && !newest.row.deleted

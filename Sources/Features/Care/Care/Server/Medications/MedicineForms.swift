@@ -25,7 +25,9 @@ extension EntryForm {
             if old != nil {
                 fields.append(Field("reason", "Reason for the change", isRequired: true))
             }
-            return fields + [.sensitivity]
+            let override = Field(
+                "override", "Reason for overriding", hint: "Needed only after a severe alert.")
+            return fields + [.sensitivity, override]
         }, entries: { try await $0.homeMedicine($1) })
 
     static let stop = EntryForm(
@@ -58,6 +60,8 @@ extension CareHandler {
 }
 
 extension Chart {
+    /// Names the new statement within its transaction.
+    private static let statementURL = "urn:uuid:6f1d0c52-8a47-4b39-9e15-2c7d3b8a4f60"
     private static let notCurrent = NodeError(
         .conflict, "this medicine is no longer current, or cannot be changed here",
         hint: "open the patient's medication list to see its status")
@@ -102,7 +106,32 @@ extension Chart {
             for: patient.stored, except: Set([old?.stored.row.record].compactMap(\.self)))
         if report.interrupts { confirm(report.alerts.map(\.text)) { $0.safetyReport(report) } }
         let reason = "Changed: \(values["reason"] ?? "")"
-        return try await [asserting(statement)] + stopping([old].compactMap(\.self), reason)
+        return try await [asserting(statement, fullURL: Self.statementURL)]
+            + stopping([old].compactMap(\.self), reason) + overrides(report, values, old)
+    }
+
+    /// A DetectedIssue for each severe alert, as sensitive as the records that it tells of.
+    private func overrides(_ report: SafetyReport, _ values: FormValues, _ old: MedicationEntry?)
+        throws -> [JSONObject]
+    {
+        let reason = values["override"] ?? ""
+        if report.interrupts, !reason.contains(where: \.isLetter) {
+            let alerts = report.alerts.filter { $0.severity == .severe }.map(\.text)
+            throw FormError("override", "Give a reason. " + alerts.joined(separator: " "))
+        }
+        return try report.alerts.filter { $0.severity == .severe }.map { alert in
+            let about = try alert.records.compactMap { try handler.records.index.found(record: $0) }
+            let labels = about.flatMap(\.data.sensitivity.codes).map { $0.uppercased() }
+            let references = [Self.statementURL] + about.map(\.row.reference)
+            return .creating(
+                "DetectedIssue",
+                alert.overridden(reason: reason, by: author, atMs: UInt64(clamping: handler.nowMs))
+                    .adding([
+                        "meta": try meta(labels + values.list("sensitivity"), from: old),
+                        "patient": subject,
+                        "implicated": references.map { JSONObject.reference($0) },
+                    ]))
+        }
     }
 
     /// Reads each version again as it is stored: the list inserts the name of a Medication.
@@ -150,13 +179,13 @@ extension Chart {
             }
     }
 
-    private func asserting(_ statement: JSONObject) -> JSONObject {
+    private func asserting(_ statement: JSONObject, fullURL: String? = nil) -> JSONObject {
         .creating(
             "MedicationStatement",
             statement.adding([
                 "subject": subject, "context": encounter, "dateAsserted": handler.now,
                 "informationSource": author,
-            ]))
+            ]), fullURL: fullURL)
     }
 
     /// A statement that repeats a record's medicine is at least as sensitive as that record.

@@ -16,9 +16,6 @@ struct AlertOverride: Codable, Sendable {
     static let system = "urn:cairn:override"
     private static let actCodes = "http://terminology.hl7.org/CodeSystem/v3-ActCode"
     private static let confidentiality = "http://terminology.hl7.org/CodeSystem/v3-Confidentiality"
-    private static let codes: [SafetyAlert.Kind: String] = [
-        .allergy: "ALGY", .interaction: "DRG", .duplicate: "DUPTHPY", .dose: "DOSE",
-    ]
 
     init(_ issue: JSONView) {
         let mitigation = issue["mitigation"]?.first
@@ -28,18 +25,6 @@ struct AlertOverride: Codable, Sendable {
     }
 
     var sentence: String { "\(alert) Overridden\(author.map { " by \($0)" } ?? ""): \(reason)" }
-
-    /// The elements of the DetectedIssue that do not depend on where it is stored.
-    static func elements(_ alert: SafetyAlert, reason: String, by author: JSONObject, atMs: UInt64)
-        -> JSONObject
-    {
-        JSONObject([
-            "status": "final", "code": codes[alert.kind].map { JSONObject.concept(actCodes, $0) },
-            "severity": "high", "identifiedDateTime": Instant.format(Int64(clamping: atMs)),
-            "detail": alert.text,
-            "mitigation": [JSONObject(["action": JSONObject(["text": reason]), "author": author])],
-        ])
-    }
 
     /// A resource's `meta` with sensitivity classes as labels.
     static func meta(_ classes: [String]) -> JSONObject {

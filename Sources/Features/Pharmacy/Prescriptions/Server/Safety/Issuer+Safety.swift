@@ -77,8 +77,11 @@ extension Issuer {
         var shared = [FoundRecord]()
         for found in overrides {
             guard let disclosure = try disclosure(of: found, with: source, to: member),
-                try await implicated(in: found).allSatisfy({
-                    try self.disclosure(of: $0, with: source, to: member) != nil
+                try await records.implicated(in: found.row).allSatisfy({
+                    guard let quoted = $0, quoted.data.subject == found.data.subject else {
+                        return false
+                    }
+                    return try self.disclosure(of: quoted, with: source, to: member) != nil
                 })
             else { continue }
             let shares = await FailureLog.attempt("sharing an override") {
@@ -104,13 +107,6 @@ extension Issuer {
         return obstacle == .needsConsent && isCovered ? disclosure : nil
     }
 
-    private func implicated(in override: FoundRecord) async throws -> [FoundRecord] {
-        try await records.open(override.row).parsed().references("implicated").compactMap {
-            guard case .relative(let type, let id, _) = $0.target else { return nil }
-            return try records.index.found(type: type, fhirID: id)
-        }
-    }
-
     /// One of this member's allergies that conflicts with a prescription and that no prescriber has
     /// seen with it: it is newer, or the prescription was edited. Hidden ones do not count.
     func unreviewedAllergy(_ source: Source, _ overrides: [FoundRecord], for member: Identifier)
@@ -129,7 +125,7 @@ extension Issuer {
                 && (signed.version > 1 || $0.row.lastUpdatedMs >= signed.lastUpdatedMs)
         }
         for override in overrides where !allergies.isEmpty {
-            let seen = try await implicated(in: override).map(\.row.record)
+            let seen = try await records.implicated(in: override.row).map { $0?.row.record }
             allergies.removeAll { seen.contains($0.row.record) }
         }
         for found in allergies where try disclosure(of: found, with: source, to: member) != nil {

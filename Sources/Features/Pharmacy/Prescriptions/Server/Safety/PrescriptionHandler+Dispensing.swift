@@ -89,7 +89,14 @@ extension PrescriptionHandler {
             throw check.open.refusal("nothing was dispensed")
         }
         var supply = supply
-        (supply.overridden, supply.overrideReason) = (check.open.alerts, reason)
+        supply.overrideReason = reason
+        // The dispense goes to the prescriber whatever else is shared, so it quotes no record.
+        supply.overridden = check.open.alerts.map { alert in
+            let ids = alert.records.map { "\($0)" }.joined(separator: ", ")
+            let text = "Severe \(alert.kind.rawValue) alert about record \(ids)."
+            return ids.isEmpty
+                ? alert : SafetyAlert(kind: alert.kind, severity: .severe, text: text)
+        }
         supply.sensitivity = try check.open.alerts.flatMap(records.sources)
             .flatMap(\.data.sensitivity.codes)
         return supply

@@ -35,8 +35,8 @@ extension PrescriptionHandler {
         let (author, patient) = (try await author(), try await issuer.patient(of: source))
         let entries = try open.alerts.filter { !known.contains($0.text) }.map { alert in
             let about = try [source.found] + records.sources(of: alert)
-            let issue = AlertOverride.elements(
-                alert, reason: reason, by: author, atMs: ledger.nowMs
+            let issue = alert.overridden(
+                reason: reason, by: author, atMs: ledger.nowMs
             ).adding([
                 "meta": AlertOverride.meta(about.flatMap(\.data.sensitivity.codes)),
                 "identifier": [JSONObject.identifier(AlertOverride.system, source.overrideKey)],

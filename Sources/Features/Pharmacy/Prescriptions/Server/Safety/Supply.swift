@@ -88,7 +88,7 @@ struct Supply: Codable, Sendable {
         let issues = overridden.enumerated().map { place, alert in
             JSONObject.resource(
                 AlertOverride.type, id: "issue\(place)",
-                AlertOverride.elements(alert, reason: overrideReason ?? "", by: author, atMs: atMs))
+                alert.overridden(reason: overrideReason ?? "", by: author, atMs: atMs))
         }
         let substitution = JSONObject([
             "wasSubstituted": true,
