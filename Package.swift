@@ -340,7 +340,7 @@ let api: [Target] = [
     target(.api, "RecordsCLI", ["CLIKit", "FHIRPath", "FHIRXML"], settings: sizeOptimised),
     target(.api, "AdminCLI", ["CQREncode", "RecordsCLI"], settings: unoptimised),
     target(.api, "SignIn", ["ConsoleKit"], settings: unoptimised),
-    target(.api, "Console", ["LedgerAPI", "SignIn"], settings: unoptimised),
+    target(.api, "Console", ["LedgerAPI", "SignIn"], settings: sizeOptimised),
     target(.api, "Gateway", ["Console", lifecycle]),
 ]
 
