@@ -3,6 +3,7 @@ import FHIR
 package import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import SearchIndex
 
 /// Which records an erasure covers: one with its files and originals, or all of a patient's.
 extension Records {
@@ -23,7 +24,9 @@ extension Records {
     ) async throws -> [VersionRow] {
         let rows: [VersionRow]
         switch target {
-        case .record(let text): rows = [try row(named: text, type: nil)]
+        case .record(let text):
+            let named = try row(named: text, type: nil)
+            rows = try [named] + issues(quoting: named)
         case .subject(let text):
             let patient = try row(named: text, type: "Patient")
             guard let subject = try index.subject(of: patient.record) else {
@@ -41,6 +44,14 @@ extension Records {
             (rows + attached + following).map { ($0.record, $0) },
             uniquingKeysWith: { first, _ in first })
         return found.values.sorted { $0.record < $1.record }
+    }
+
+    /// The patient's DetectedIssues that implicate a record: their text repeats it.
+    private func issues(quoting row: VersionRow) throws -> [VersionRow] {
+        let subject = try index.subject(of: row.record)
+        return try index.ask {
+            try $0.resources(naming: row.fhirID, type: row.type, parameter: "implicated")
+        }.filter { $0.subject == subject }.map { try index.found($0).row }.filter(isOwn)
     }
 
     /// The files of this node that any version of some records names, and the originals from which

@@ -142,6 +142,15 @@ extension PrescriptionStage {
         _ = try await sign("/prescribe/41?renew=\(second)")
         expect(try await doctor.get("/fhir/MedicationRequest/\(second)"), first, "Renewed")
         try await net[0].put("Patient", "42", "")
+        let ssri = ["medication": "Fluoxetine 20 mg tablet"]
+        let renewed = try await sign("/prescribe/42?renew=\(sign("/prescribe/42", ssri))", ssri)
+        let maoi = [
+            "medication": "Phenelzine", "dosage": "15 mg tds", "quantity": "9",
+            "changeReason": "No effect",
+        ]
+        expect(
+            try await doctor.post("/prescribe/42?change=\(renewed)", form: maoi), "with fluoxetine",
+            "Reason for overriding")
         expect(try await doctor.get("/prescribe/42?renew=\(first)"), "another patient")
     }
 
@@ -191,7 +200,14 @@ extension PrescriptionStage {
         _ = try await doctor.save(
             "/prescriptions/statin/override", ["alerts": alerts, "override": "Mild"])
         let token = try await token("statin")
+        expect(try await pharmacists[1].post("/pharmacy", form: ["token": token]), "Lipitor")
         for name in ["Lipitor", "Zocor"] { try await allergy(name, Self.restricted) }
+        try await net.eventually("the pharmacy's copy of the override is withdrawn") {
+            try await !pharmacists[1].get("/fhir/DetectedIssue").text.contains("Lipitor")
+        }
+        let erased = try await net[0].node.records.erasureScope(
+            .record("AllergyIntolerance/Lipitor"))
+        #expect(erased.map(\.type).sorted() == ["AllergyIntolerance", "DetectedIssue"])
         expect(
             try await pharmacists[1].dispense(token, "1"), "dispense_quantity", "cannot read here",
             without: "Allergy:")

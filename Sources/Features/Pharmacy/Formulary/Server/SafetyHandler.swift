@@ -21,12 +21,18 @@ package struct SafetyHandler: RouteHandler {
 
     /// Checks a medicine by the formulary, and by the site's CDS Hooks service if it has one.
     ///
-    /// - Parameter except: the records of the order itself, and of one that it replaces.
+    /// - Parameters:
+    ///   - except: the records of the order itself.
+    ///   - former: an order that it replaces, which is no duplicate but still interacts.
     package func safetyCheck(
-        _ medicine: ProposedMedicine, for patient: StoredVersion, except: Set<Identifier> = []
+        _ medicine: ProposedMedicine, for patient: StoredVersion, except: Set<Identifier> = [],
+        replacing former: Identifier? = nil
     ) async throws -> SafetyReport {
         var profile = try await medicationProfile(of: patient)
-        profile.medicines.removeAll { except.contains($0.order ?? $0.record) }
+        let replaced = profile.medicines.filter { $0.order ?? $0.record == former }
+        profile.finished += replaced.map { [nowMs = profile.nowMs] in ($0, nowMs) }
+        let own = except.union([former].compactMap(\.self))
+        profile.medicines.removeAll { own.contains($0.order ?? $0.record) }
         profile.finished.removeAll { except.contains($0.entry.order ?? $0.entry.record) }
         var report = try SafetyCheck(medicine, profile, services).report(medicine: medicine)
         if profile.allergies.isEmpty {
@@ -34,7 +40,7 @@ package struct SafetyHandler: RouteHandler {
         }
         if let service = services[FormularyStore.self].decisionSupport {
             try await CDSCall(service: service, context: context).consult(
-                medicine, storedAs: except, patient, profile, &report)
+                medicine, storedAs: own, patient, profile, &report)
         }
         return report
     }

@@ -143,7 +143,7 @@ extension PrescriptionHandler {
         let order = try MedicationOrder(await content(draft))
         let report = try await SafetyHandler(context).safetyCheck(
             ProposedMedicine(resource: order.json), for: patient,
-            except: Set([saved?.record, former?.row.record].compactMap(\.self)))
+            except: Set([saved?.record].compactMap(\.self)), replacing: former?.row.record)
         let open = OpenAlerts(report)
         guard isReviewed, open.isEmpty || open.reason(in: values.override) != nil else {
             return try await review(draft, order, report, form)
