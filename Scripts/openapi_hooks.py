@@ -7,8 +7,8 @@ from schemathesis.specs.openapi.definitions import OPENAPI_31_VALIDATOR
 # Protobuf goes out as the bytes that were drawn: none of them is a message of this API.
 schemathesis.serializer.alias("application/x-protobuf", "application/octet-stream")
 schemathesis.serializer.alias("application/partial-upload", "application/octet-stream")
-# So do signed readings and images.
-for media_type in ["application/jose", "application/dicom", "multipart/related"]:
+# So do signed readings, images and terminologies.
+for media_type in ["application/jose", "application/dicom", "multipart/related", "application/gzip"]:
     schemathesis.serializer.alias(media_type, "application/octet-stream")
 
 
