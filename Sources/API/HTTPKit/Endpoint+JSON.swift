@@ -62,7 +62,7 @@ extension Endpoint {
     }
 
     /// A typed route whose handler builds the response, to choose its status or headers.
-    package init<Input, Output>(
+    package convenience init<Input, Output>(
         _ route: Route<Input, Output>, name: String, permission: Permissions.Rule,
         traits: Traits = [], documentation: @autoclosure @escaping @Sendable () -> APIOperation,
         handler: @escaping Handler

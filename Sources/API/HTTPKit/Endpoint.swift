@@ -4,7 +4,7 @@ package import NodeSupport
 
 /// One route of the HTTP API: its method and path, who may call it, its OpenAPI entry and its
 /// handler. Every route is an endpoint, and the permission has no default.
-package struct Endpoint: Sendable {
+package final class Endpoint: Sendable {
     /// Answers a request that is authenticated and permitted.
     package typealias Handler = @Sendable (RouteContext) async throws -> Response
 

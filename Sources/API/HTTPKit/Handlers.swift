@@ -7,7 +7,7 @@ import NodeSupport
 package import RecordStore
 
 /// What all routes of a server share. A feature reaches it through its `RouteHandler`.
-package struct Handlers: Sendable {
+package final class Handlers: Sendable {
     package let node: CairnNode
     package let routes: RouteTable
     package let configuration: GatewayConfiguration

@@ -13,7 +13,7 @@ package import Replication
 /// (tier 1; 2 with a stamp by the person's own key). Whose it is, and which roles that person
 /// holds, is read off the ledger at this moment: a role that was removed, or a key that was
 /// revoked, counts at once, for tokens under way too.
-package struct Authenticator: Sendable {
+package final class Authenticator: Sendable {
     let routes: RouteTable
     let people: PeopleDirectory
     /// The member whose node this is.
