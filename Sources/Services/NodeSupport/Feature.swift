@@ -15,18 +15,32 @@ extension Feature {
 
 /// The services that features have opened at one node, in the order of their registration.
 package final class FeatureServices: Sendable {
-    private let services = Mutex<[any Sendable]>([])
+    private struct State {
+        var services: [any Sendable] = []
+        var byType: [ObjectIdentifier: any Sendable] = [:]
+        /// The services of each extension point that was asked for: conformance checks are slow.
+        var byPoint: [ObjectIdentifier: [any Sendable]] = [:]
+    }
+
+    private let state = Mutex(State())
 
     package init() {}
 
     /// Adds a service, which takes part in each extension point whose protocol it conforms to.
-    package func add(_ service: some Sendable) { services.withLock { $0.append(service) } }
+    package func add(_ service: some Sendable) {
+        let erased: any Sendable = service
+        state.withLock { state in
+            state.services.append(erased)
+            state.byType.merge([ObjectIdentifier(type(of: erased)): erased]) { first, _ in first }
+            state.byPoint = [:]
+        }
+    }
 
     /// Refuses features that use a service which none of them has opened.
     package func requireAll(for features: [any Feature.Type]) throws {
-        let open = services.withLock { $0 }.map { type(of: $0) }
+        let open = state.withLock { $0.byType }
         for feature in features {
-            for wanted in feature.requiredServices where !open.contains(where: { $0 == wanted }) {
+            for wanted in feature.requiredServices where open[ObjectIdentifier(wanted)] == nil {
                 throw NodeError(.unavailable, "\(feature) needs \(wanted), which no feature opens")
             }
         }
@@ -35,7 +49,7 @@ package final class FeatureServices: Sendable {
     /// The service of this type: the caller's own, or one of its `requiredServices`. While features
     /// open, only those of earlier ones are there.
     package subscript<Service: Sendable>(type: Service.Type) -> Service {
-        let found = services.withLock { $0 }.first { Swift.type(of: $0) == type }
+        let found = state.withLock { $0.byType[ObjectIdentifier(type)] }
         guard let service = found as? Service else {
             preconditionFailure("\(type) is not open: register its feature earlier")
         }
@@ -44,7 +58,14 @@ package final class FeatureServices: Sendable {
 
     /// All services that conform to a protocol.
     package func all<Point>(_ point: Point.Type) -> [Point] {
-        services.withLock { $0 }.compactMap { $0 as? Point }
+        let key = ObjectIdentifier(point)
+        let conforming = state.withLock { state -> [any Sendable] in
+            if let known = state.byPoint[key] { return known }
+            let found = state.services.filter { $0 is Point }
+            state.byPoint[key] = found
+            return found
+        }
+        return conforming.compactMap { $0 as? Point }
     }
 }
 

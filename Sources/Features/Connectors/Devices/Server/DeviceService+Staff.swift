@@ -6,7 +6,6 @@ import Intake
 import NodeSupport
 import RecordStore
 import SearchIndex
-import Synchronization
 
 /// What people do with devices, through their own reader.
 extension DeviceService {
@@ -34,7 +33,7 @@ extension DeviceService {
         let members = EnrolledDevice.members(
             name: name, patient: owner.reference, keyPEM: keyPEM, policy: policy)
         _ = try await reader.commit([.putting("Device", id: id, members)])
-        hasChanged.store(true, ordering: .releasing)
+        changes.step()
         return try await read(id, as: reader)
     }
 
@@ -53,7 +52,7 @@ extension DeviceService {
         let entry = device.entry(
             status: policy == nil ? "inactive" : "active", policy: policy ?? device.policyText)
         _ = try await reader.commit([entry])
-        hasChanged.store(true, ordering: .releasing)
+        changes.step()
         return try await read(id, as: reader)
     }
 

@@ -10,15 +10,14 @@ import LedgerRuntime
 import NodeSupport
 import RecordStore
 import SearchIndex
-import Synchronization
 
 /// Takes what devices send. A device is no caller: it reaches nothing but `take`.
 final class DeviceService: Sendable {
     let access: AccessControl
     let alerts: AlertNotices
     let revocations: Revocations
-    /// Set when a device is enrolled or changed, for the watch on silence.
-    let hasChanged = Atomic(true)
+    /// Counts enrolments and changes of devices, for the watch on silence.
+    let changes = HeadSignal(height: 0)
     /// A device's packs, its changes and its alerts go one after the other.
     let turns = KeyedMutex()
 

@@ -5,7 +5,6 @@ import LedgerCore
 import NodeSupport
 import RecordStore
 import SearchIndex
-import Synchronization
 
 /// Raises an alert, once, for each device that has sent nothing for as long as its policy allows.
 struct SilenceWatch: PrimaryWorker {
@@ -30,19 +29,21 @@ struct SilenceWatch: PrimaryWorker {
 
     func run(_ environment: WorkerEnvironment) async {
         let startMs = service.nowMs
-        var (schedule, refreshedMs) = (Schedule(), Int64(0))
+        var (schedule, refreshedMs, seen) = (Schedule(), Int64(0), service.changes.height)
         while (try? await Task.sleep(for: Self.pause)) != nil {
             guard environment.servesRecords() else { continue }
             let nowMs = service.nowMs
-            if service.hasChanged.exchange(false, ordering: .acquiringAndReleasing)
-                || abs(nowMs - refreshedMs) >= Self.refreshMs
-            {
+            if service.changes.height > seen || abs(nowMs - refreshedMs) >= Self.refreshMs {
+                seen = service.changes.height
                 await retries.attempt(nil) { schedule = try refreshed(schedule) }
                 refreshedMs = nowMs
             }
             let due = schedule.filter { $0.value.dueMs <= nowMs }.map(\.key)
             for (id, next) in await check(due, startMs: startMs) {
                 schedule[id]?.dueMs = next ?? nowMs + Self.refreshMs
+            }
+            if schedule.isEmpty {
+                _ = await service.changes.wait(above: seen, atMostMs: Int(Self.refreshMs))
             }
         }
     }

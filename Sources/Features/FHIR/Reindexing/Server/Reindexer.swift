@@ -1,3 +1,5 @@
+import CivilTime
+import Contracts
 import FHIR
 import FeatureKit
 import LedgerCore
@@ -8,20 +10,20 @@ import Synchronization
 import Vault
 
 /// Works off the jobs of `ReindexState`: reads records from the vault and replaces their entries.
-final class Reindexer: BackgroundWorker {
+final class Reindexer: BackgroundWorker, BlockObserver {
     /// Records in one index transaction, for which writes wait.
     private static let stepRecordsMax = 128
     /// A step ends early after this long, which bounds the memory that large records take.
     private static let stepDurationMax = Duration.milliseconds(100)
     /// Positions that one step scans for records of its types.
     private static let stepPositionsMax: Int64 = 8_192
-    /// Between two looks for new jobs.
-    private static let idlePause = Duration.milliseconds(100)
     /// After a failure, which is usually a storage backend that is offline or a full disk.
     private static let retryPause = Duration.seconds(2)
 
     private let records: Records
     private let failure = Mutex<String?>(nil)
+    /// Counts the blocks after which a job was open.
+    private let news = HeadSignal(height: 0)
     private var index: RecordIndex { records.index }
 
     init(_ records: Records) { self.records = records }
@@ -37,21 +39,28 @@ final class Reindexer: BackgroundWorker {
         var due: ContinuousClock.Instant? = .now
     }
 
+    func note(_ blocks: [ExecutedBlock]) {
+        if index.reindexing.state.jobs.contains(where: { !$0.hasVisitedAll }) { news.step() }
+    }
+
     func run(_ environment: WorkerEnvironment) async {
         await withTaskExecutorPreference(SerialThread("cairn.reindex")) {
             var rounds = OutdatedMark.allCases.map { Round(mark: $0) }
             while !Task.isCancelled {
-                var pause = Reindexer.idlePause
+                let seen = news.height
                 // A restored node may lack keys yet, and hold records that were erased since.
-                if environment.servesRecords() { pause = await work(&rounds) }
-                try? await Task.sleep(for: pause)
+                if environment.servesRecords(), let pause = await work(&rounds) {
+                    try? await Task.sleep(for: pause)
+                } else {
+                    _ = await news.wait(above: seen, atMostMs: Int(Reindexer.retryPause.ms))
+                }
             }
         }
     }
 
     /// - Returns: the pause before the next step. It is as long as the work, so that requests keep
-    ///   at least half of one core and of the index's writer.
-    private func work(_ rounds: inout [Round]) async -> Duration {
+    ///   at least half of one core and of the index's writer; `nil` if there was no work.
+    private func work(_ rounds: inout [Round]) async -> Duration? {
         let start = ContinuousClock.now
         do {
             var hasWorked = try await advance()
@@ -60,7 +69,7 @@ final class Reindexer: BackgroundWorker {
             }
             failure.withLock { $0 = nil }
             let spent = ContinuousClock.now - start
-            return hasWorked ? min(spent, Reindexer.retryPause) : Reindexer.idlePause
+            return hasWorked ? min(spent, Reindexer.retryPause) : nil
         } catch {
             guard !Task.isCancelled else { return .zero }
             failure.withLock { $0 = error.nodeMessage }

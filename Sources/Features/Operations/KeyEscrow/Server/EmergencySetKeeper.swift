@@ -50,7 +50,7 @@ package struct EmergencySetKeeper: Sendable {
                     FailureLog.attempt("saving the escrow status") { try note(words) }
                     try? await Task.sleep(for: .milliseconds(retryMs))
                 }
-                try? await Task.sleep(for: EmergencySetKeeper.pause)
+                try? await Task.sleep(for: files.pause(EmergencySetKeeper.pause))
             }
         }
     }

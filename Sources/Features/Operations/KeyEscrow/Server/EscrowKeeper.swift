@@ -74,7 +74,7 @@ package struct EscrowKeeper: Sendable {
                 if words != told { tell(words) }
                 told = words
             }
-            try? await Task.sleep(for: .milliseconds(EscrowKeeper.pauseMs))
+            try? await Task.sleep(for: files.pause(.milliseconds(EscrowKeeper.pauseMs)))
         }
     }
 
@@ -327,5 +327,12 @@ extension EscrowFiles {
             return "\(url) cannot hold keys: its member is \(why)"
         }
         return nil
+    }
+}
+
+extension EscrowFiles {
+    /// Between two rounds of a keeper. Without a plan it only looks whether a command wrote one.
+    func pause(_ withPlan: Duration) -> Duration {
+        FileSystem.isAbsent(directory.escrowPlan) ? .seconds(1) : withPlan
     }
 }

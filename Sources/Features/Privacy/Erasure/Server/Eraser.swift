@@ -4,6 +4,7 @@ import FeatureKit
 package import LedgerCore
 package import LedgerRuntime
 package import NodeSupport
+import Ordering
 package import RecordStore
 import Synchronization
 package import Vault
@@ -42,7 +43,7 @@ package final class Eraser: Sendable {
         /// Up to where blocks were looked at.
         var height: UInt64
     }
-    private let state: Mutex<State>
+    private let state: Watched<State>
     /// Whether somebody is being told what is left; anybody may ask, so one at a time.
     let isAnswering = Atomic(false)
     /// In which copies of other members' records come and go.
@@ -75,7 +76,7 @@ package final class Eraser: Sendable {
         directory = context.configuration.directory
         clock = context.clock
         receipts = ReceiptFolder(path: directory.erasures)
-        state = Mutex(State(height: engine.head.tip.height))
+        state = Watched(State(height: engine.head.tip.height))
         try findWaiting()
         for id in missed.keys.sorted() {
             guard let erasure = try reader.state.erasure(id) else { continue }
@@ -99,7 +100,7 @@ package final class Eraser: Sendable {
         }
         waiting.formUnion(missed.keys)
         waiting.formUnion(try Eraser.overdue(vault, reader.state, nowMs: clock()))
-        state.withLock { [waiting] in $0.waiting.formUnion(waiting) }
+        state.change { [waiting] in $0.waiting.formUnion(waiting) }
     }
 
     /// At a replica that becomes the primary: takes up what the former one left unfinished.
@@ -111,7 +112,7 @@ package final class Eraser: Sendable {
         for id in state.withLock({ $0.waiting.sorted() }) {
             state.withLock { _ = $0.waiting.remove(id) }
             var isDone = false
-            defer { if !isDone { state.withLock { _ = $0.waiting.insert(id) } } }
+            defer { if !isDone { state.change { _ = $0.waiting.insert(id) } } }
             if let erasure = try reader.state.erasure(id),
                 Identifier(erasure.member) == identity.member,
                 [.approved, .done].contains(erasure.standing)
@@ -143,7 +144,7 @@ package final class Eraser: Sendable {
 
     /// Carries out an erasure, or the end of a share, as soon as it can.
     package func carryOutSoon(_ id: Digest) {
-        state.withLock {
+        state.change {
             if $0.current != id, !$0.elsewhere.contains(id) { $0.waiting.insert(id) }
         }
     }
@@ -156,7 +157,7 @@ package final class Eraser: Sendable {
         let left = FailureLog.attempt("listing open erasures") {
             try waitingForStruck(after: blocks)
         }
-        state.withLock { state in
+        state.change { state in
             state.waiting.formUnion(named)
             state.waiting.formUnion(left ?? [])
             if let last = blocks.last { state.height = last.tip.height }
@@ -206,6 +207,7 @@ package final class Eraser: Sendable {
                     pauseMs = Eraser.retryMs
                 }
             }
+            await state.wait { $0.waiting.isEmpty && $0.elsewhere.isEmpty }
             try? await Task.sleep(for: .milliseconds(pauseMs))
         }
     }
