@@ -9,18 +9,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.." && root=$PWD && cd - >/dev/null
 version=4.4.0
-environment=$(readlink -m "$root/.build/fhirclient-$version")
-
-if [ ! -e "$environment/ready" ]; then
-    rm -rf "$environment"
-    if ! { python3 -m venv "$environment" && "$environment/bin/pip" install --quiet --timeout 15 \
-        --retries 1 --disable-pip-version-check "fhirclient==$version"; } >&2; then
-        echo "error: fhirclient $version cannot be installed" >&2
-        echo "hint: it needs python3 with venv, and a network" >&2
-        exit 3
-    fi
-    touch "$environment/ready"
-fi
+environment=$("$root/Scripts/python-environment.sh" "fhirclient-$version" \
+    "fhirclient==$version")
 [ "${1:-}" != --prepare ] || exit 0
 if [ $# -ne 1 ] || [ ! -d "$1" ]; then
     echo "error: name a folder of bundles" >&2

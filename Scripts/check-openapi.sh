@@ -10,18 +10,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.." && root=$PWD && cd - >/dev/null
 version=4.32.5
-environment=$(readlink -m "$root/.build/schemathesis-$version")
-
-if [ ! -e "$environment/ready" ]; then
-    rm -rf "$environment"
-    if ! { python3 -m venv "$environment" && "$environment/bin/pip" install --quiet --timeout 15 \
-        --retries 1 --disable-pip-version-check "schemathesis==$version"; } >&2; then
-        echo "error: schemathesis $version cannot be installed" >&2
-        echo "hint: it needs python3 with venv, and a network" >&2
-        exit 3
-    fi
-    touch "$environment/ready"
-fi
+environment=$("$root/Scripts/python-environment.sh" "schemathesis-$version" \
+    "schemathesis==$version")
 [ "${1:-}" != --prepare ] || exit 0
 [ "${1:-}" != --python ] || exec echo "$environment/bin/python"
 if [ $# -ne 4 ]; then

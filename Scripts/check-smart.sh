@@ -10,19 +10,8 @@
 # Exits with 3 where they cannot be installed.
 set -euo pipefail
 cd "$(dirname "$0")/.." && root=$PWD && cd - >/dev/null
-environment=$(readlink -m "$root/.build/smart-1")
-
-if [ ! -e "$environment/ready" ]; then
-    rm -rf "$environment"
-    if ! { python3 -m venv "$environment" && "$environment/bin/pip" install --quiet --timeout 15 \
-        --retries 1 --disable-pip-version-check "fhirclient==4.4.0" "fhirpy==2.3.1" \
-        "pyjwt[crypto]==2.15.1"; } >&2; then
-        echo "error: fhirclient, fhirpy and pyjwt cannot be installed" >&2
-        echo "hint: it needs python3 with venv, and a network" >&2
-        exit 3
-    fi
-    touch "$environment/ready"
-fi
+environment=$("$root/Scripts/python-environment.sh" "smart-1" \
+    "fhirclient==4.4.0" "fhirpy==2.3.1" "pyjwt[crypto]==2.15.1")
 [ "${1:-}" != --prepare ] || exit 0
 if [ $# -ne 3 ]; then
     echo "error: name the program, the node's data directory and its address" >&2

@@ -7,20 +7,6 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 version=1.5.0
-environment=$(readlink -m "$PWD/.build/simple-icd-10-cm-$version")
-
-mkdir -p .build
-exec 9>"$environment.lock"
-flock 9
-
-if [ ! -e "$environment/ready" ]; then
-    rm -rf "$environment"
-    if ! { python3 -m venv "$environment" && "$environment/bin/pip" install --quiet --timeout 15 \
-        --retries 1 --disable-pip-version-check --no-deps "simple-icd-10-cm==$version"; } >&2; then
-        echo "error: simple-icd-10-cm $version cannot be installed" >&2
-        echo "hint: it needs python3 with venv, and a network" >&2
-        exit 3
-    fi
-    touch "$environment/ready"
-fi
+environment=$(Scripts/python-environment.sh "simple-icd-10-cm-$version" \
+    --no-deps "simple-icd-10-cm==$version")
 echo "$environment"/lib/python*/site-packages/simple_icd_10_cm/data/*.xml

@@ -12,18 +12,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.." && root=$PWD && cd - >/dev/null
 version=2.38.3
-environment=$(readlink -m "$root/.build/swift-s3-$version")
-
-if [ ! -e "$environment/ready" ]; then
-    rm -rf "$environment"
-    if ! { python3 -m venv "$environment" && "$environment/bin/pip" install --quiet --timeout 15 \
-        --retries 1 --disable-pip-version-check "swift==$version" boto3==1.45.3; } >&2; then
-        echo "error: OpenStack Swift $version cannot be installed" >&2
-        echo "hint: it needs python3 with venv, and a network" >&2
-        exit 3
-    fi
-    touch "$environment/ready"
-fi
+environment=$("$root/Scripts/python-environment.sh" "swift-s3-$version" \
+    "swift==$version" boto3==1.45.3)
 if [ "${CAIRN_S3_SERVICE:-}" = ceph ]; then
     "$root/Scripts/install-packages.sh" --ceph >&2 || exit 3
 fi
