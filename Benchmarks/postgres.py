@@ -7,7 +7,7 @@ so each has the machine to itself. Needs PostgreSQL's server programs and wrk.
 parts:
   import   copies of the Synthea bundles with fresh ids, four at a time, a transaction each
   disk     the node's folder after that import, against the size of the resources as compact JSON
-  create   single Observations at 64 connections
+  create   single Observations on one connection, then at 64
   read     random resources by id at 64 connections
   scale    Cairn alone: a large import, its last rate against its first, then first search pages
 """
@@ -27,7 +27,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, TypeVar
 
-from servers import Cairn, Postgres, cairn, postgres
+from servers import CONNECTIONS, Cairn, Postgres, cairn, postgres
 
 PARTS = ["import", "disk", "create", "read", "scale"]
 IMPORTERS = 4
@@ -155,10 +155,15 @@ def compare(node: Cairn, database: Postgres, data: Synthea, options: argparse.Na
         model = next(row for row in rows[0] if row["resourceType"] == "Observation")
         model = {key: value for key, value in model.items() if key not in ("id", "encounter")}
         created = [model | {"subject": {"reference": patient}} for patient in patients]
-        ours, cpu = node.rate([("/fhir/Observation", compact(row)) for row in created],
-                              options.seconds)
-        theirs = database.rate([insert([row]) for row in created], options.seconds)
-        report("create", ours, theirs, cpu)
+        creates = [("/fhir/Observation", compact(row)) for row in created]
+        inserts = [insert([row]) for row in created]
+        for connections in (1, CONNECTIONS):
+            written = node.written_bytes()
+            ours, cpu = node.rate(creates, options.seconds, connections)
+            theirs = database.rate(inserts, options.seconds, connections)
+            # Counted after PostgreSQL's turn, to include what the node writes in the background.
+            each = (node.written_bytes() - written) / (ours * options.seconds)
+            report(f"create, {connections} at a time, {each:,.0f} bytes written", ours, theirs, cpu)
 
 
 def fill(node: Cairn, data: Synthea, count: int) -> None:

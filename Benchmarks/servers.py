@@ -57,7 +57,12 @@ class Cairn:
         fields = Path(f"/proc/{self.pid}/stat").read_text().rsplit(")", 1)[1].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
-    def rate(self, requests: list[tuple[str, str]], seconds: int) -> tuple[float, float]:
+    def written_bytes(self) -> int:
+        """To files and sockets."""
+        return int(re.findall(r"wchar: (\d+)", Path(f"/proc/{self.pid}/io").read_text())[0])
+
+    def rate(self, requests: list[tuple[str, str]], seconds: int,
+             connections: int = CONNECTIONS) -> tuple[float, float]:
         """Sends random ones of these paths and bodies: requests a second, and CPU seconds each."""
         script = self.data.parent / "requests.lua"
         calls = ",\n".join(
@@ -71,7 +76,7 @@ class Cairn:
             function request() return all[math.random(#all)] end""")
         headers = [word for pair in self.headers().items() for word in ("-H", ": ".join(pair))]
         before = self.cpu_seconds()
-        report = run("wrk", "-t1", f"-c{CONNECTIONS}", f"-d{seconds}", "--timeout", "30",
+        report = run("wrk", "-t1", f"-c{connections}", f"-d{seconds}", "--timeout", "30",
                      "-s", script, *headers, self.address)
         if "Non-2xx" in report or "Socket errors" in report:
             sys.exit(f"requests failed:\n{report}")
@@ -105,13 +110,13 @@ class Postgres:
         return run(self.programs / "psql", *self.login, "-XAtq", "-v", "ON_ERROR_STOP=1",
                    "postgres", input=sql, env=self.environment)
 
-    def rate(self, scripts: list[str], seconds: int) -> float:
+    def rate(self, scripts: list[str], seconds: int, connections: int = CONNECTIONS) -> float:
         """Runs random ones of these pgbench scripts: transactions a second."""
         files: list[object] = []
         for number, script in enumerate(scripts):
             (self.folder / f"{number}.sql").write_text(script)
             files += ["-f", self.folder / f"{number}.sql"]
-        report = run(self.programs / "pgbench", *self.login, "-n", "-c", CONNECTIONS,
+        report = run(self.programs / "pgbench", *self.login, "-n", "-c", connections,
                      "-T", seconds, *files, "postgres", env=self.environment)
         return float(re.findall(r"tps = ([\d.]+)", report)[0])
 
