@@ -237,11 +237,23 @@ private struct Run {
     mutating func apply(_ submission: Submission, state: inout StateOverlay) throws {
         var (key, problem) = try stampKey(of: submission, state)
         let reads = problem == nil ? try RecordReads.ahead(submission.transactions, lookUp) : []
+        // The verdict on a command that was decided with the records before it.
+        var joint: RefusalReason??
         for (place, transaction) in submission.transactions.enumerated() {
             var refusal = problem
-            if refusal == nil {
+            if let verdict = joint.take() {
+                refusal = verdict
+            } else if refusal == nil {
                 refusal = try apply(
                     transaction, by: submission.node, reads: reads[place], state: &state)
+                if let command = try JointCommit.command(after: place, in: submission, state) {
+                    refusal =
+                        try refusal
+                        ?? state.continueAttempt {
+                            try apply(command, by: submission.node, reads: nil, state: &$0)
+                        }
+                    joint = .some(refusal)
+                }
             }
             let index = refusal == nil ? acceptedCount : refusedCount
             if refusal == nil {

@@ -114,6 +114,17 @@ package struct StateOverlay {
         }
     }
 
+    /// Runs a further attempt; if it returns a refusal, the attempt before it is undone too.
+    mutating func continueAttempt(_ body: (inout StateOverlay) throws -> RefusalReason?) rethrows
+        -> RefusalReason?
+    {
+        let earlier = undo
+        guard let refusal = try body(&self) else { return nil }
+        for (key, before) in earlier.reversed() { written[key] = before }
+        memo.undone()
+        return refusal
+    }
+
     /// Everything written, sorted by key: what the header's digest covers.
     package var writes: [StateWrite] {
         sorted.map { StateWrite(key: $0.key, value: $0.entry.value) }

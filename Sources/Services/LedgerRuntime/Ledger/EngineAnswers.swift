@@ -39,7 +39,7 @@ enum EngineLimit {
     /// Pause before a block that must be kept is tried again on a full disk.
     static let fullDiskPauseMs = 1_000
 
-    /// The first transactions that fit into one submission.
+    /// The first transactions that fit into one submission. A joint commit stays together.
     static func group(
         _ transactions: ArraySlice<UnverifiedTransaction>
     ) -> ArraySlice<UnverifiedTransaction> {
@@ -49,6 +49,12 @@ enum EngineLimit {
             bytes += transaction.bytes.count
             if count > 0, bytes > submissionBytes || count == submissionTransactions { break }
             count += 1
+        }
+        let end = transactions.startIndex + count
+        if count > 1, end < transactions.endIndex,
+            JointCommit.isPair(transactions[end - 1], transactions[end])
+        {
+            count -= 1
         }
         return transactions.prefix(count)
     }

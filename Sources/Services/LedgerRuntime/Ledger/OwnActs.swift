@@ -1,6 +1,6 @@
 import CivilTime
 package import Contracts
-import LedgerCore
+package import LedgerCore
 import NodeSupport
 
 extension LedgerEngine {
@@ -15,6 +15,15 @@ extension LedgerEngine {
     package func act(
         _ contract: Contracts.Name, _ command: [UInt8], nowMs: UInt64
     ) async throws -> CommittedTransaction {
+        try await submit(transaction(contract, command, nonce: nil, nowMs: nowMs))
+    }
+
+    /// The transaction that `act` submits.
+    ///
+    /// - Parameter nonce: `nil` for a random one.
+    package func transaction(
+        _ contract: Contracts.Name, _ command: [UInt8], nonce: Identifier?, nowMs: UInt64
+    ) throws -> UnverifiedTransaction {
         guard try !ContractVersions.isPaused(contract.rawValue, state.overlay) else {
             throw NodeError(
                 .unavailable, "the members have paused the contract \(contract.rawValue)",
@@ -27,11 +36,11 @@ extension LedgerEngine {
             bytes: Intent(
                 network: network, channel: channel, author: node,
                 notBeforeMs: nowMs - LedgerEngine.actBeforeMs,
-                notAfterMs: nowMs + LedgerEngine.actAfterMs, nonce: Identifier(using: &random),
+                notAfterMs: nowMs + LedgerEngine.actAfterMs,
+                nonce: nonce ?? Identifier(using: &random),
                 contract: contract.rawValue, contractVersion: Contracts.version, command: command
             ).bytes)
         let stamp = try EStamp(intent: intent.id, purpose: .author, signingWith: stampKey)
-        return try await submit(
-            UnverifiedTransaction(intent, stamps: [stamp], attachment: Attachment()))
+        return try UnverifiedTransaction(intent, stamps: [stamp], attachment: Attachment())
     }
 }

@@ -93,6 +93,16 @@ package struct Committer: Sendable {
         _ writes: [PlannedWrite], intentBytes: [UInt8], stamps: [EStamp], caller: Caller,
         idempotency: IdempotencyReservation?
     ) async throws -> CommittedTransaction {
+        try await commit(
+            writes, intentBytes: intentBytes, stamps: stamps, caller: caller,
+            idempotency: idempotency, joined: nil)
+    }
+
+    /// - Parameter joined: the command of a `JointCommit`.
+    func commit(
+        _ writes: [PlannedWrite], intentBytes: [UInt8], stamps: [EStamp], caller: Caller,
+        idempotency: IdempotencyReservation?, joined: UnverifiedTransaction?
+    ) async throws -> CommittedTransaction {
         try requireOpen()
         let intent = try ReceivedIntent(bytes: intentBytes)
         let naming = try naming(intent)
@@ -101,14 +111,14 @@ package struct Committer: Sendable {
         } submit: { sizes in
             try await submit(
                 writes, sizes, intent: intent, stamps: stamps, caller: caller,
-                idempotency: idempotency)
+                idempotency: idempotency, joined: joined)
         }
     }
 
     /// Submits stored writes and waits for their block.
     private func submit(
         _ writes: [PlannedWrite], _ sizes: [UInt64], intent: ReceivedIntent, stamps: [EStamp],
-        caller: Caller, idempotency: IdempotencyReservation?
+        caller: Caller, idempotency: IdempotencyReservation?, joined: UnverifiedTransaction?
     ) async throws -> CommittedTransaction {
         let shared =
             stamps.isEmpty
@@ -123,7 +133,12 @@ package struct Committer: Sendable {
             })
         let committed: CommittedTransaction
         do {
-            committed = try await engine.submit(transaction)
+            committed =
+                if let joined {
+                    try await engine.submit([transaction, joined]).map { try $0.get() }[0]
+                } else {
+                    try await engine.submit(transaction)
+                }
         } catch {
             indexer.forget(written.map(\.locator))
             throw error

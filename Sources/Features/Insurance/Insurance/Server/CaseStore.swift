@@ -129,9 +129,25 @@ struct CaseStore: Sendable {
         let turn = await records.turns.take(writes.map { "\($0.type)/\($0.id)" })
         defer { turn.end() }
         let request = WriteRequest(caller: caller)
+        let planned = try plan(writes, by: caller)
+        do {
+            _ = try await records.committer.commit(
+                planned, intentBytes: records.committer.intentBytes(planned, request), stamps: [],
+                caller: caller, idempotency: nil)
+        } catch let refusal as LedgerRefusal {
+            var attempt = 0
+            try records.retry(refusal, attempt: &attempt)
+            throw LedgerProblem.error("version-conflict")
+        }
+        return planned.first?.sidecar.version ?? 0
+    }
+
+    /// The next versions of resources. The ledger refuses them if another write comes first.
+    func plan(_ writes: [Write], by caller: Caller) throws -> [PlannedWrite] {
+        let request = WriteRequest(caller: caller)
         let (planner, key) = (try records.planner(request, isCommitted: true), try key)
         let nowMs = Int64(clamping: records.clock())
-        let planned = try writes.enumerated().map { position, write in
+        return try writes.enumerated().map { position, write in
             let current = try records.index.current(type: write.type, fhirID: write.id)
             let target = Planner.Target(
                 record: try current?.record
@@ -149,16 +165,6 @@ struct CaseStore: Sendable {
             }
             return planned
         }
-        do {
-            _ = try await records.committer.commit(
-                planned, intentBytes: records.committer.intentBytes(planned, request), stamps: [],
-                caller: caller, idempotency: nil)
-        } catch let refusal as LedgerRefusal {
-            var attempt = 0
-            try records.retry(refusal, attempt: &attempt)
-            throw LedgerProblem.error("version-conflict")
-        }
-        return planned.first?.sidecar.version ?? 0
     }
 }
 

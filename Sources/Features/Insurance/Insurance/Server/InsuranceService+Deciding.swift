@@ -209,8 +209,11 @@ extension InsuranceService {
         }
         decision.turn = account.nextTurn(try store.key).bytes.field
         decision.services = services
-        decision.file = try await write(file, id, entry, by: officer)
-        if let refusal = try await attempt(.decide(decision), on: id, for: officer.person) {
+        let next = try nextVersion(of: file, id, entry, by: officer)
+        decision.file = next.named
+        if let refusal = try await attempt(
+            .decide(decision), on: id, for: officer.person, writing: next.records)
+        {
             guard [.serviceClaimed, .caseChanged, .caseClosed].contains(refusal) else {
                 throw LedgerProblem.error(refusal.rawValue)
             }
@@ -244,18 +247,20 @@ extension InsuranceService {
         return try isFree(primary) ? [own, primary] : nil
     }
 
-    func write(
-        _ file: ClaimFile, _ id: Identifier, _ entry: WireInsuranceEntry, by officer: Caller
-    ) async throws -> WireInsuranceFile {
+    /// A file's next version, and how a command names it.
+    func nextVersion(
+        of file: ClaimFile, _ id: Identifier, _ entry: WireInsuranceEntry, by officer: Caller
+    ) throws -> (named: WireInsuranceFile, records: StepRecords) {
         var named = WireInsuranceFile()
         var write = try store.file(store.caseName(id), file)
         // That it has no patient marks a file as one to migrate.
         if try !store.isUnfiled(write.id) {
             write.patient = try subject(of: file.submission.insured, at: entry.member)
         }
-        named.version = try await store.write([write], by: officer)
+        let planned = try store.plan([write], by: officer)
+        named.version = planned[0].sidecar.version
         (named.revision, named.outcome) = (entry.revision, file.outcome.commitment)
-        return named
+        return (named, (planned, officer))
     }
 
     static func conflict(_ entry: WireInsuranceEntry, _ consequence: String) -> NodeError {

@@ -116,14 +116,14 @@ extension InsuranceService {
         defer { turn.end() }
         guard try state.overlay.insurance(id) == nil else { return }
         let file = PolicyFile(id: "\(id)", terms: try JSONEncoder().encode(terms))
-        let written = try await records.update(
+        let draft = try await records.planUpdate(
             type: "Coverage", id: "\(id)", body: coverage.bytes,
             WriteRequest(caller: caller, reader: reader))
-        try await store.write([try store.file(name, file)], by: caller)
+        let writes = try [draft] + store.plan([store.file(name, file)], by: caller)
         var command = WireInsuranceRequest()
         (command.insurer, command.terms) = (insurer.bytes.field, file.terms.commitment)
-        command.record = written.row?.record.bytes.field ?? Data()
-        try await act(.request(command), on: id, for: caller.person)
+        command.record = draft.record.bytes.field
+        try await act(.request(command), on: id, for: caller.person, writing: (writes, caller))
     }
 
     private static func coverage(

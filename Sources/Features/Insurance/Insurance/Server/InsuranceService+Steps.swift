@@ -80,8 +80,9 @@ extension InsuranceService {
             file.outcome = try JSONEncoder().encode(outcome)
             var transfer = WireInsuranceTransfer()
             transfer.approval = entry.approval
-            transfer.file = try await write(file, id, entry, by: officer)
-            try await act(.pay(transfer), on: id, for: officer.person)
+            let next = try nextVersion(of: file, id, entry, by: officer)
+            transfer.file = next.named
+            try await act(.pay(transfer), on: id, for: officer.person, writing: next.records)
         }
         return try await claim(reader, id)
     }
@@ -110,9 +111,10 @@ extension InsuranceService {
             outcome.events.append(ClaimEvent(kind: kind, atMs: clock()))
             file.outcome = try JSONEncoder().encode(outcome)
             let officer = try responsibleOfficer(entry.officer)
-            let named = try await write(file, id, entry, by: officer)
+            let (named, written) = try nextVersion(of: file, id, entry, by: officer)
             try await act(
-                objection.isDispute ? .dispute(named) : .appeal(named), on: id, for: officer.person)
+                objection.isDispute ? .dispute(named) : .appeal(named), on: id, for: officer.person,
+                writing: written)
             return ClaimReport(revision: entry.revision + 1, outcome: file.outcome)
         }
     }

@@ -122,11 +122,13 @@ extension InsuranceService {
             // Both refuse what could not be sent.
             _ = try cited(by: claim, reader, isNew: true)
             _ = try await directory(citedBy: claim, reader)
-            let written = try await records.update(type: "Claim", id: "\(id)", body: json, request)
-            guard let row = written.row else { throw Self.missing(isPolicy: false) }
-            (command.insurer, command.record) = (insurer.bytes.field, row.record.bytes.field)
-            (command.version, stored) = (row.version, written.written)
-            try await act(.submit(command), on: id, for: request.caller.person)
+            let write = try await records.planUpdate(
+                type: "Claim", id: "\(id)", body: json, request)
+            (command.insurer, command.record) = (insurer.bytes.field, write.record.bytes.field)
+            (command.version, stored) = (write.sidecar.version, write.stored)
+            try await act(
+                .submit(command), on: id, for: request.caller.person,
+                writing: ([write], request.caller))
         }
         let claim = if let stored { stored } else { try await submitted(entry(id)) }
         guard try stored != nil || reader.cited(claim.row.reference) != nil else {

@@ -19,7 +19,7 @@ import Synchronization
 
 /// A member's side of insurance: as a provider, as a patient's member and as an insurer.
 ///
-/// Every step writes its records first, and takes effect with the ledger command that names them.
+/// A step commits its records together with the ledger command that names them.
 /// The provider's records follow from the ledger, and its worker completes them after a crash.
 final class InsuranceService: Sendable {
     let access: AccessControl
@@ -150,20 +150,30 @@ final class InsuranceService: Sendable {
         try Identifier(entry.record).flatMap(state.erasure(of:)) != nil
     }
 
+    /// The records of a step, and their author.
+    typealias StepRecords = (writes: [PlannedWrite], by: Caller)
+
     /// Submits a command under the node's signature, and returns the reason of a refusal.
     func attempt(
-        _ step: WireInsuranceCommand.OneOf_Command, on id: Identifier, for person: Identifier
+        _ step: WireInsuranceCommand.OneOf_Command, on id: Identifier, for person: Identifier,
+        writing joined: StepRecords? = nil
     ) async throws -> RefusalReason? {
         var command = WireInsuranceCommand()
         (command.id, command.person, command.command) = (id.bytes.field, person.bytes.field, step)
-        return try await records.committer.engine.act(.claims, Wire.encode(command), nowMs: clock())
-            .refusal
+        let bytes = Wire.encode(command)
+        guard let joined else {
+            return try await records.committer.engine.act(.claims, bytes, nowMs: clock()).refusal
+        }
+        return try await records.commit(joined.writes, by: joined.by, with: bytes, to: .claims)
     }
 
     func act(
-        _ step: WireInsuranceCommand.OneOf_Command, on id: Identifier, for person: Identifier
+        _ step: WireInsuranceCommand.OneOf_Command, on id: Identifier, for person: Identifier,
+        writing joined: StepRecords? = nil
     ) async throws {
-        guard let refusal = try await attempt(step, on: id, for: person) else { return }
+        guard let refusal = try await attempt(step, on: id, for: person, writing: joined) else {
+            return
+        }
         guard [.caseClosed, .caseChanged, .notApproved, .alreadyStamped].contains(refusal) else {
             throw LedgerProblem.error(refusal.rawValue)
         }

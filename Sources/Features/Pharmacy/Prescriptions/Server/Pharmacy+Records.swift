@@ -1,3 +1,4 @@
+import Contracts
 import FeatureKit
 import FHIR
 import Identity
@@ -38,6 +39,36 @@ enum DispenseRecord {
 }
 
 extension Pharmacy {
+    /// Commits a fill with its MedicationDispense; gives the reason if the ledger refuses them.
+    func submit(
+        _ fill: WireFillPrescription, _ id: Identifier, _ token: PrescriptionToken,
+        _ redeemed: Redeemed, _ supply: Supply, _ pharmacist: Caller
+    ) async throws -> RefusalReason? {
+        guard try JointCommit.isActive(ledger.state.overlay),
+            let memo = WireFillMemo(decrypting: fill.memo, of: id, records)
+        else { return try await submitAlone(fill, id, token, supply) }
+        var (made, command) = (WireFillState(), WirePrescriptionCommand())
+        (made.quantity, made.pack, made.atMs) = (fill.quantity, fill.pack, ledger.nowMs)
+        command.fill = fill
+        let body = try await resource(id, made, memo, redeemed, supply, token.record, pharmacist)
+        let write = try await records.planUpdate(
+            type: DispenseRecord.type, id: DispenseRecord.id(of: id), body: body.bytes,
+            WriteRequest(caller: pharmacist))
+        return try await records.commit(
+            [write], by: pharmacist, with: Wire.encode(command), to: .prescriptions)
+    }
+
+    /// On a ledger without joint commits the fill goes first, and `complete` writes its record.
+    private func submitAlone(
+        _ fill: WireFillPrescription, _ id: Identifier, _ token: PrescriptionToken, _ supply: Supply
+    ) async throws -> RefusalReason? {
+        guard !supply.followsFromPack else { return try await ledger.submit(.fill(fill)) }
+        try await pending.put(.init(fill: "\(id)", prescription: "\(token.record)", supply: supply))
+        let refusal = try await ledger.submit(.fill(fill))
+        if let refusal, refusal != .fillExists { try await pending.remove("\(id)") }
+        return refusal
+    }
+
     /// Writes and shares a fill's MedicationDispense, as far as that is still to do. The caller has
     /// the fill's turn.
     ///
@@ -50,11 +81,15 @@ extension Pharmacy {
             let memo = WireFillMemo(decrypting: fill.memo, of: id, records),
             let token = PrescriptionToken(bytes: [UInt8](memo.token)),
             let named = memo.caller(at: member), let source = try ledger.state.record(token.record),
-            source.erasure.isEmpty, let custodian = Identifier(source.custodian)
+            let custodian = Identifier(source.custodian)
         else { return }
         let pharmacist = asking.flatMap { $0.person == named.person ? $0 : nil } ?? named
         let fhirID = DispenseRecord.id(of: id)
         var row = try records.index.current(type: DispenseRecord.type, fhirID: fhirID)
+        if let cause = Digest(source.erasure) {
+            if row != nil { backlog.add(.erasures(again: cause)) }
+            return
+        }
         var body: [UInt8]?
         if row == nil {
             let redeemed =

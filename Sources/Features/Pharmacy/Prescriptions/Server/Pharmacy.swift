@@ -19,8 +19,8 @@ import struct LedgerCore.Digest
 
 /// The dispensing side: redeems tokens, wherever they were issued.
 ///
-/// The fill on the ledger decides a dispense. Its MedicationDispense and the share with the
-/// prescriber follow from the fill, and `complete` makes whichever is missing.
+/// The fill on the ledger decides a dispense, and is committed with its MedicationDispense. The
+/// share with the prescriber follows, and `complete` makes whatever is missing.
 final class Pharmacy: Sendable {
     /// A prescription as its issuer showed it.
     struct Redeemed: Sendable {
@@ -108,10 +108,7 @@ final class Pharmacy: Sendable {
 
     private func custodian(of token: PrescriptionToken) async throws -> Identifier {
         // The prescription may be newer than this node's ledger.
-        for _ in 0..<8 where try ledger.state.record(token.record) == nil {
-            guard await ledger.awaitBlock(atMostMs: 500) else { break }
-        }
-        guard let entry = try ledger.state.record(token.record),
+        guard let entry = try await ledger.awaitRecord(token.record),
             let custodian = Identifier(entry.custodian)
         else { throw PrescriptionToken.unknown }
         guard entry.erasure.isEmpty else { throw Self.erased }
@@ -151,16 +148,11 @@ final class Pharmacy: Sendable {
                 let command = try self.command(id, token, quantity, check, redeemed, pharmacist)
                 let approved = try await approve(
                     redeemed, self.supply(gtin: check?.code.gtin, named: product, redeemed.view))
-                if !approved.followsFromPack {
-                    try await pending.put(
-                        .init(fill: "\(id)", prescription: "\(token.record)", supply: approved))
-                }
-                let refusal = try await ledger.submit(.fill(command))
+                let refusal = try await submit(command, id, token, redeemed, approved, pharmacist)
                 if refusal == nil { supply = approved }
-                isReplay = refusal == .fillExists
+                isReplay = try refusal != nil && ledger.fill(id) != nil
                 try refresh(&redeemed.view)
                 if let refusal, !isReplay {
-                    if !approved.followsFromPack { try await pending.remove("\(id)") }
                     throw [.notDispensable, .quantityExceeded].contains(refusal)
                         ? redeemed.view.conflict(asking: quantity) : Self.error(refusal)
                 }

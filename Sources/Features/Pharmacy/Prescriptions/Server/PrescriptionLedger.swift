@@ -1,9 +1,11 @@
 import AccessPolicy
 import ChainStore
+import CivilTime
 import Contracts
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import Ordering
 import PrescriptionsContract
 import RecordStore
 
@@ -96,8 +98,16 @@ struct PrescriptionLedger: Sendable {
             hint: "try again in a moment")
     }
 
-    /// Waits a moment for the next block; `false` if none came.
-    func awaitBlock(atMostMs ms: Int) async -> Bool {
-        await engine.heads.wait(above: height, atMostMs: ms)
+    /// A record's entry. A node that does not order may be behind, so it waits for one.
+    func awaitRecord(_ record: Identifier) async throws -> WireRecordState? {
+        let end = ContinuousClock.now + .milliseconds(Self.lagMs)
+        while true {
+            let seen = height
+            if let entry = try state.record(record) { return entry }
+            let leftMs = (end - .now).wholeMilliseconds
+            guard engine.ordering.decidesElsewhere, leftMs > 0,
+                await engine.heads.wait(above: seen, atMostMs: leftMs)
+            else { return nil }
+        }
     }
 }
