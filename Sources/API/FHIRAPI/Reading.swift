@@ -3,14 +3,16 @@ package import FHIR
 package import HTTPKit
 import Hummingbird
 import NodeSupport
+import RecordStore
 
 /// GET of a resource, and of one version of it.
 extension FHIRHandler {
     func read() async throws -> Response {
         try call.body.requireNone()
         let subset = try call.fhirParameters().subsetOfRead()
-        let stored = try await reader.read(
-            type: try call.resourceType(), id: try call.resourceID())
+        let type = try call.resourceType()
+        try await services.awaitAddenda(to: type)
+        let stored = try await reader.read(type: type, id: try call.resourceID())
         return try ResourceResponse.version(stored, call, subset: subset)
     }
 

@@ -17,7 +17,8 @@ extension FHIRHandler {
     }
 
     func searchType() async throws -> Response {
-        try await withQuery { try await handlers.search(call, query: $0) }
+        try await services.awaitAddenda(to: call.argument(0))
+        return try await withQuery { try await handlers.search(call, query: $0) }
     }
 
     /// GET /fhir, POST /fhir/_search

@@ -75,6 +75,20 @@ package final class ImportWorker: ImportFollower, PrimaryWorker, BlockObserver {
         try await refile(record) { caller }
     }
 
+    /// Runs a write that adds earlier files to a record, and refiles those if it was moved since.
+    ///
+    /// - Parameter source: the record in whose author's name it writes.
+    package func addFiles(
+        to record: Identifier, from source: Identifier, _ write: (Caller) async throws -> Void
+    ) async throws {
+        let turn = await intake.turns.take(["refile \(record)"])
+        defer { turn.end() }
+        try await write(try author(of: source).caller)
+        if try records.index.subject(of: record) != records.index.subject(of: source) {
+            jobs.add(.refile(record))
+        }
+    }
+
     package func fileQueue() async throws {
         do { try await matchQueue() } catch let error as NodeError where error.code == .forbidden {
             // The node may not write for anybody here. The job goes on failing, and is reported.

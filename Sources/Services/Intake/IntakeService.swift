@@ -87,6 +87,9 @@ extension IntakeService {
         await turns.take(item.locks)
     }
 
+    /// The same for one lock.
+    package func turn(on lock: String) async -> KeyedMutex.Turn { await turns.take([lock]) }
+
     /// Whether an input with this `ImportItem.key` waits in the queue.
     package func isWaiting(key: String, _ format: ImportFormat, as reader: RecordReader)
         async throws -> Bool

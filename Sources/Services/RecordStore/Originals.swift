@@ -32,7 +32,7 @@ extension Records {
             else { return nil }
         }
         let holders = naming.filter { !$0.row.isImportNote }
-        return holders.isEmpty ? naming : holders
+        return holders.isEmpty ? try naming.map(reader(through:)) : holders
     }
 
     /// Whether a file may go to another member along with a record that refers to it.

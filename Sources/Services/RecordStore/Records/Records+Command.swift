@@ -37,7 +37,7 @@ extension Records {
                 writes, intentBytes: intent, stamps: [], caller: caller, idempotency: nil,
                 joined: joined)
         } catch let refusal as LedgerRefusal {
-            return RefusalReason(rawValue: refusal.reason)
+            return RefusalReason(refusal.reason)
         }
         return joined == nil ? try await engine.act(contract, command, nowMs: clock()).refusal : nil
     }

@@ -30,14 +30,15 @@ struct Study: Sendable {
         let files: [InstanceFile]
     }
 
-    init(_ stored: StoredVersion) throws {
+    init(_ stored: StoredVersion) throws { self.init(stored.row, try stored.parsed()) }
+
+    init(_ row: VersionRow, _ json: JSONView) {
         func ordered(_ elements: [JSONView]) -> [(uid: String, json: JSONView)] {
             elements.map { (number: $0["number"]?.integer ?? .max, json: $0) }
                 .sorted { $0.number < $1.number }
                 .compactMap { one in one.json["uid"]?.string.map { ($0, one.json) } }
         }
-        row = stored.row
-        json = try stored.parsed()
+        (self.row, self.json) = (row, json)
         attributes = Attributes(keptIn: json)
         series = ordered(json.items("series")).compactMap { series in
             let instances = ordered(series.json.items("instance")).compactMap { uid, json in

@@ -29,7 +29,7 @@ enum StudyIndex {
     {
         let narrowing = matches.compactMap { match -> IndexClause? in
             let standard: [DICOMTag: String] = [
-                .series: "series", .sopInstance: "instance", .modality: "modality",
+                .series: "series", .modality: "modality",
                 .modalitiesInStudy: "modality",
             ]
             if let name = standard[match.tag], match.isExact {
@@ -61,6 +61,22 @@ enum StudyIndex {
 }
 
 extension Records {
+    /// Matches the studies that have one of these instances, also in an addendum.
+    func clause(instances: [String]) throws -> IndexClause {
+        let listed = IndexClause.token(
+            parameter: "instance", anyOf: instances.map { .anySystem(code: $0) })
+        let unlisted = try studyIDs(awaiting: instances)
+        return unlisted.isEmpty ? listed : .any([listed, .fhirId(anyOf: unlisted)])
+    }
+
+    /// Some of those studies.
+    func studies(withInstances uids: [String], _ clauses: [IndexClause] = [], in scope: IndexScope)
+        throws -> [FoundRecord]
+    {
+        let all = try [clause(instances: uids)] + clauses
+        return try index.rows(IndexQuery(type: Study.type, clauses: all, limit: 16), in: scope)
+    }
+
     /// The ImagingStudies with a StudyInstanceUID: this member's own first, then copies.
     func studies(uid: String, in scope: IndexScope) throws -> [FoundRecord] {
         let identifier = TokenMatch.exact(system: Study.uidSystem, code: "urn:oid:\(uid)")
@@ -78,7 +94,7 @@ extension RecordReader {
     /// - Throws: `notFound`, also where it is hidden from the caller.
     func study(uid: String) async throws -> Study {
         for found in try records.studies(uid: uid, in: scope) where try note(.opening, found) {
-            let study = try Study(try await opened(found.row))
+            let study = try await records.study(found, by: self)
             if study.isServed { return study }
         }
         noteAbsence()
@@ -105,14 +121,11 @@ extension RecordReader {
 
     /// The UID of another study of this member that the caller sees, and that has such an instance.
     func otherStudy(with instances: [String], than study: String) async throws -> String? {
-        let uids = IndexClause.token(
-            parameter: "instance", anyOf: instances.map { .anySystem(code: $0) })
         let other = IndexClause.token(
             parameter: "identifier",
             anyOf: [.exact(system: Study.uidSystem, code: "urn:oid:\(study)")],
             negated: true)
-        let query = IndexQuery(type: Study.type, clauses: [uids, other], limit: 16)
-        for found in try records.index.rows(query, in: scope)
+        for found in try records.studies(withInstances: instances, [other], in: scope)
         where found.data.share == nil {
             let holder = try Study(try await records.open(found.row, isDecided: true))
             if holder.isServed { return holder.uid }
@@ -125,6 +138,6 @@ extension RecordReader {
         guard let found = try records.studies(uid: uid, in: scope).first, found.data.share == nil,
             try note(.listing, found)
         else { return nil }
-        return try Study(try await records.open(found.row, isDecided: true))
+        return try await records.study(found)
     }
 }

@@ -53,8 +53,11 @@ struct StudySearch {
         -> Ending
     {
         let merges = MergedPatients(reader: reader)
-        let clauses = StudyIndex.clauses(
+        var clauses = StudyIndex.clauses(
             for: query.matches, isFuzzy: query.isFuzzy, merged: try merges.subjects(for: query))
+        for match in query.matches where match.tag == .sopInstance && match.isExact {
+            clauses.insert(try reader.records.clause(instances: match.alternatives), at: 0)
+        }
         var index = IndexQuery(
             type: Study.type, clauses: clauses, sort: .lastUpdatedDescending, limit: Self.pageRows)
         var page = Page(skipping: query.offset, room: query.limit)
@@ -62,7 +65,7 @@ struct StudySearch {
         repeat {
             let rows = try reader.records.index.page([index], in: scope)
             for found in rows.found where !page.hasMore {
-                let study = try Study(try await reader.records.open(found.row, isDecided: true))
+                let study = try await reader.records.study(found)
                 guard study.isServed else { continue }
                 let identities = try await merges.identities(attributes(of: study), of: found)
                 guard let attributes = identities.first(where: { query.matches($0, at: .study) }),

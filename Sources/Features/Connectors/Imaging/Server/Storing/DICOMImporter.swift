@@ -20,6 +20,9 @@ struct DICOMImporter: Importer {
         name: "dicom", title: "DICOM instance", mediaType: InstanceFile.mediaType, isText: false,
         bytesMax: DICOMLimits.instanceBytesMax)
 
+    /// The intake's lock on a study.
+    static func lock(study uid: String) -> String { "study \(uid)" }
+
     func recognises(_ head: [UInt8]) -> Bool {
         DICOMFile.hasPrefix(head) || Self.isBareDataSet(head)
     }
@@ -46,7 +49,7 @@ struct DICOMImporter: Importer {
         }
         // Release 0.5.0 stored notes without applying them, so those must not count as repeats.
         item.key = instance.digest + (instance.rejection == nil ? "" : " rejection")
-        item.locks = ["study \(instance.study)"]
+        item.locks = [Self.lock(study: instance.study)]
         if let note = instance.rejection {
             item.provides = note.instances.keys.map { "rejection \($0)" }
             item.warnings = ["The instances that it names are rejected \(note.reason), and hidden."]

@@ -13,7 +13,7 @@ import SearchIndex
 ///
 /// A study's first instance goes through the intake, which finds the patient. Further instances
 /// that describe the patient in the same way follow in batches: one transaction has their files,
-/// their metadata, the ImagingStudy and a Provenance.
+/// their metadata, a Provenance and, unless that is a `StudyAddendum`, the ImagingStudy.
 struct InstanceStore: Sendable {
     let importer: DICOMImporter
     let intake: IntakeService
@@ -68,6 +68,7 @@ struct InstanceStore: Sendable {
         var rejected = RejectedInstances(nil)
         let turn = await importer.turns.take([first.study])
         defer { turn.end() }
+        if try await append(batch) { return batch.map { _ in .stored } }
         for attempt in 1... {
             guard !batch.isEmpty, let study = try await reader.ownStudy(uid: first.study),
                 study.hasPatient(of: first),
@@ -110,17 +111,23 @@ struct InstanceStore: Sendable {
     func extend(_ study: Study, with instances: [IncomingInstance]) async throws {
         let files = instances.map { ($0, content: RandomUUID.urn()) }
         guard let update = StudyUpdate(study, adding: files) else { return }
-        let binary = JSONObject(["contentType": InstanceFile.mediaType])
-        let provenance = reader.records.provenance(
-            of: [study.patient, study.row.reference].compactMap { $0 }, importer.format.activity,
-            by: reader.request.caller.person,
-            entities: update.contents.map { .source($0, display: source) })
+        let provenance = provenance(of: study, update.contents.map { .source($0, display: source) })
         // Files first. The next request reads the study, which has its whole pack checked.
         let entries =
-            try update.contents.map { JSONObject.creating("Binary", binary, fullURL: $0) }
+            try update.contents.map(Self.binaryEntry)
             + update.entries(patient: study.patient ?? "", reader)
             + [.creating("Provenance", provenance)]
         let contents = Dictionary(uniqueKeysWithValues: files.map { ($1, $0.bytes) })
         _ = try await reader.commit(entries, files: contents)
+    }
+
+    static func binaryEntry(_ fullURL: String) -> JSONObject {
+        .creating("Binary", JSONObject(["contentType": InstanceFile.mediaType]), fullURL: fullURL)
+    }
+
+    func provenance(of study: Study, _ entities: [JSONObject]) -> JSONObject {
+        reader.records.provenance(
+            of: [study.patient, study.row.reference].compactMap { $0 }, importer.format.activity,
+            by: reader.request.caller.person, entities: entities)
     }
 }
