@@ -78,8 +78,8 @@ struct CaseFileMigrationTests {
         (file.submission.evidence, file.verified) = (nil, [true, true])
         let (name, officer) = (id.fileName(isInsurers: true), try stage.officer.caller)
         try await insurer.store.write([try insurer.store.file(name, file)], by: officer)
-        let named = try await insurer.write(file, id, entry, by: officer)
-        try await insurer.act(.appeal(named), on: id, for: officer.person)
+        let (named, written) = try insurer.nextVersion(of: file, id, entry, by: officer)
+        try await insurer.act(.appeal(named), on: id, for: officer.person, writing: written)
         try await provider.disclosures.end(topic: stage.record("Claim", "\(id)"), because: "test")
         try await stage.insurerLoses("Encounter", "visit")
         let record = try #require(try insurer.store.row(name)).record

@@ -26,9 +26,29 @@ struct ClaimFlowTests {
             try await payAndAppeal(stage)
             try await correct(stage)
             try await disputeAnotherProvider(stage)
+            try expectOneCommitPerStep(stage.hospital.node)
             try await stage.patient.step("/api/v1/policies/\(policy)/end")
             try await stage.clerk.wait("/fhir/Coverage/\(policy)", for: #""status":"cancelled""#)
         }
+    }
+
+    /// Each command that names a record was committed with it.
+    private func expectOneCommitPerStep(_ node: CairnNode) throws {
+        var steps = 0
+        for block in try (1...node.engine.head.tip.height).compactMap({ try node.reader.block($0) })
+        {
+            let all = try node.reader.transactions(of: block)
+            for (place, one) in all.enumerated() where one.intent.contract == "claims" {
+                let command: WireInsuranceCommand = try Contracts.command(one.intent.command)
+                switch command.command {
+                case .request, .submit, .decide, .pay, .appeal, .dispute:
+                    #expect(place > 0 && JointCommit.isPair(all[place - 1], one))
+                    steps += 1
+                default: break
+                }
+            }
+        }
+        #expect(steps >= 10)
     }
 
     private func signPolicy(_ stage: Stage) async throws -> String {
