@@ -49,6 +49,8 @@ package final class ShareExchange: Sendable {
     /// So long one of two members gives in a row: then the other one may have to say what a patient
     /// forbids.
     private static let turn = Duration.seconds(10)
+    /// The longest wait of work that only a block makes necessary.
+    private static let restMs = 15_000
     /// After a failure.
     private static let retryMs = 1_000
     /// Members asked for directory listings in a second, at most. Listings are passed on, so a
@@ -166,10 +168,15 @@ package final class ShareExchange: Sendable {
     private func repeatListings(among members: () -> Int = { 1 }, _ work: () async throws -> Void)
         async
     {
+        var (height, since) = (UInt64(0), ContinuousClock.now)
         while !Task.isCancelled {
+            let seen = table.news.withLock { $0.height }
             // An unreachable member is reported by the exchange of records, which does not wait.
-            try? await work()
+            if (try? await work()) == nil || seen != height { (height, since) = (seen, .now) }
             try? await Task.sleep(for: .seconds(1 + members() / ShareExchange.listingsPerSecond))
+            // A listing changes with a block, and takes a few rounds to reach every member.
+            let rest = min((.now - since) / 4, .milliseconds(ShareExchange.restMs))
+            await table.news.wait(atMost: rest) { $0.height == seen }
         }
     }
 
@@ -188,15 +195,28 @@ package final class ShareExchange: Sendable {
             // Where there is much to look through, most of the time is left to others.
             var pause = max(.milliseconds(ShareExchange.pauseMs), (ContinuousClock.now - start) * 4)
             // What takes long between nodes is the way, and nothing that comes next waits for that.
-            if isCalled { pause = min(pause, .milliseconds(ShareExchange.idleMs)) }
-            await table.news.wait(
-                atMost: isUrgent ? .milliseconds(ShareExchange.pauseMs) : pause
-            ) { !isCalled || $0.calls == before.calls }
+            if isCalled {
+                pause = min(
+                    pause, .milliseconds(isUrgent ? ShareExchange.pauseMs : ShareExchange.idleMs))
+                await table.news.wait(atMost: pause) { $0.calls == before.calls }
+            } else {
+                try? await Task.sleep(for: pause)
+            }
             if isUrgent { continue }
-            let idleMs = problem == nil ? ShareExchange.idleMs : ShareExchange.retryMs
+            let quietMs = followsBlocksOnly(job) ? ShareExchange.restMs : ShareExchange.idleMs
+            let idleMs = problem == nil ? quietMs : ShareExchange.retryMs
             await table.news.wait(atMost: .milliseconds(idleMs)) {
                 $0.height == before.height && (!isCalled || $0.calls == before.calls)
             }
+        }
+    }
+
+    /// Whether neither the time nor another member can give a job work.
+    private func followsBlocksOnly(_ job: Job) -> Bool {
+        switch job {
+        case .orders, .labels: true
+        case .relationships: (try? access.house().model).map { $0 != .relationship } ?? false
+        case .settling, .disclosures, .partner, .member: !table.hasPartners
         }
     }
 

@@ -1,10 +1,11 @@
+import Contracts
 import FeatureKit
 import Logging
 import NodeSupport
 import Synchronization
 
 /// The channels that run at this node.
-final class ChannelRegistry: BackgroundWorker, ClosableService, HealthSource {
+final class ChannelRegistry: BackgroundWorker, BlockObserver, ClosableService, HealthSource {
     private let stores: ChannelStores
     private let clock: @Sendable () -> UInt64
     private let channels = Mutex<[String: HL7Channel]>([:])
@@ -31,6 +32,13 @@ final class ChannelRegistry: BackgroundWorker, ClosableService, HealthSource {
 
     func run(_ environment: WorkerEnvironment) async {
         while (try? await Task.sleep(for: Self.saveInterval)) != nil { close() }
+    }
+
+    var stage: BlockStage { .workers }
+
+    func note(_ blocks: [ExecutedBlock]) {
+        guard let height = blocks.last?.tip.height else { return }
+        for channel in channels.withLock({ $0 }).values { channel.note(height: height) }
     }
 
     func close() { for channel in all { channel.saveActivity() } }

@@ -14,6 +14,8 @@ struct HL7Channel: Sendable {
         var failure: ChannelEvent?
         var skipsFailure = false
         var resends: [Identifier] = []
+        /// Of the newest block that was indexed since the start.
+        var height: UInt64 = 0
     }
 
     let settings: MLLPSettings
@@ -159,10 +161,17 @@ struct HL7Channel: Sendable {
     var skipsFailure: Bool { state.withLock { $0.skipsFailure } }
 
     func resend(_ ids: [Identifier]) {
-        state.withLock { state in
+        state.change { state in
             let waiting = Set(state.resends)
             state.resends += ids.filter { !waiting.contains($0) }
         }
+    }
+
+    func note(height: UInt64) { state.change { $0.height = height } }
+
+    /// Waits for a resend, or for a block above a height.
+    func awaitWork(above height: UInt64) async {
+        await state.wait { $0.resends.isEmpty && $0.height <= height }
     }
 
     func endResend(_ id: Identifier) { state.withLock { $0.resends.removeAll { $0 == id } } }

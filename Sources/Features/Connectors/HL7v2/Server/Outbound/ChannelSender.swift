@@ -92,7 +92,10 @@ package struct ChannelSender: Service {
                     throw error
                 }
             }
-        } while (try? await Task.sleep(for: Self.pause)) != nil
+            // Changes that come close together are looked at together.
+            try? await Task.sleep(for: Self.pause)
+            await channel.awaitWork(above: cursor.height)
+        } while !Task.isCancelled
     }
 
     private mutating func sendBlock(after cursor: inout ChannelCursor) async throws {
