@@ -19,7 +19,7 @@ extension InsuranceService {
     /// bill. The caller has the claim's turn.
     func deliver(
         _ id: Identifier, _ entry: WireInsuranceEntry, _ stored: StoredVersion,
-        _ reader: RecordReader
+        _ reader: RecordReader, selected: (Selection) -> Void
     ) async throws -> ClaimReport? {
         let claim = try JSONDocument(parsing: stored.content).root
         let (insured, tokens) = try await billing(stored, entry, reader)
@@ -29,6 +29,7 @@ extension InsuranceService {
                 try await noteHandOver(id, of: stored, to: entry.insurer)
                 return try await askPolicy(stored, entry, insured)
             }
+            selected(selection)
             guard !selection.isHeld else { return nil }
             try await noteHandOver(id, of: stored, to: entry.insurer)
             let submission = ClaimSubmission(

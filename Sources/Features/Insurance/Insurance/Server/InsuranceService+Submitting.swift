@@ -135,10 +135,11 @@ extension InsuranceService {
             throw Self.missing(isPolicy: false)
         }
         var report: ClaimReport?
+        var isWhole = false
         if waits {
             // After a failure the worker tries again.
             report = await logged("sending a claim", expecting: .unavailable, .conflict) {
-                try await update(id, claim, reader)
+                try await update(id, claim, reader) { isWhole = $0.withheld.isEmpty }
             }
         }
         if report == nil { report = try await store.read(id.fileName(isInsurers: false)) }
@@ -146,7 +147,7 @@ extension InsuranceService {
         isDone = report?.revision == newest.revision
         var view = try view(id, newest, claim: Data(claim.content), outcome: report?.outcome)
         view.actions = staffActions(newest)
-        view.withheld = try await withheld(claim, newest, report, reader)
+        view.withheld = isWhole ? [] : try await withheld(claim, newest, report, reader)
         return view
     }
 
@@ -209,7 +210,12 @@ extension InsuranceService {
     /// answered, fetches the newest outcome, and writes ClaimResponse and ExplanationOfBenefit.
     ///
     /// The caller has the claim's turn. A claim that is held back keeps the revision 0.
-    func update(_ id: Identifier, _ claim: StoredVersion, _ reader: RecordReader) async throws
+    ///
+    /// - Parameter selected: is told what of the claim may go, each time it is sent.
+    func update(
+        _ id: Identifier, _ claim: StoredVersion, _ reader: RecordReader,
+        selected: (Selection) -> Void = { _ in }
+    ) async throws
         -> ClaimReport
     {
         let name = id.fileName(isInsurers: false)
@@ -221,7 +227,8 @@ extension InsuranceService {
                 try await self.sources(of: claim, reader)
             }
         if entry.status == .submitted {
-            guard let answer = try await deliver(id, entry, claim, reader) else {
+            guard let answer = try await deliver(id, entry, claim, reader, selected: selected)
+            else {
                 // It follows its patient's erasure also while it is held.
                 if report.sources == nil, !sources.isEmpty {
                     report.sources = sources

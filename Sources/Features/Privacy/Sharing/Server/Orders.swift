@@ -20,6 +20,7 @@ final class Orders: Sendable {
         var seen: Set<OrderMark.Row> = []
         /// Reports that came before their results, with the ids of these.
         var early: [OrderMark.Row: [String]] = [:]
+        /// The oldest write that is still to be looked at; `Orders.never` if there is none.
         var fromMs: UInt64
     }
     private let access: AccessControl
@@ -31,8 +32,7 @@ final class Orders: Sendable {
     /// After a start, what was written so long before the last block is looked at; and so long
     /// results may come after their report.
     static let lookBackMs = Duration.days(1).ms
-    /// Writes may become visible so much later than their time says.
-    private static let overlapMs = Duration.minutes(1).ms
+    private static let never = UInt64(Int64.max)
     /// Results may come so long after an order is due: some cultures grow for months.
     private static let resultsMs = Duration.days(180).ms
     /// Of orders that nobody is to carry out.
@@ -71,15 +71,16 @@ final class Orders: Sendable {
             return (state.fromMs, state.seen, state.early)
         }
         let marks: [OrderMark] = hasCopies ? [.performer, .basedOn] : [.performer]
-        let found = try marks.flatMap { mark in
+        let found = try (fromMs == Orders.never ? [] : marks).flatMap { mark in
             try records.index.ask { try mark.written(fromMs: Int64(clamping: fromMs), $0) }
         }
         let oldest = TimeText.text(Int64(clamping: now - min(now, Orders.lookBackMs)))
         early = early.filter { $0.key.time >= oldest }
         let completed = try early.filter { try $0.value.contains(where: isHere) }.map(\.key)
-        guard !found.isEmpty || !completed.isEmpty,
-            try ContractVersions.isActive(
-                Contracts.Name.basis.rawValue, Contracts.version, ledger.overlay)
+        guard
+            try found.isEmpty && completed.isEmpty
+                || ContractVersions.isActive(
+                    Contracts.Name.basis.rawValue, Contracts.version, ledger.overlay)
         else { return }
         var problem: (any Error)?
         for row in found.filter({ !seen.contains($0) }) + completed {
@@ -94,7 +95,7 @@ final class Orders: Sendable {
             } catch { problem = problem ?? error }
         }
         if problem == nil {
-            fromMs = now - min(now, Orders.overlapMs)
+            fromMs = Orders.never
             seen = Set(found)
         }
         state.withLock { [fromMs, seen, early] in
