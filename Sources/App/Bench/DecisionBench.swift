@@ -8,6 +8,7 @@ import FeatureKit
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import RecordStore
 
 /// Whether somebody may read a record, decided in process: again and again for the same person, for
 /// whom the rules are in memory then; and for somebody else each time, for whom they come from the
@@ -33,6 +34,7 @@ enum DecisionBench {
             Identifier(using: &random)
         }.sorted()
         try fill(rules, subjects, members)
+        node.records.index.flush()
         let house = PolicyEnvironment(member: members[0])
         func question() -> AccessQuestion {
             let caller = AccessCaller(

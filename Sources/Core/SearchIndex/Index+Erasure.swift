@@ -3,14 +3,13 @@ import Foundation
 import GRDB
 import Glibc
 package import LedgerCore
+import Synchronization
 
 extension Index {
     /// Deletes every row of the given records, and all traces of them in the files.
     ///
-    /// SQLite zeroes deleted rows but leaves copies of rows that it moved between pages, and older
-    /// copies of the files would still decrypt. So the index is rewritten under a new key while
-    /// writes wait, unless it exceeds `IndexLimits.renewedBytes`. Idempotent, also after a crash.
-    /// Blocking.
+    /// Older copies of the files would still decrypt, so every page is rewritten under a new key,
+    /// while reads and writes go on. Idempotent, also after a crash. Blocking.
     ///
     /// - Throws: `IndexError.full` if the disk has no room for the rewrite. The rows are deleted by
     ///   then, and the next call does the rest.
@@ -21,39 +20,32 @@ extension Index {
     /// - Parameter freeBytes: returns the free space on a folder's disk.
     func erase(_ records: [Identifier], freeBytes: (_ folder: String) -> Int?) throws {
         let writer = try requireWriter()
+        try write { db in
+            let height = try Int64.fetchOne(
+                db, sql: "SELECT value FROM meta WHERE key = 'applied_height'")
+            // Nothing was indexed yet.
+            guard let height else { return }
+            var batch = IndexBatch(appliedHeight: UInt64(clamping: height))
+            batch.erased = records
+            var writer = try IndexWriter(db, names)
+            try writer.apply(batch)
+        }
         try IndexError.naming {
-            let bytes = try writer.write { db in
-                let height = try Int64.fetchOne(
-                    db, sql: "SELECT value FROM meta WHERE key = 'applied_height'")
-                // Nothing was indexed yet.
-                guard let height else { return 0 }
-                var batch = IndexBatch(appliedHeight: UInt64(clamping: height))
-                batch.erased = records
-                var writer = try IndexWriter(db, names)
-                try writer.apply(batch)
-                return try Index.bytes(db)
+            // No snapshot with the erased rows may be spilled under the new key.
+            readers.drain()
+            if try look(names.hasUnusedSystems) {
+                // The number of a deleted name may be reused.
+                try readers.whilePaused { try writer.inDatabase(names.removeUnusedSystems) }
             }
-            // Exclude readers: the number of a deleted name may be reused.
-            try writer.barrierWriteWithoutTransaction { db in
-                try names.removeUnusedSystems(db)
-            }
-            try writeAnew(writer, bytes, freeBytes)
+            try writeAnew(writer, freeBytes)
         }
     }
 
     /// Rotates the page key to one derived from another storage root key. Pages are rewritten as
-    /// after an erasure; above `IndexLimits.renewedBytes` they keep the old key. Blocking.
+    /// after an erasure. Blocking.
     package func renew(storageRootKey: SymmetricKey) throws {
         guard let writer else { return }
-        try IndexError.naming {
-            try writeAnew(
-                writer, try writer.read(Index.bytes), Index.freeBytes(at:), under: storageRootKey)
-        }
-    }
-
-    private static func bytes(_ db: Database) throws -> Int {
-        let pages = try Int.fetchOne(db, sql: "PRAGMA page_count") ?? 0
-        return try pages * (Int.fetchOne(db, sql: "PRAGMA page_size") ?? 0)
+        try IndexError.naming { try writeAnew(writer, Index.freeBytes(at:), under: storageRootKey) }
     }
 
     static func freeBytes(at folder: String) -> Int? {
@@ -62,33 +54,24 @@ extension Index {
         return Int(status.f_bavail) * Int(status.f_frsize)
     }
 
-    /// Rewrites the index under a new key unless it is too large, and truncates its log.
+    /// Rewrites every page in place under a new key, and destroys the old one.
     private func writeAnew(
-        _ writer: DatabasePool, _ bytes: Int, _ freeBytes: (_ folder: String) -> Int?,
+        _ writer: DatabaseQueue, _ freeBytes: (_ folder: String) -> Int?,
         under storageRootKey: SymmetricKey? = nil
     ) throws {
-        let isRenewed = bytes <= IndexLimits.renewedBytes
-        // VACUUM writes everything twice, and if the disk fills up, the log keeps the space.
-        if isRenewed, let free = directory.flatMap(freeBytes),
-            free < 2 * bytes + IndexLimits.sparedBytes
-        {
+        try pages.flush()
+        let step = min(pages.table.withLock { $0.count } * Page.size, IndexLimits.rewriteBytes)
+        guard freeBytes(pages.directory) ?? .max >= step + IndexLimits.sparedBytes else {
             throw IndexError.full
         }
-        let write = { [renewal] in
+        let write = { [renewal, pages, readers] in
             if let storageRootKey { renewal?.follow(storageRootKey) }
-            if isRenewed {
-                try renewal?.begin()
-                try writer.vacuum()
-                // Wait for readers of the old pages, then checkpoint without blocking new readers,
-                // which the final checkpoint below does block.
-                try writer.barrierWriteWithoutTransaction { _ in }
-                _ = try writer.writeWithoutTransaction { try $0.checkpoint(.passive) }
-            }
-            // Exclude readers, so that the whole log is checkpointed and truncated.
-            try writer.barrierWriteWithoutTransaction { db in
-                _ = try db.checkpoint(.truncate)
-                if isRenewed { try renewal?.end() }
-            }
+            try renewal?.begin()
+            try pages.rewriteAll()
+            // Running statements may have temporary files under the old key.
+            readers.drain()
+            writer.inDatabase { _ in }
+            try renewal?.end()
         }
         if let renewal { try renewal.alone(write) } else { try write() }
     }
@@ -133,8 +116,7 @@ extension Index {
 
     /// Up to `limit` subjects after `subject`, in byte order.
     package func subjects(after subject: Identifier?, limit: Int) throws -> [Identifier] {
-        guard let writer else { return [] }
-        return try writer.read { db in
+        try read { db in
             try Data.fetchAll(
                 db,
                 sql: """
@@ -148,8 +130,7 @@ extension Index {
 
     /// How many records of a subject there are, also deleted ones.
     package func count(ofSubject subject: Identifier) throws -> Int {
-        guard let writer else { return 0 }
-        return try writer.read { db in
+        try read { db in
             try Int.fetchOne(
                 db,
                 sql: "SELECT COUNT(*) FROM resources r WHERE subject = ? AND \(try isListed(db))",

@@ -35,7 +35,7 @@ extension Index {
     }
 
     /// Adds copies of other members' records, outside any block. The applied height is unchanged,
-    /// so it does not reveal whether a power loss undid this.
+    /// so it does not reveal whether a crash undid this.
     package func add(_ versions: [IndexableVersion]) throws {
         try write { db in
             let height = try Int64.fetchOne(

@@ -2,33 +2,28 @@ package import Crypto
 import Foundation
 import GRDB
 package import LedgerCore
-import Synchronization
 
 /// The query index of one node (`DIR/index/index.sqlite`): what FHIR search, reads by id and
 /// histories need, rebuildable from chain and vault.
 ///
 /// Contract:
-/// - `apply` is one transaction: all of a batch or nothing, also over a crash. A loss of power may
-///   undo the newest batches, never a part of one; `appliedHeight` says where to go on. Applying a
-///   batch again changes nothing.
+/// - `apply` is one transaction: all of a batch or nothing. A crash undoes the batches since the
+///   last flush, never a part of one; `appliedHeight` says where to go on. Applying a batch again
+///   changes nothing.
 /// - Reads MAY come from any threads at once and do not wait for writes; each sees one commit.
 /// - A deleted resource keeps a tombstone and its history, and loses its search rows.
-/// - Erased rows are overwritten with zeros in the database file (`secure_delete`); the log file
-///   follows at the next checkpoint.
 /// - All that it writes is sealed page by page (`PageSeal`). A page that does not open is
 ///   `IndexError.altered`, whatever asked for it.
 package final class Index: Sendable {
-    let pool: any DatabaseReader
-    let writer: DatabasePool?
+    let pages: PageStore
+    let readers: ReaderPool
+    /// `nil` for a copy that is only read.
+    let writer: DatabaseQueue?
     let names = IndexNames()
     let planning: IndexPlanning
     let cursors: CursorSeal
     /// `nil` if the index's key is never rotated.
     let renewal: IndexRenewal?
-    /// Where it lies; `nil` for a copy that is only read.
-    let directory: String?
-    /// Whether versions were applied since the last `truncateIdleLog`.
-    let hasNewVersions = Atomic(false)
 
     package static let fileName = "index.sqlite"
 
@@ -59,34 +54,30 @@ package final class Index: Sendable {
         case .clear, .foreign: try file.remove()
         }
         return try IndexError.naming {
-            let pool = try DatabasePool(
-                path: seal.location(of: file.path), configuration: configuration())
-            guard try !pool.read(IndexSchema.migrator.hasBeenSuperseded) else {
-                throw IndexError.newerVersion
-            }
-            try IndexSchema.migrator.migrate(pool)
-            return Index(
-                pool: pool, writer: pool, CursorSeal(storageRootKey: storageRootKey),
-                planning: planning, renewal: renewal, directory: directory)
+            try Index(
+                PageStore(directory: directory, seal), isWritable: true,
+                CursorSeal(storageRootKey: storageRootKey), planning: planning, renewal: renewal)
         }
     }
 
     init(
-        pool: any DatabaseReader, writer: DatabasePool?, _ cursors: CursorSeal,
-        planning: IndexPlanning = IndexPlanning(), renewal: IndexRenewal? = nil,
-        directory: String? = nil
-    ) {
-        self.directory = directory
+        _ pages: PageStore, isWritable: Bool, _ cursors: CursorSeal,
+        planning: IndexPlanning = IndexPlanning(), renewal: IndexRenewal? = nil
+    ) throws {
+        let vfs = try PageVFS(pages)
+        self.pages = pages
         self.cursors = cursors
         self.renewal = renewal
         self.planning = planning
-        self.pool = pool
-        self.writer = writer
+        readers = try ReaderPool(vfs)
+        writer = isWritable ? try vfs.connect(readonly: false) : nil
     }
+
+    // No flush may outlive the owner's lock on the directory.
+    deinit { try? pages.close() }
 
     static func configuration() -> Configuration {
         var configuration = Configuration()
-        configuration.maximumReaderCount = IndexLimits.readersMax
         configuration.prepareDatabase { db in
             let cacheBytes =
                 db.configuration.readonly
@@ -94,19 +85,17 @@ package final class Index: Sendable {
             try db.execute(sql: "PRAGMA cache_size = -\(cacheBytes >> 10)")
             db.add(function: CompiledLink.targets)
             guard !db.configuration.readonly else { return }
-            // The first page of a new database is written before there is a write-ahead log.
+            // Neither VFS has rollback journals.
             if try String.fetchOne(db, sql: "PRAGMA journal_mode") != "wal" {
                 try db.execute(sql: "PRAGMA journal_mode = MEMORY")
             }
             try db.execute(sql: "PRAGMA secure_delete = ON")
-            try db.execute(sql: "PRAGMA wal_autocheckpoint = \(IndexLimits.checkpointPages)")
         }
         return configuration
     }
 
     /// Applies a batch. Throws `IndexError.identityConflict` where it contradicts the index.
     package func apply(_ batch: IndexBatch) throws {
-        if !batch.versions.isEmpty { hasNewVersions.store(true, ordering: .relaxed) }
         try write { db in
             var writer = try IndexWriter(db, names)
             try writer.apply(batch)
@@ -116,10 +105,28 @@ package final class Index: Sendable {
     /// Writes in one transaction.
     func write(_ body: (Database) throws -> Void) throws {
         let writer = try requireWriter()
-        try IndexError.naming { try writer.write(body) }
+        try IndexError.naming {
+            try pages.makeRoom()
+            try writer.inDatabase { db in
+                try RawStatement("BEGIN IMMEDIATE", db).run()
+                do {
+                    try body(db)
+                    try RawStatement("COMMIT", db).run()
+                } catch {
+                    if db.isInsideTransaction { try RawStatement("ROLLBACK", db).run() }
+                    throw error
+                }
+            }
+        }
     }
 
-    func requireWriter() throws -> DatabasePool {
+    /// Makes all writes so far durable, which otherwise happens in the background. Blocking.
+    package func flush() throws { try IndexError.naming { try pages.flush() } }
+
+    /// Repeats the last flush if it failed, and throws if it fails again.
+    package func retryFailedFlush() throws { try IndexError.naming(pages.retryFailedFlush) }
+
+    func requireWriter() throws -> DatabaseQueue {
         guard let writer else {
             throw DatabaseError(resultCode: .SQLITE_READONLY, message: "read-only copy")
         }
@@ -128,20 +135,21 @@ package final class Index: Sendable {
 
     /// Reads as of one commit.
     func read<Result>(_ body: (Database) throws -> Result) throws -> Result {
-        try IndexError.naming { try pool.read(body) }
+        try IndexError.naming { try readers.read(body) }
     }
 
     /// Reads with a single statement and no transaction. An `IndexScope` may call this within a
     /// query, and sees the same commit.
     func look<Result>(_ body: (Database) throws -> Result) throws -> Result {
-        try IndexError.naming { try pool.unsafeReentrantRead(body) }
+        try IndexError.naming { try readers.look(body) }
     }
 
     /// The height of the last applied batch; `nil` before the first.
     package var appliedHeight: UInt64? {
         get throws {
-            try read { db in
-                try Int64.fetchOne(db, sql: "SELECT value FROM meta WHERE key = 'applied_height'")
+            try look { db in
+                let sql = "SELECT value FROM meta WHERE key = 'applied_height'"
+                return try RawStatement(sql, db).first { $0.integer(0) }
                     .map { value in
                         guard let height = UInt64(exactly: value) else {
                             throw IndexError.malformed(table: "meta", row: 0)
@@ -172,13 +180,13 @@ package final class Index: Sendable {
         }
     }
 
-    /// Folds the log into the database and closes it. Later calls throw.
-    ///
-    /// SQLite would fold it in by itself only if the writer were closed last, which GRDB does not
-    /// do. Where that fails (a full disk) the log stays, and the next open takes it up.
+    /// Flushes and closes the database. Later calls throw.
     package func close() throws {
-        _ = try? writer?.writeWithoutTransaction { try $0.checkpoint(.truncate) }
-        try pool.close()
+        try writer?.close()
+        // On a full disk, the next start replays what is missing.
+        try? pages.flush()
+        try readers.close()
+        try pages.close()
     }
 
     // MARK: Lookups, also callable from an IndexScope
@@ -189,12 +197,7 @@ package final class Index: Sendable {
             guard type != Index.unlistedType, let number = try names.number(.type, type, db) else {
                 return nil
             }
-            let statement = try db.cachedStatement(
-                sql: IndexRow.select + "WHERE r.type = ? AND r.fhir_id = ?")
-            // A cursor's row reads its columns in place, where `fetchOne` would box each.
-            let rows = try Row.fetchCursor(statement, arguments: [number, fhirId])
-            defer { withExtendedLifetime(rows) {} }
-            return try rows.next().map {
+            return try RawStatement(IndexRow.byFHIRID, db).first(.integer(number), .text(fhirId)) {
                 try IndexRow($0, type: type)
             }
         }
@@ -202,9 +205,9 @@ package final class Index: Sendable {
 
     package func resource(record: Identifier) throws -> IndexRow? {
         try look { db in
-            let statement = try db.cachedStatement(sql: IndexRow.select + "WHERE r.record = ?")
-            return try Row.fetchOne(statement, arguments: [Data(record.bytes)]).map { row in
-                try IndexRow(row, type: names.text(.type, row[IndexRow.typeColumn], db) ?? "")
+            try RawStatement(IndexRow.byRecord, db).first(.blob(record.bytes)) { row in
+                let type = try names.text(.type, row.integer(IndexRow.typeColumn), db)
+                return try IndexRow(row, type: type ?? "")
             }
         }
     }

@@ -145,16 +145,12 @@ extension Index {
             if files.fileExists(atPath: log) {
                 try files.copyItem(atPath: log, toPath: folder + "/" + fileName + "-wal")
             }
-            let queue = try IndexError.naming {
-                let queue = try DatabaseQueue(
-                    path: seal.location(of: folder + "/" + fileName),
-                    configuration: configuration())
-                // As the node's next start does.
-                try IndexSchema.migrator.migrate(queue)
-                return queue
+            let index = try IndexError.naming {
+                try Index(
+                    PageStore(directory: folder, seal), isWritable: false,
+                    CursorSeal(storageRootKey: storageRootKey))
             }
-            let cursors = CursorSeal(storageRootKey: storageRootKey)
-            return IndexCopy(index: Index(pool: queue, writer: nil, cursors), folder: folder)
+            return IndexCopy(index: index, folder: folder)
         } catch {
             try? files.removeItem(atPath: folder)
             throw error

@@ -70,13 +70,19 @@ final class IndexNames: Sendable {
         return key
     }
 
-    /// Removes systems that no token has. Called outside of a transaction, while nobody reads.
+    private static let unusedSystems = """
+        FROM names WHERE kind = \(Kind.system.rawValue)
+            AND id NOT IN (SELECT system FROM token_systems)
+        """
+
+    /// Whether there is a system that no token has.
+    func hasUnusedSystems(_ db: Database) throws -> Bool {
+        try Int.fetchOne(db, sql: "SELECT 1 " + Self.unusedSystems) != nil
+    }
+
+    /// Removes those. Called outside of a transaction, while nobody reads.
     func removeUnusedSystems(_ db: Database) throws {
-        try db.execute(
-            sql: """
-                DELETE FROM names
-                WHERE kind = ? AND id NOT IN (SELECT system FROM token_systems)
-                """, arguments: [Kind.system.rawValue])
+        try db.execute(sql: "DELETE " + Self.unusedSystems)
         cache.withLock { $0 = Cache() }
     }
 

@@ -8,22 +8,23 @@ extension IndexRow {
         r.subject, r.created_height, r.access
         """
     static let select = "SELECT \(columns) FROM resources r "
+    static let byRecord = select + "WHERE r.record = ?"
+    static let byFHIRID = select + "WHERE r.type = ? AND r.fhir_id = ?"
     static let idColumn = 0
     static let typeColumn = 2
     /// The column after `columns`, in queries that select the entries.
     static let entriesColumn = 11
 
-    init(_ row: Row, type: String) throws {
-        let id: Int64 = row[IndexRow.idColumn]
-        let deleted: Int64 = row[5]
+    init(_ row: some Columns, type: String) throws {
+        let deleted = row.integer(5)
         guard let record = row.identifier(1), let locator = row.identifier(7),
             (0...1).contains(deleted)
-        else { throw IndexError.malformed(table: "resources", row: id) }
+        else { throw IndexError.malformed(table: "resources", row: row.integer(Self.idColumn)) }
         self.init(
-            record: record, type: type, fhirId: row[3],
-            version: UInt64(bitPattern: row[4] as Int64), lastUpdatedMs: row[6], locator: locator,
-            subject: row.identifier(8), isDeleted: deleted == 1,
-            createdHeight: UInt64(bitPattern: row[9] as Int64), access: [UInt8](row[10] as Data))
+            record: record, type: type, fhirId: row.text(3),
+            version: UInt64(bitPattern: row.integer(4)), lastUpdatedMs: row.integer(6),
+            locator: locator, subject: row.identifier(8), isDeleted: deleted == 1,
+            createdHeight: UInt64(bitPattern: row.integer(9)), access: row.bytes(10))
     }
 }
 
@@ -50,8 +51,22 @@ extension IndexVersionRow {
     }
 }
 
-extension Row {
+/// A result row, of GRDB or of a `RawStatement`.
+protocol Columns {
+    func integer(_ column: Int) -> Int64
+    func text(_ column: Int) -> String
+    func bytes(_ column: Int) -> [UInt8]
     /// The 16-byte identifier in a column; `nil` for NULL or another length.
+    func identifier(_ column: Int) -> Identifier?
+}
+
+extension Row: Columns {
+    func integer(_ column: Int) -> Int64 { self[column] }
+
+    func text(_ column: Int) -> String { self[column] }
+
+    func bytes(_ column: Int) -> [UInt8] { [UInt8](self[column] as Data) }
+
     func identifier(_ column: Int) -> Identifier? {
         try? withUnsafeData(atIndex: column) { data in
             data?.withUnsafeBytes { Identifier(raw: $0) }

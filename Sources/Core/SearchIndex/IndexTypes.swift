@@ -193,7 +193,7 @@ package enum IndexError: Error, Sendable, Equatable, CustomStringConvertible {
             return try body()
         } catch let error as DatabaseError {
             switch error.extendedResultCode {
-            case .SQLITE_IOERR_DATA: throw IndexError.altered
+            case .SQLITE_IOERR_DATA, .SQLITE_NOTADB: throw IndexError.altered
             // SHMSIZE: the log's shared-memory index could not grow.
             case .SQLITE_FULL, .SQLITE_IOERR_SHMSIZE: throw IndexError.full
             default: throw error
@@ -207,19 +207,23 @@ package enum IndexLimits {
     package static let pageRowsMax = 1_000
     /// Values over all clauses of a query: below SQLite's 32,766 bound variables, five a value.
     package static let alternativesMax = 6_000
-    /// Connections for reading; each costs a page cache.
-    package static let readersMax = 5
-    /// The writer's page cache: what a batch of inserts touches at a million resources.
-    package static let writerCacheBytes = 64 << 20
-    /// A reader's page cache.
-    package static let readerCacheBytes = 8 << 20
-    /// Pages in the log before it is folded back (128 MB): pages that many batches touch are then
-    /// written to the database once.
-    static let checkpointPages = 32_000
-    /// An index up to this size is written anew after an erasure; writes wait for some ten seconds
-    /// a gigabyte.
-    static let renewedBytes = 2 << 30
-    /// Disk space that a rewrite leaves free, because other stores stop permanently on a full disk.
+    /// Queries that run at once.
+    static let queriesMax = 5
+    /// SQLite's page cache of the writer: inner pages, and the leaves that most batches touch.
+    static let writerCacheBytes = 16 << 20
+    /// SQLite's page cache of a reader, which every commit empties.
+    static let readerCacheBytes = 2 << 20
+    /// Unchanged pages that are kept decrypted for all readers.
+    static let sharedCacheBytes = 64 << 20
+    /// Changed pages that start a flush: an eighth of the database, within these bounds.
+    static let flushBytes = (32 << 20)...(128 << 20)
+    /// How long a change waits for its flush, which bounds the replay after a crash.
+    static let flushSeconds = 10
+    /// Replaced pages that a long read may keep in memory beyond a flush.
+    static let snapshotBytes = 4 << 20
+    /// One step of rewriting the database under a new key.
+    static let rewriteBytes = 16 << 20
+    /// Disk space that a flush leaves free, because other stores stop permanently on a full disk.
     static let sparedBytes = 16 << 20
     /// Interned names kept in memory; beyond that they are read from their table.
     static let namesMax = 65_536

@@ -11,6 +11,7 @@ struct IndexWriter {
     /// Systems that lost a token, perhaps their last one.
     private var leftSystems: Set<SIMD3<Int64>> = []
 
+    private let lookup: RawStatement
     private let into:
         (
             tokens: RawStatement, strings: RawStatement, dates: RawStatement, refs: RawStatement,
@@ -29,16 +30,18 @@ struct IndexWriter {
         )
         self.db = db
         self.names = IndexNames.Pending(names)
-        let last = try db.cachedStatement(sql: "SELECT max(id) FROM resources")
-        nextResource = (try Int64.fetchOne(last) ?? 0) + 1
+        lookup = try RawStatement(
+            "SELECT id, type, version, entries FROM resources WHERE record = ?", db)
+        let last = try RawStatement("SELECT max(id) FROM resources", db).first { $0.integer(0) }
+        nextResource = (last ?? 0) + 1
     }
 
     mutating func apply(_ batch: IndexBatch) throws {
         for record in batch.erased { try erase(record) }
         for version in batch.versions { try apply(version) }
         for system in leftSystems { try removeUnused(system) }
-        for (key, value) in batch.meta { try set("app." + key, Data(value)) }
-        try set("applied_height", Int64(clamping: batch.appliedHeight))
+        for (key, value) in batch.meta { try set("app." + key, .blob(value)) }
+        try set("applied_height", .integer(Int64(clamping: batch.appliedHeight)))
     }
 
     /// Replaces the search entries of resources without changing their versions.
@@ -50,7 +53,7 @@ struct IndexWriter {
                 "UPDATE resources SET subject = ?, access = ?, entries = ? WHERE id = ?",
                 [
                     row.subject.map { Data($0.bytes) }, Data(row.access),
-                    Data(PackedEntry.join(entries.map(\.bytes))), stored.id,
+                    Data(entries.bytes), stored.id,
                 ])
             try replaceRows(of: stored, with: entries)
         }
@@ -68,8 +71,8 @@ struct IndexWriter {
             [system.x, system.y, system.z, system.x, system.y, system.z])
     }
 
-    private func set(_ key: String, _ value: any DatabaseValueConvertible) throws {
-        try run("INSERT OR REPLACE INTO meta (key, value) VALUES (?, ?)", [key, value])
+    private func set(_ key: String, _ value: RawStatement.Value) throws {
+        try RawStatement("INSERT OR REPLACE INTO meta VALUES (?, ?)", db).run(.text(key), value)
     }
 
     private func run(_ sql: String, _ arguments: StatementArguments) throws {
@@ -82,14 +85,14 @@ struct IndexWriter {
         let id: Int64
         let type: Int64
         let version: Int64
-        let entries: Data
+        let entries: [UInt8]
     }
 
     private func stored(_ record: Identifier) throws -> Stored? {
-        let statement = try db.cachedStatement(
-            sql: "SELECT id, type, version, entries FROM resources WHERE record = ?")
-        return try Row.fetchOne(statement, arguments: [Data(record.bytes)]).map {
-            Stored(id: $0[0], type: $0[1], version: $0[2], entries: $0[3])
+        try lookup.first(.blob(record.bytes)) {
+            Stored(
+                id: $0.integer(0), type: $0.integer(1), version: $0.integer(2), entries: $0.bytes(3)
+            )
         }
     }
 
@@ -99,9 +102,9 @@ struct IndexWriter {
             let id = nextResource
             nextResource += 1
             let entries = try pack(version.entries)
-            try insert(version, id: id, type: type, entries: PackedEntry.join(entries.map(\.bytes)))
+            try insert(version, id: id, type: type, entries: entries.bytes)
             try insert(version, resource: id)
-            for entry in entries { try insert(entry.packed, type: type, resource: id) }
+            for entry in entries.entries { try insert(entry, type: type, resource: id) }
             return
         }
         guard stored.type == type else {
@@ -110,25 +113,16 @@ struct IndexWriter {
         try insert(version, resource: stored.id)
         guard Int64(clamping: version.version) >= stored.version else { return }
         let entries = try pack(version.entries)
-        try update(version, id: stored.id, entries: PackedEntry.join(entries.map(\.bytes)))
+        try update(version, id: stored.id, entries: entries.bytes)
         try replaceRows(of: stored, with: entries)
     }
 
     // MARK: Search rows
 
-    private typealias Entry = (bytes: [UInt8], packed: PackedEntry)
-
-    /// Each different entry once.
-    private mutating func pack(_ entries: [SearchEntry]) throws -> [Entry] {
-        var seen = Set<[UInt8]>(minimumCapacity: entries.count)
-        var result = [Entry]()
-        result.reserveCapacity(entries.count)
-        for entry in entries {
-            let packed = try pack(entry)
-            let bytes = packed.encoded()
-            if seen.insert(bytes).inserted { result.append((bytes, packed)) }
-        }
-        return result
+    private mutating func pack(_ entries: [SearchEntry]) throws -> PackedEntries {
+        var packed = PackedEntries(capacity: entries.count)
+        for entry in entries { packed.add(try pack(entry)) }
+        return packed
     }
 
     private mutating func pack(_ entry: SearchEntry) throws -> PackedEntry {
@@ -149,34 +143,33 @@ struct IndexWriter {
     }
 
     /// Changes only the rows that differ.
-    private mutating func replaceRows(of stored: Stored, with entries: [Entry]) throws {
+    private mutating func replaceRows(of stored: Stored, with new: PackedEntries) throws {
         let old = try unpack(stored)
-        let oldKeys = Set(old.map(\.bytes))
-        let newKeys = Set(entries.map(\.bytes))
+        let oldKeys = Set(old.keys)
+        let newKeys = Set(new.keys)
         // Two dates that differ in their zones alone share a row.
         var lostDate = false
-        for entry in old where !newKeys.contains(entry.bytes) {
-            if case .date = entry.packed { lostDate = true }
-            try delete(entry.packed, type: stored.type, resource: stored.id)
+        for (key, entry) in zip(old.keys, old.entries) where !newKeys.contains(key) {
+            if case .date = entry { lostDate = true }
+            try delete(entry, type: stored.type, resource: stored.id)
         }
-        for entry in entries {
-            let isDate = if case .date = entry.packed { true } else { false }
-            guard isDate && lostDate || !oldKeys.contains(entry.bytes) else { continue }
-            try insert(entry.packed, type: stored.type, resource: stored.id)
+        for (key, entry) in zip(new.keys, new.entries) {
+            let isDate = if case .date = entry { true } else { false }
+            guard isDate && lostDate || !oldKeys.contains(key) else { continue }
+            try insert(entry, type: stored.type, resource: stored.id)
         }
     }
 
-    private func unpack(_ stored: Stored) throws -> [Entry] {
-        var result = [Entry]()
+    private func unpack(_ stored: Stored) throws -> PackedEntries {
+        var result = PackedEntries(capacity: 32)
         let isWhole = stored.entries.withUnsafeBytes { bytes in
             PackedView.forEach(bytes) { entry in
                 guard let view = PackedView(entry) else { return false }
-                result.append(([UInt8](entry), PackedEntry(view)))
+                result.add(PackedEntry(view))
                 return true
             }
         }
-        let length = PackedEntry.join(result.map(\.bytes)).count
-        guard isWhole, length == stored.entries.count else {
+        guard isWhole, result.bytes.count == stored.entries.count else {
             throw IndexError.malformed(table: "resources", row: stored.id)
         }
         return result
@@ -281,8 +274,8 @@ struct IndexWriter {
 
     private mutating func erase(_ record: Identifier) throws {
         guard let stored = try stored(record) else { return }
-        for entry in try unpack(stored) {
-            try delete(entry.packed, type: stored.type, resource: stored.id)
+        for entry in try unpack(stored).entries {
+            try delete(entry, type: stored.type, resource: stored.id)
         }
         try run("DELETE FROM versions WHERE resource = ?", [stored.id])
         try run("DELETE FROM resources WHERE id = ?", [stored.id])

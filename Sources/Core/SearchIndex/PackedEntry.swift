@@ -13,9 +13,7 @@ enum PackedEntry {
     case text(parameter: Int64, String)
     case group(parameter: Int64, [UInt8])
 
-    func encoded() -> [UInt8] {
-        var bytes = [UInt8]()
-        bytes.reserveCapacity(24)
+    func encode(to bytes: inout [UInt8]) {
         switch self {
         case .token(let parameter, let system, let code):
             bytes.append(varint: UInt64(parameter))
@@ -44,17 +42,6 @@ enum PackedEntry {
             bytes.append(varint: UInt64(type))
             bytes.append(contentsOf: target.utf8)
         }
-        return bytes
-    }
-
-    /// All entries of a resource: each one's length as varint, then itself.
-    static func join(_ entries: some Sequence<[UInt8]>) -> [UInt8] {
-        var bytes = [UInt8]()
-        for entry in entries {
-            bytes.append(varint: UInt64(entry.count))
-            bytes += entry
-        }
-        return bytes
     }
 
     init(_ view: PackedView) {
@@ -72,6 +59,45 @@ enum PackedEntry {
         case .reference(let type, let target):
             self = .reference(parameter: view.parameter, type: type, target: text(target))
         }
+    }
+}
+
+/// The different entries of a resource.
+struct PackedEntries {
+    /// Each one's length as varint, then itself.
+    private(set) var bytes: [UInt8] = []
+    private(set) var entries: [PackedEntry] = []
+    private var places: [Range<Int>] = []
+    /// Those after the first `comparedMax`, for which comparing costs less than hashing.
+    private var later: Set<[UInt8]> = []
+    private var encoded: [UInt8] = []
+
+    private static let comparedMax = 64
+
+    init(capacity: Int) {
+        bytes.reserveCapacity(48 * capacity)
+        entries.reserveCapacity(capacity)
+        places.reserveCapacity(capacity)
+        encoded.reserveCapacity(256)
+    }
+
+    /// The packed form of each entry.
+    var keys: [ArraySlice<UInt8>] { places.map { bytes[$0] } }
+
+    /// Adds an entry unless it is there.
+    mutating func add(_ entry: PackedEntry) {
+        encoded.removeAll(keepingCapacity: true)
+        entry.encode(to: &encoded)
+        for place in places.prefix(Self.comparedMax) where place.count == encoded.count {
+            if bytes[place].elementsEqual(encoded) { return }
+        }
+        guard places.count < Self.comparedMax || later.insert(encoded.map(\.self)).inserted else {
+            return
+        }
+        bytes.append(varint: UInt64(encoded.count))
+        places.append(bytes.count..<bytes.count + encoded.count)
+        bytes += encoded
+        entries.append(entry)
     }
 }
 

@@ -223,9 +223,6 @@ package final class CairnNode: Sendable {
                 await CheckpointFile(self.configuration.directory, self.finality).run()
             }
             group.addTask { await self.tendVault() }
-            group.addTask(executorPreference: SerialThread("cairn.index")) { [index] in
-                await index.tend()
-            }
             group.addTask(executorPreference: SerialThread("cairn.reads")) { [access] in
                 await access.log.run()
             }

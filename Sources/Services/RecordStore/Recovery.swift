@@ -142,6 +142,7 @@ package struct Recovery {
             }
         }
         try index.apply(waiting)
+        index.flush()
     }
 
     /// Blocks in one index transaction while catching up.

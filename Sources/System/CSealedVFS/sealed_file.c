@@ -69,19 +69,23 @@ static int unseal(sealed_file *f, sqlite3_int64 place, uint8_t *bytes, int count
 
 // MARK: Databases
 
-// An empty file reads as the head of a database with this size of pages and these reserved bytes:
-// SQLite makes the new one so. No other file ends before a page that SQLite looks for.
-static int read_absent(sqlite3_file *file, uint8_t *to, int count, sqlite3_int64 offset) {
-    sqlite3_int64 size = 0;
-    int code = disk(file)->pMethods->xFileSize(disk(file), &size);
-    if (code != SQLITE_OK) return code;
-    if (size != 0) return SQLITE_IOERR_DATA;
+// The head of a database with this size of pages and these reserved bytes, and nothing else.
+static int read_blank(uint8_t *to, int count, sqlite3_int64 offset) {
     memset(to, 0, (size_t)count);
     if (offset == 0 && count > 20) {
         to[16] = PAGE >> 8;
         to[20] = RESERVED;
     }
     return SQLITE_IOERR_SHORT_READ;
+}
+
+// SQLite makes a new database as an empty file's head says. No other file ends before a page that
+// SQLite looks for.
+static int read_absent(sqlite3_file *file, uint8_t *to, int count, sqlite3_int64 offset) {
+    sqlite3_int64 size = 0;
+    int code = disk(file)->pMethods->xFileSize(disk(file), &size);
+    if (code != SQLITE_OK) return code;
+    return size == 0 ? read_blank(to, count, offset) : SQLITE_IOERR_DATA;
 }
 
 int sealed_database_read(sqlite3_file *file, void *to, int count, sqlite3_int64 offset) {
@@ -94,6 +98,9 @@ int sealed_database_read(sqlite3_file *file, void *to, int count, sqlite3_int64 
     if (code == SQLITE_IOERR_SHORT_READ) return read_absent(file, to, count, offset);
     if (code != SQLITE_OK) return code;
     code = unseal(f, page, bytes, PAGE - RESERVED);
+    // SQLite reads the head before the log, which may repair a torn first page. It reads the whole
+    // page afterwards.
+    if (code == SQLITE_IOERR_DATA && offset == 0 && count < PAGE) return read_blank(to, count, 0);
     if (code == SQLITE_OK && bytes != to) memcpy(to, bytes + start, (size_t)count);
     return code;
 }

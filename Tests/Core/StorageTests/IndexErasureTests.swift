@@ -1,7 +1,9 @@
 import Foundation
 import GRDB
+import GRDBSQLite
 import LedgerCore
 @testable import SearchIndex
+import Synchronization
 import TestSupport
 import Testing
 
@@ -49,6 +51,7 @@ import Testing
             batch.versions = Array(versions[start..<start + 100])
             try index.apply(batch)
         }
+        try index.flush()
         let (copy, keys) = (TestFolder(), TestFolder())
         try folder.copy(to: copy)
         try secrets.copy(to: keys)
@@ -77,6 +80,57 @@ import Testing
         try again.close()
     }
 
+    /// Whoever has the new key finds nothing either, not even in the unused parts of pages.
+    @Test func noPageKeepsAnErasedValue() async throws {
+        for await item in Soak.cases(usual: 1, long: 1_000) {
+            var random = item.random
+            let (folder, secrets) = (TestFolder(), TestFolder())
+            let index = try Self.open(folder, secrets)
+            var batch = IndexBatch(appliedHeight: 1)
+            batch.versions = (0..<1_500).map { number in
+                var version = Self.version(number, subject: Identifier(using: &random), &random)
+                let word = number % 8 == 0 ? "erased" : "living"
+                let count = number % 100 == 0 ? 900 : Int.random(in: 1...20, using: &random)
+                let text = "\(version.locator)" + String(repeating: word, count: count)
+                version.entries = [SearchEntry("name", .string(text))]
+                return version
+            }
+            try index.apply(batch)
+            try index.flush()
+            try index.erase(stride(from: 0, to: 1_500, by: 8).map { batch.versions[$0].record })
+            let count = index.pages.table.withLock { $0.count }
+            try index.close()
+            let path = index.pages.seal.location(of: "\(folder.path)/\(Index.fileName)")
+            let clear = try DatabaseQueue(path: path).inDatabase { db throws in
+                #expect(try String.fetchAll(db, sql: "PRAGMA integrity_check") == ["ok"])
+                let file = try SealedFile(SQLITE_FCNTL_FILE_POINTER, of: db)
+                return Data(try (0..<count).flatMap { try file.page($0).bytes })
+            }
+            #expect(
+                try folder.contents().values.map(\.count).reduce(0, +) == clear.count
+                    / Page.usableSize * Page.size)
+            #expect(clear.range(of: Data("living".utf8)) != nil)
+            #expect(clear.range(of: Data("erased".utf8)) == nil, "\(item)")
+            withExtendedLifetime(secrets) {}
+        }
+    }
+
+    /// Beyond SQLite's lock-byte page at 1 GiB, and beyond 32-bit offsets.
+    @Test(.enabled(if: Soak.isOn)) func aLargeIndexGetsANewKeyToo() throws {
+        let (folder, secrets) = (TestFolder(), TestFolder())
+        let index = try Self.open(folder, secrets)
+        try index.write { try $0.execute(sql: "CREATE TABLE filler (bytes)") }
+        for _ in 0..<130 {
+            try index.write { try $0.execute(sql: "INSERT INTO filler VALUES (zeroblob(1 << 24))") }
+        }
+        let keys = try secrets.contents()
+        try index.erase([], freeBytes: { _ in 64 << 20 })
+        try index.close()
+        #expect(try secrets.contents() != keys)
+        let again = try Self.open(folder, secrets)
+        #expect(try again.read { try String.fetchAll($0, sql: "PRAGMA quick_check") } == ["ok"])
+    }
+
     /// The process ended after the new key was noted, and before all was written under it.
     @Test func aChangeOfKeysThatWasCutOffIsGoneOnFrom() throws {
         var random = TestSupport.SeededGenerator(announcing: #function)
@@ -100,7 +154,7 @@ import Testing
         try last.close()
     }
 
-    /// SQLite needs room for the whole index twice, and would fill the disk where it has less.
+    /// The rewrite needs room for the log of one step.
     @Test func withoutRoomNothingIsWrittenAnew() throws {
         var random = TestSupport.SeededGenerator(seed: 3)
         let (folder, secrets) = (TestFolder(), TestFolder())

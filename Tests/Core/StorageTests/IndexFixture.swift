@@ -96,6 +96,22 @@ struct IndexFixture {
         return batch
     }
 
+    /// The tables against the newest versions.
+    func checkRows(of index: Index) throws {
+        var records = [Identifier]()
+        let orphans = try index.forEachRecord { record in
+            records.append(record.row.record)
+            let newest = self.newest[record.row.record]
+            #expect(Set(record.entries) == Set(newest?.entries ?? []))
+            #expect(Set(record.packedEntries) == Set(newest?.entries ?? []))
+            #expect(record.entries.count == Set(record.entries).count)
+            #expect(record.versions.map(\.version) == Array(1...(newest?.version ?? 1)))
+            #expect(record.row.isDeleted == newest?.isDeleted)
+        }
+        #expect(orphans == 0)
+        #expect(records == order)
+    }
+
     // MARK: Queries
 
     mutating func clause() -> IndexClause {

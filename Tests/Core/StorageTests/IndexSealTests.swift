@@ -2,7 +2,7 @@ import Crypto
 import Foundation
 import GRDB
 import LedgerCore
-import SearchIndex
+@testable import SearchIndex
 import TestSupport
 import Testing
 
@@ -52,7 +52,8 @@ import Testing
             ].map { Data($0.utf8) } + [Data(version.record.bytes), Data(version.locator.bytes)]
 
         // With its log, as a killed process leaves it, and closed in good order.
-        let live = try folder.contents()
+        var live: [String: Data] = [:]
+        try index.pages.flush { live = try folder.contents() }
         #expect(live.keys.sorted() == [IndexSealTests.file, IndexSealTests.file + "-wal"])
         try index.close()
         for contents in [live, try folder.contents()] {
@@ -81,7 +82,8 @@ import Testing
         let index = try Index.open(in: folder)
         var fixture = IndexFixture(seed: 22)
         for _ in 0..<5 { try index.apply(fixture.batch(60)) }
-        let log = try #require(try folder.contents()[IndexSealTests.file + "-wal"])
+        var log = Data()
+        try index.pages.flush { log = try folder.contents()[Self.file + "-wal"] ?? Data() }
         try index.close()
         let database = try #require(try folder.contents()[IndexSealTests.file])
         let page = IndexSealTests.pageBytes

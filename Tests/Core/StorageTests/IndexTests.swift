@@ -1,6 +1,6 @@
 import Foundation
 import LedgerCore
-import SearchIndex
+@testable import SearchIndex
 import TestSupport
 import Testing
 
@@ -54,7 +54,7 @@ import Testing
             }
         }
         #expect(found > 1_000, "\(item)")
-        try checkRows(index, fixture)
+        try fixture.checkRows(of: index)
     }
 
     /// Whoever may not know of all waits for no look at all: pages end early, and lead on.
@@ -118,22 +118,6 @@ import Testing
 
     private static func isShown(_ record: Identifier) -> Bool { record.bytes[0] % 3 != 0 }
 
-    /// The tables against the newest versions.
-    private func checkRows(_ index: Index, _ fixture: IndexFixture) throws {
-        var records = [Identifier]()
-        let orphans = try index.forEachRecord { record in
-            records.append(record.row.record)
-            let newest = fixture.newest[record.row.record]
-            #expect(Set(record.entries) == Set(newest?.entries ?? []))
-            #expect(Set(record.packedEntries) == Set(newest?.entries ?? []))
-            #expect(record.entries.count == Set(record.entries).count)
-            #expect(record.versions.map(\.version) == Array(1...(newest?.version ?? 1)))
-            #expect(record.row.isDeleted == newest?.isDeleted)
-        }
-        #expect(orphans == 0)
-        #expect(records == fixture.order)
-    }
-
     @Test func lookupsGiveNewestVersionHistoryAndTombstone() throws {
         let folder = TestFolder()
         let index = try Index.open(in: folder)
@@ -162,6 +146,17 @@ import Testing
         #expect(try index.appliedHeight == 3)
         #expect(try index.meta("cursor") == [1, 2])
         #expect(try index.entries(record).isEmpty)
+    }
+
+    @Test func manyEntriesAreKeptOnceEach() throws {
+        let folder = TestFolder()
+        let index = try Index.open(in: folder)
+        var fixture = IndexFixture(seed: 4)
+        var batch = fixture.batch(1)
+        let entries = (0..<100).map { SearchEntry("name", .string("\($0)")) }
+        batch.versions[0].entries = entries + entries
+        for _ in 0..<2 { try index.apply(batch) }
+        #expect(try index.entries(batch.versions[0].record) == entries)
     }
 
     @Test func aContradictingBatchChangesNothing() throws {
@@ -316,13 +311,17 @@ import Testing
         let folder = TestFolder()
         let index = try Index.open(in: folder)
         var fixture = IndexFixture(seed: 9)
+        index.pages.background.suspend()
+        defer { index.pages.background.resume() }
         try index.apply(fixture.batch(100))
-        // The index stays open: its log is as a killed process would leave it.
+        // As a process leaves it that is killed during a flush.
+        try? index.pages.flush { throw CancellationError() }
+        try index.pages.close()
         let before = try folder.contents()
         #expect(before["index.sqlite-wal"].map { !$0.isEmpty } == true)
         let copy = try Index.copy(of: folder)
         #expect(try copy.integrityCheck() == [])
-        try checkRows(copy.index, fixture)
+        try fixture.checkRows(of: copy.index)
         #expect(try copy.index.appliedHeight == 1)
         #expect(throws: (any Error).self) { try copy.index.apply(IndexBatch(appliedHeight: 9)) }
         try copy.close()
@@ -348,6 +347,6 @@ import Testing
             }
             try await group.waitForAll()
         }
-        try checkRows(index, fixture)
+        try fixture.checkRows(of: index)
     }
 }

@@ -34,7 +34,7 @@ struct SecretsRotateCommand: AsyncParsableCommand {
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
-    /// An index of 2 GB is written anew in some 20 seconds.
+    /// Rotating the storage key rewrites the whole index.
     private static let waitMs = 300_000
 
     func run() async throws {

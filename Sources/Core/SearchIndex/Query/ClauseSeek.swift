@@ -73,6 +73,16 @@ struct ClauseSeek {
         guard (1...ClauseSeek.unionMax).contains(selects.count) else { return nil }
     }
 
+    /// The same rows, found now, for a seek that is too costly to run twice.
+    func evaluated(_ db: Database) throws -> ClauseSeek {
+        let ids = try String.fetchOne(
+            db.queryStatement(
+                sql: "WITH found(id) AS (\(sql)) SELECT json_group_array(DISTINCT id) FROM found"),
+            arguments: StatementArguments(arguments))
+        return ClauseSeek(
+            selects: [Condition(sql: "SELECT value FROM json_each(?)", arguments: [ids ?? "[]"])])
+    }
+
     private init(selects: [Condition], tables: [Condition] = []) {
         (self.selects, self.tables) = (selects, tables)
     }

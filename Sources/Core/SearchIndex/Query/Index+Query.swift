@@ -1,6 +1,5 @@
 import Foundation
 import GRDB
-import GRDBSQLite
 package import LedgerCore
 
 extension Index {
@@ -72,19 +71,14 @@ extension Index {
             else { return }
             let matcher = Matcher(db, chains, for: planning.judgesFor)
             let statement = try db.makeStatement(sql: plan.sql)
-            let handle = statement.sqliteStatement
-            func blob(_ column: Int32) -> UnsafeRawBufferPointer {
-                UnsafeRawBufferPointer(
-                    start: sqlite3_column_blob(handle, column),
-                    count: Int(sqlite3_column_bytes(handle, column)))
-            }
+            let raw = RawRow(handle: statement.sqliteStatement)
             let rows = try Row.fetchCursor(statement, arguments: StatementArguments(plan.arguments))
             while let row = try rows.next() {
                 guard try matcher.holds(plan.remaining, Candidate(row: row)) else { continue }
-                guard let record = Identifier(raw: blob(1)) else {
+                guard let record = raw.identifier(1) else {
                     throw IndexError.malformed(table: "resources", row: row[IndexRow.idColumn])
                 }
-                try visit(record, Identifier(raw: blob(8)), blob(10))
+                try visit(record, raw.identifier(8), raw.blob(10))
             }
         }
     }

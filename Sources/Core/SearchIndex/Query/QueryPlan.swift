@@ -58,10 +58,15 @@ struct QueryPlanner {
         self.cursor = cursor
         var steps = 0
         let seeks = clauses.map { ClauseSeek($0, type: type, steps: &steps) }
-        guard let (place, rows) = try chooseDriver(seeks), let seek = seeks[place] else { return }
+        guard let (place, rows) = try chooseDriver(seeks), var seek = seeks[place] else { return }
         var remaining = clauses
         if seek.isExact, scope.isWhole || !clauses[place].followsReferences {
             remaining.remove(at: place)
+        }
+        if query.wantsTotal, rows < planning.manyRows, clauses[place].followsReferences,
+            !seek.looksAtAll
+        {
+            seek = try seek.evaluated(db)
         }
         driver = Driver(seek: seek, rows: rows, remaining: remaining)
     }

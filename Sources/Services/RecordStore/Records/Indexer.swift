@@ -2,6 +2,7 @@ package import Contracts
 package import LedgerCore
 package import LedgerRuntime
 package import NodeSupport
+import SearchIndex
 package import Synchronization
 package import Vault
 
@@ -47,11 +48,16 @@ package final class Indexer: Sendable {
 
     /// Writes the blocks' versions in one index transaction.
     package func publish(_ blocks: [ExecutedBlock]) async throws {
+        try index.ask { try $0.retryFailedFlush() }
+        var mayErase = false
         var batch = [PublishedBlock]()
         for block in blocks {
             var versions = [PublishedVersion]()
             for outcome in block.outcomes where outcome.refusal == nil {
                 versions += try await self.versions(of: outcome.transaction)
+                if outcome.transaction.intent.contract == Contracts.Name.erasure.rawValue {
+                    mayErase = true
+                }
             }
             batch.append(PublishedBlock(height: block.tip.height, versions: versions))
         }
@@ -65,6 +71,8 @@ package final class Indexer: Sendable {
             if version.patient != former { left.insert(former) }
         }
         try index.apply(batch)
+        // An erasure that resumes after a crash needs rows that no replay brings back.
+        if mayErase { index.flush() }
         changes.note(batch, leaving: left)
         for ward in wards { changes.noteGuardian(of: ward) }
         for version in batch.flatMap(\.versions) { try noteLate(version.version) }

@@ -73,12 +73,9 @@ package final class RecordIndex: Sendable {
     /// The height up to which every block is in the index.
     package var appliedHeight: UInt64? { get throws { try ask { try $0.appliedHeight } } }
 
-    /// Truncates the write-ahead log whenever writes pause, until cancelled.
-    package func tend() async {
-        while (try? await Task.sleep(for: .seconds(2))) != nil {
-            // A long query or a full disk puts it off until the next time.
-            FailureLog.attempt("truncating the index's log") { try index.truncateIdleLog() }
-        }
+    /// Makes the index durable now. A failure is only logged, because the chain has what it lacks.
+    package func flush() {
+        FailureLog.attempt("flushing the search index") { try ask { try $0.flush() } }
     }
 
     /// Closes the database. No call may follow.

@@ -1,4 +1,4 @@
-// SQLite databases whose pages lie sealed on the disk (docs/design/vault.md).
+// SQLite databases whose pages lie sealed on the disk (docs/design/search-index.md).
 //
 // A VFS of SQLite that stands before the system's own. Whatever SQLite writes to a file (pages of a
 // database, frames of its write-ahead log, temporary tables and journals of statements) is sealed

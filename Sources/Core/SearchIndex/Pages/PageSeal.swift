@@ -37,7 +37,7 @@ final class PageSeal: Sendable {
     /// Page keys of earlier processes, by their salts.
     private let earlier = Mutex<[Identifier: SymmetricKey]>([:])
     /// The name by which SQLite knows it.
-    private let name: String
+    let name: String
 
     private enum Room {
         static let salt = 4
@@ -103,7 +103,9 @@ final class PageSeal: Sendable {
     }
 
     /// What SQLite is given in place of a path, so that it reads and writes the file through this.
-    func location(of path: String) -> String {
+    func location(of path: String) -> String { PageSeal.location(of: path, vfs: name) }
+
+    static func location(of path: String, vfs name: String) -> String {
         let plain = CharacterSet.urlPathAllowed
         let escaped = path.addingPercentEncoding(withAllowedCharacters: plain) ?? path
         return (path.hasPrefix("/") ? "file://" : "file:") + escaped + "?vfs=" + name

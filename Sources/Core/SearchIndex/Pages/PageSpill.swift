@@ -1,0 +1,18 @@
+import Synchronization
+
+/// A sparse, encrypted temporary file with the old pages that one long read still needs.
+final class PageSpill: Sendable {
+    private let file: Mutex<SealedFile>
+
+    init(_ seal: PageSeal) throws { file = Mutex(try SealedFile(temporary: seal)) }
+
+    func page(_ number: Int) throws -> Page { try file.withLock { try $0.page(number) } }
+
+    func add(_ page: Page, _ number: Int) throws -> PageTable.Location {
+        let bytes = page.bytes + [UInt8](repeating: 0, count: Page.size - Page.usableSize)
+        try file.withLock { file in
+            try bytes.withUnsafeBytes { try file.write($0, at: number * Page.size) }
+        }
+        return .spilled(self)
+    }
+}

@@ -1,0 +1,109 @@
+import Dispatch
+import GRDB
+import Glibc
+import Synchronization
+
+/// Read-only connections, which run on the caller's thread. Queries take turns, but a lookup never
+/// waits for one: it opens another connection, so there is at most one for each thread.
+final class ReaderPool: Sendable {
+    private struct State {
+        /// The last one has the warmest cache.
+        var idle: [DatabaseQueue] = []
+        var busy: [(thread: pthread_t, connection: DatabaseQueue)] = []
+        var isPaused = false
+        var isClosed = false
+    }
+
+    private let vfs: PageVFS
+    private let state: Mutex<State>
+    private let queries = DispatchSemaphore(value: IndexLimits.queriesMax)
+    /// Held while the pool is paused.
+    private let pause = Mutex(())
+
+    init(_ vfs: PageVFS) throws {
+        self.vfs = vfs
+        state = Mutex(State(idle: [try vfs.connect(readonly: true)]))
+    }
+
+    /// Runs statements without a transaction of their own. A nested call gets the same connection.
+    func look<Result>(_ body: (Database) throws -> Result) throws -> Result {
+        if let current { return try current.unsafeReentrantRead(body) }
+        let connection = try take()
+        defer {
+            state.withLock { state in
+                state.busy.removeAll { $0.connection === connection }
+                state.idle.append(connection)
+            }
+        }
+        return try connection.inDatabase(body)
+    }
+
+    /// Runs statements as of one commit.
+    func read<Result>(_ body: (Database) throws -> Result) throws -> Result {
+        if let current { return try current.unsafeReentrantRead(body) }
+        queries.wait()
+        defer { queries.signal() }
+        return try look { db in
+            try RawStatement("BEGIN", db).run()
+            // It fails only where an error has ended the transaction already.
+            defer { try? RawStatement("ROLLBACK", db).run() }
+            return try body(db)
+        }
+    }
+
+    /// Waits for the reads that are running, without delaying others.
+    func drain() {
+        for (_, connection) in state.withLock({ $0.busy }) { connection.inDatabase { _ in } }
+    }
+
+    /// Runs `body` while nobody reads.
+    func whilePaused(_ body: () throws -> Void) throws {
+        try pause.withLock { _ in
+            state.withLock { $0.isPaused = true }
+            defer { state.withLock { $0.isPaused = false } }
+            while state.withLock({ !$0.busy.isEmpty }) {
+                drain()
+                sched_yield()
+            }
+            try body()
+        }
+    }
+
+    /// Later reads throw.
+    func close() throws {
+        try whilePaused {
+            let idle = state.withLock { state in
+                state.isClosed = true
+                return state.idle
+            }
+            for connection in idle { try connection.close() }
+        }
+    }
+
+    private var current: DatabaseQueue? {
+        let thread = pthread_self()
+        return state.withLock { $0.busy.first { $0.thread == thread }?.connection }
+    }
+
+    private func take() throws -> DatabaseQueue {
+        while true {
+            let (taken, isPaused): (DatabaseQueue?, Bool) = try state.withLock { state in
+                guard !state.isClosed else {
+                    throw DatabaseError(resultCode: .SQLITE_MISUSE, message: "the index is closed")
+                }
+                guard !state.isPaused, let connection = state.idle.popLast() else {
+                    return (nil, state.isPaused)
+                }
+                state.busy.append((pthread_self(), connection))
+                return (connection, false)
+            }
+            if let taken { return taken }
+            if isPaused {
+                pause.withLock { _ in }
+            } else {
+                let connection = try vfs.connect(readonly: true)
+                state.withLock { $0.idle.append(connection) }
+            }
+        }
+    }
+}
