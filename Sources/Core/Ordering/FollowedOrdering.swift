@@ -150,7 +150,7 @@ package final class FollowedOrdering: OrderingService {
     /// Records an entry before it is sent, or returns why it cannot be sent.
     private func keep(_ bytes: [UInt8]) -> OrderingError? {
         let now = clock()
-        return state.withLock { state in
+        return state.change { state in
             guard !state.isClosed else { return .closed }
             guard bytes.count <= limits.batchBytesMax else {
                 return .tooLong(bytesMax: limits.batchBytesMax)
@@ -218,6 +218,11 @@ package final class FollowedOrdering: OrderingService {
         }
     }
 
+    /// Waits until `caughtUp` may have something to do.
+    package func waitForOutstanding() async throws {
+        try await state.until { !$0.outstanding.isEmpty || !$0.isConnected }
+    }
+
     /// Takes entries from now on; those that are kept are sent again at the next `caughtUp`.
     package func resume() { state.withLock { $0.reconnect() } }
 
@@ -229,7 +234,7 @@ package final class FollowedOrdering: OrderingService {
     /// Keeps entries that another service had taken, to be sent at the next `caughtUp`.
     func adopt(_ entries: [[UInt8]]) {
         let now = clock()
-        state.withLock { state in
+        state.change { state in
             for entry in entries { state.keep(entry, sinceMs: now) }
             state.reconnect()
         }
@@ -243,7 +248,7 @@ package final class FollowedOrdering: OrderingService {
     }
 
     /// Marks the ordering node as unreachable; nothing is sent until `caughtUp`.
-    package func disconnected() { state.withLock { $0.isConnected = false } }
+    package func disconnected() { state.change { $0.isConnected = false } }
 
     package func next() async -> OrderedBatch? {
         while !Task.isCancelled {
@@ -253,7 +258,7 @@ package final class FollowedOrdering: OrderingService {
             }
             if let batch { return batch }
             if isOver { return nil }
-            await state.wait { $0.batches.isEmpty && !$0.isClosed }
+            try? await state.until { !$0.batches.isEmpty || $0.isClosed }
         }
         return nil
     }

@@ -14,7 +14,6 @@
 package final class LocalOrdering: OrderingService {
     private let queue: Watched<BatchQueue>
     private let clock: @Sendable () -> UInt64
-    private let pause: @Sendable (_ ms: UInt64) async -> Void
     private let check: @Sendable ([UInt8]) -> OrderingVerdict
 
     /// - Parameters:
@@ -23,12 +22,10 @@ package final class LocalOrdering: OrderingService {
     ///   - lastBatchSealed: whether the newest block sealed; if not, a seal follows once it is
     ///     idle.
     ///   - clock: milliseconds since 1970.
-    ///   - pause: waits that long, less if its task is cancelled; tests inject their own.
     ///   - check: called once for each submitted entry on the submitter's thread.
     package init(
         startHeight: UInt64, lastSealedMs: UInt64, lastBatchSealed: Bool = true,
         limits: OrderingLimits = OrderingLimits(), clock: @escaping @Sendable () -> UInt64,
-        pause: @escaping @Sendable (_ ms: UInt64) async -> Void = LocalOrdering.sleep,
         check: @escaping @Sendable ([UInt8]) -> OrderingVerdict
     ) {
         queue = Watched(
@@ -36,7 +33,6 @@ package final class LocalOrdering: OrderingService {
                 limits: limits, startHeight: startHeight, lastSealedMs: lastSealedMs,
                 lastBatchSealed: lastBatchSealed))
         self.clock = clock
-        self.pause = pause
         self.check = check
     }
 
@@ -62,8 +58,8 @@ package final class LocalOrdering: OrderingService {
             switch queue.withLock({ $0.next(nowMs: now) }) {
             case .batch(let batch): return batch
             case .finished: return nil
-            case .wait(forMs: nil): await waitForEntry()
-            case .wait(forMs: let ms?): await waitForEntry(atMostMs: ms)
+            case .wait(forMs: nil): await queue.wait { $0.isIdle }
+            case .wait(forMs: let ms?): await queue.wait(atMost: .milliseconds(ms)) { $0.isIdle }
             }
         }
         return nil
@@ -79,28 +75,11 @@ package final class LocalOrdering: OrderingService {
 
     /// Closes, and gives back what no batch holds yet.
     func drain() -> [[UInt8]] { queue.change { $0.drain() } }
-
-    /// `Task.sleep`, which ends early when its task is cancelled.
-    package static func sleep(ms: UInt64) async {
-        try? await Task.sleep(for: .milliseconds(Int64(clamping: ms)))
-    }
-
-    private func waitForEntry(atMostMs ms: UInt64) async {
-        await withTaskGroup(of: Void.self) { group in
-            group.addTask { await self.waitForEntry() }
-            group.addTask { await self.pause(ms) }
-            await group.next()
-            group.cancelAll()
-        }
-    }
-
-    /// Returns when there is something to do, or the task is cancelled.
-    private func waitForEntry() async {
-        await queue.wait { $0.status.queuedEntries == 0 && !$0.status.isClosed }
-    }
 }
 
 extension BatchQueue {
+    fileprivate var isIdle: Bool { status.queuedEntries == 0 && !status.isClosed }
+
     fileprivate mutating func problem(
         queueing bytes: [UInt8], from source: [UInt8]
     ) -> OrderingError? {

@@ -27,6 +27,20 @@ package final class HeadSignal: Sendable {
         state.change { $0.isClosed = true }
     }
 
+    /// Waits for a block above `height`, even after `close`; throws on cancellation.
+    package func wait(above height: UInt64) async throws {
+        try await state.until { $0.height > height }
+    }
+
+    /// Checks a condition now and after each advance, until it holds; throws on cancellation.
+    package func until(_ condition: () throws -> Bool) async throws {
+        while true {
+            let seen = height
+            if try condition() { return }
+            try await wait(above: seen)
+        }
+    }
+
     /// Waits up to `ms` for a block above `height`.
     ///
     /// - Returns: whether there is one.

@@ -2,33 +2,22 @@ import Ordering
 import Synchronization
 import Testing
 
-/// A clock that stands still until it is moved, and pauses that end when it passes them.
+/// A clock that stands still until it is moved.
 private final class TestClock: Sendable {
-    private struct State {
-        var now: UInt64 = 1_000
-        var sleepers: [(until: UInt64, continuation: AsyncStream<Void>.Continuation)] = []
-    }
+    private let state = Mutex<(now: UInt64, reads: Int)>((1_000, 0))
 
-    private let state = Mutex(State())
-
-    var now: UInt64 { state.withLock { $0.now } }
-    var sleeperCount: Int { state.withLock { $0.sleepers.count } }
-
-    func advance(_ ms: UInt64) {
+    var now: UInt64 {
         state.withLock { state in
-            state.now += ms
-            for sleeper in state.sleepers where sleeper.until <= state.now {
-                sleeper.continuation.finish()
-            }
-            state.sleepers.removeAll { $0.until <= state.now }
+            state.reads += 1
+            return state.now
         }
     }
 
-    /// Ends early when its task is cancelled, as a stream's iteration does.
-    func pause(_ ms: UInt64) async {
-        let (stream, continuation) = AsyncStream<Void>.makeStream()
-        state.withLock { $0.sleepers.append(($0.now + ms, continuation)) }
-        for await _ in stream {}
+    func advance(_ ms: UInt64) { state.withLock { $0 = ($0.now + ms, 0) } }
+
+    /// Returns once it was read so often since it was moved.
+    func waitForReads(_ count: Int) async {
+        while state.withLock({ $0.reads }) < count { await Task.yield() }
     }
 }
 
@@ -38,7 +27,7 @@ private func make(
 ) -> LocalOrdering {
     LocalOrdering(
         startHeight: 1, lastSealedMs: 1_000, limits: limits, clock: { clock.now },
-        pause: { await clock.pause($0) }, check: check)
+        check: check)
 }
 
 @Suite(.timeLimit(.minutes(5))) struct LocalOrderingTests {
@@ -100,10 +89,10 @@ private func make(
         let ordering = make(clock)
         for _ in 0..<65 { try ordering.submit([1]) }
         #expect(await ordering.next()?.seal == SealMark.none)
-        async let seal = ordering.next()
-        while clock.sleeperCount == 0 { await Task.yield() }
         clock.advance(999)
-        #expect(clock.sleeperCount == 1)
+        async let seal = ordering.next()
+        // Its wait has ended twice, and the clock still says that it is early.
+        await clock.waitForReads(3)
         clock.advance(1)
         let expected = OrderedBatch(height: 2, timeMs: 2_000, seal: .now, entries: [])
         #expect(await seal == expected)
@@ -112,7 +101,7 @@ private func make(
         for _ in 0..<65 { try ordering.submit([2]) }
         #expect(await ordering.next()?.seal == SealMark.none)
         async let next = ordering.next()
-        while clock.sleeperCount == 0 { await Task.yield() }
+        await clock.waitForReads(2)
         try ordering.submit([3])
         #expect(await next?.entries == [[3]])
     }
