@@ -19,12 +19,14 @@ final class BlockMemo {
     private var windowMaxMs: UInt64?
     private var recordWriters: [RecordWriter: Bool] = [:]
     private var active: (contract: String, version: UInt32, name: Contracts.Name)?
+    var decoder: (any EntryDecoder)?
 
-    /// The cache key for a transaction signed only by its author.
+    /// The cache key for a transaction signed only by its author, or on their behalf.
     private struct AuthorityKey: Hashable {
         let author: Identifier
         let node: Identifier
         let key: Digest
+        let purpose: StampPurpose
         let contract: Contracts.Name
         let version: UInt32
 
@@ -33,11 +35,14 @@ final class BlockMemo {
             _ transaction: UnverifiedTransaction, _ node: Identifier, _ contract: Contracts.Name
         ) {
             guard transaction.stamps.count == 1, let stamp = transaction.stamps.first,
-                stamp.purpose == .author, stamp.previous == nil, stamp.receiver == nil
+                stamp.previous == nil, stamp.receiver == nil,
+                stamp.purpose == .author
+                    || stamp.purpose == .onBehalf && transaction.attachment.onBehalf != nil
             else { return nil }
             author = transaction.intent.author
             self.node = node
             key = stamp.key
+            purpose = stamp.purpose
             self.contract = contract
             version = transaction.intent.contractVersion
         }

@@ -93,6 +93,8 @@ package struct Execution {
     let members: () throws -> [Identifier]
     /// Returns the result of a deferred root computation.
     let sealed: (BegunSeal) throws -> SealedState
+    /// Decodes applied entries; without it, each block decodes those that it reads.
+    package var decoder: (any EntryDecoder)?
 
     package init(
         contracts: ContractRegistry, network: Digest, channel: String, ordering: Header.Ordering,
@@ -144,6 +146,7 @@ package struct Execution {
         let context = BlockContext(
             network: network, channel: channel, height: height, timeMs: timeMs)
         var state = StateOverlay(contracts: contracts, base: entry, members: members)
+            .decoding(with: decoder)
         try ContractVersions.begin(height: height, state: &state)
         try Proposals.drop(timeMs: timeMs, state: &state)
         var run = Run(

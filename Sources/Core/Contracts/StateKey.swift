@@ -24,7 +24,7 @@ package struct StateKey: Hashable, Sendable {
 
     /// Whether many transactions read this entry; records, reservations, proposals, shares and
     /// erasure entries are each read by only a few.
-    var isShared: Bool {
+    package var isShared: Bool {
         switch bytes.first {
         case UInt8(ascii: "r"), UInt8(ascii: "c"), UInt8(ascii: "a"), UInt8(ascii: "e"),
             UInt8(ascii: "h"), UInt8(ascii: "b"), UInt8(ascii: "s"), UInt8(ascii: "o"),

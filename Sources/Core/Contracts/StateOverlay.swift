@@ -65,7 +65,10 @@ package struct StateOverlay {
             if key == .contracts || key == .authorities { memo.absent.insert(key.key) }
             return nil
         }
-        let message: Message = try Wire.entry(type, from: bytes)
+        let message: Message =
+            if let decoder = memo.decoder { try decoder.decode(bytes, of: key) } else {
+                try Wire.entry(type, from: bytes)
+            }
         if key.isShared { memo.entries[key.key] = message }
         return message
     }

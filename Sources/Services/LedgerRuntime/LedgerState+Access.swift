@@ -6,7 +6,7 @@ import Synchronization
 extension LedgerState {
     /// A basis for access, such as a consent or objection, by the id of its opening transaction.
     package func basis(_ id: Digest) throws -> WireBasisState? {
-        try overlay.value(.basis(id), as: WireBasisState.self)
+        try value(.basis(id), as: WireBasisState.self)
     }
 
     /// Visits all of a custodian's bases, including ended ones, by id. Each entry is read only
@@ -25,13 +25,13 @@ extension LedgerState {
 
     /// What a member demands of its own staff.
     package func accessPolicy(of member: Identifier) throws -> WireAccessPolicy {
-        try overlay.value(.accessPolicy(of: member), as: WireAccessPolicy.self)
+        try value(.accessPolicy(of: member), as: WireAccessPolicy.self)
             ?? WireAccessPolicy()
     }
 
     /// A break-glass event, by the id of its transaction.
     package func emergency(_ id: Digest) throws -> WireEmergencyState? {
-        try overlay.value(.emergency(id), as: WireEmergencyState.self)
+        try value(.emergency(id), as: WireEmergencyState.self)
     }
 
     /// All members' break-glass events, newest first by block time. An event's own time is chosen
@@ -43,7 +43,7 @@ extension LedgerState {
 
     /// A node's audit log root on the ledger.
     package func accessRoot(of node: Identifier) throws -> WireAccessRootState? {
-        try overlay.value(.accessRoot(of: node), as: WireAccessRootState.self)
+        try value(.accessRoot(of: node), as: WireAccessRootState.self)
     }
 }
 

@@ -81,6 +81,21 @@ import Testing
         #expect(try stage.submit(auditor) == .policyNotMet)
     }
 
+    @Test func aWriteOnBehalfLendsItsAuthorityToNoOtherInTheBlock() throws {
+        let stage = try Stage()
+        func write(_ purpose: StampPurpose, hasEvidence: Bool) throws -> UnverifiedTransaction {
+            try stage.records(
+                [stage.write(stage.draw())], author: stage.home.doctor,
+                stamps: [(purpose, stage.home.nodeKey)]
+            ) { $0.onBehalf = hasEvidence ? .init(evidence: leaf(1), tier: 0) : nil }
+        }
+        let refusals = try stage.submit([
+            write(.onBehalf, hasEvidence: true), write(.onBehalf, hasEvidence: false),
+            write(.author, hasEvidence: true), write(.onBehalf, hasEvidence: true),
+        ])
+        #expect(refusals == [nil, .stampNotAllowed, .stampInvalid, nil])
+    }
+
     @Test func satisfiedWriteCreatesNothingAndItsClaimLeadsToTheWinner() throws {
         let stage = try Stage()
         let (winner, loser, beside) = (stage.draw(), stage.draw(), stage.draw())

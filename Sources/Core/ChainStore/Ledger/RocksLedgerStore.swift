@@ -26,6 +26,7 @@ package final class RocksLedgerStore: LedgerStore {
 
     /// Whether an earlier version of this program wrote it, whose state tree this one cannot read.
     package let isOlderForm: Bool
+    private let cache = EntryCache()
 
     /// Opens the folder, made if absent. A read-only open changes no file in it and refuses
     /// commits. What an earlier version wrote is emptied, and built again from the chain.
@@ -86,7 +87,7 @@ package final class RocksLedgerStore: LedgerStore {
     package func commit(_ commit: LedgerCommit) throws {
         try applied.withLock { applied in
             try LedgerEntry.checkOrder(commit, after: applied)
-            try store.write(durable: false) { batch in
+            try write(changing: commit.stateWrites.map(\.key)) { batch in
                 LedgerEntry.forEachChange(of: commit) { kind, key, value in
                     let key = RocksLedgerStore.key(kind, key)
                     if let value { batch.put(key, value) } else { batch.delete(key) }
@@ -94,6 +95,10 @@ package final class RocksLedgerStore: LedgerStore {
             }
             applied = AppliedHead(height: commit.height, bytes: commit.head)
         }
+    }
+
+    private func write(changing keys: [[UInt8]]?, _ fill: (inout WriteBatch) -> Void) throws {
+        try cache.changing(keys) { try store.write(durable: false) { fill(&$0) } }
     }
 
     package func store(nodes: [(key: [UInt8], value: [UInt8])]) throws {
@@ -111,7 +116,7 @@ package final class RocksLedgerStore: LedgerStore {
     package func load(_ rows: [LedgerRow], head: AppliedHead?) throws {
         try applied.withLock { applied in
             guard applied == nil else { throw LedgerStoreError.notEmpty }
-            try store.write(durable: false) { batch in
+            try write(changing: nil) { batch in
                 for row in rows { batch.put(RocksLedgerStore.key(row.kind, row.key), row.value) }
                 if let head { batch.put(RocksLedgerStore.key(.head, []), LedgerEntry.encode(head)) }
             }
@@ -138,7 +143,7 @@ package final class RocksLedgerStore: LedgerStore {
     }
 
     /// Flushes and releases the folder; later calls throw.
-    package func close() { store.close() }
+    package func close() { applied.withLock { _ in cache.changing(nil) { store.close() } } }
 
     /// Reads everything and checks every checksum; the number of entries. See `KeyValueStore`.
     @discardableResult
@@ -154,7 +159,8 @@ package final class RocksLedgerStore: LedgerStore {
     }
 
     package func get(_ kind: LedgerKind, _ key: [UInt8]) throws -> [UInt8]? {
-        try store.get(RocksLedgerStore.key(kind, key))
+        func load() throws -> [UInt8]? { try store.get(RocksLedgerStore.key(kind, key)) }
+        return try kind == .state ? cache.value(key, load: load) : load()
     }
 
     private static func key(_ kind: LedgerKind, _ key: [UInt8]) -> [UInt8] {

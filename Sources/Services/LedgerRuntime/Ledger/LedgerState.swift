@@ -20,7 +20,8 @@ package struct LedgerState: Sendable {
     /// The applied entries, as contracts read them.
     package var overlay: StateOverlay {
         StateOverlay(
-            contracts: .standard, base: { try store.value(for: $0) }, members: { try members() })
+            contracts: .standard, base: { try store.value(for: $0) }, members: { try members() }
+        ).decoding(with: DecodedEntries.shared)
     }
 
     /// All members.
@@ -49,7 +50,7 @@ package struct LedgerState: Sendable {
 
     /// A person's member, roles and live keys.
     package func person(_ id: Identifier) throws -> WirePersonState? {
-        try overlay.value(.person(id), as: WirePersonState.self)
+        try value(.person(id), as: WirePersonState.self)
     }
 
     /// A person's built-in roles, including those implied by custom roles.
@@ -59,18 +60,18 @@ package struct LedgerState: Sendable {
 
     /// Who vouches for attributes of people.
     package func authorities() throws -> WireAttributeAuthorities {
-        try overlay.value(.authorities, as: WireAttributeAuthorities.self)
+        try value(.authorities, as: WireAttributeAuthorities.self)
             ?? WireAttributeAuthorities()
     }
 
     /// A key with its holder, also a revoked one.
     package func keyState(_ id: Digest) throws -> WireKeyState? {
-        try overlay.value(.key(id), as: WireKeyState.self)
+        try value(.key(id), as: WireKeyState.self)
     }
 
     /// A node with its keys; it counts as retired if its member was removed.
     package func node(_ id: Identifier) throws -> WireNodeState? {
-        guard var node = try overlay.value(.node(id), as: WireNodeState.self) else { return nil }
+        guard var node = try value(.node(id), as: WireNodeState.self) else { return nil }
         if let member = Identifier(node.description_p.member),
             try self.member(member)?.isStruck == true
         {
@@ -81,18 +82,18 @@ package struct LedgerState: Sendable {
 
     /// A member with its checkpoint key.
     package func member(_ id: Identifier) throws -> WireMemberState? {
-        try overlay.value(.member(id), as: WireMemberState.self)
+        try value(.member(id), as: WireMemberState.self)
     }
 
     /// A record's custodian and newest version.
     package func record(_ id: Identifier) throws -> WireRecordState? {
-        try overlay.value(.record(id), as: WireRecordState.self)
+        try value(.record(id), as: WireRecordState.self)
     }
 
     /// What became of a proposed intent, by the intent's id; `nil` where it was never proposed, or
     /// so long ago that it cannot be again.
     package func proposal(_ intent: Digest) throws -> WireProposalState? {
-        try overlay.value(.proposal(intent), as: WireProposalState.self)
+        try value(.proposal(intent), as: WireProposalState.self)
     }
 
     /// Whether a pending proposal can still be carried out by signatures made from `nowMs` on.
@@ -112,7 +113,7 @@ package struct LedgerState: Sendable {
 
     /// An erasure, by the id of the transaction that asked for it.
     package func erasure(_ id: Digest) throws -> WireErasureState? {
-        try overlay.value(.erasure(id), as: WireErasureState.self)
+        try value(.erasure(id), as: WireErasureState.self)
     }
 
     /// All erasures, by id.
@@ -127,18 +128,18 @@ package struct LedgerState: Sendable {
 
     /// All legal holds, lifted ones too, by id.
     package func holds() throws -> [(Digest, WireHoldState)] {
-        try all(StateKey.holdPrefix) { try overlay.value(.hold($0), as: WireHoldState.self) }
+        try all(StateKey.holdPrefix) { try value(.hold($0), as: WireHoldState.self) }
     }
 
     /// How long a member keeps its records.
     package func retention(of member: Identifier) throws -> WireRetentionState {
-        try overlay.value(.retention(of: member), as: WireRetentionState.self)
+        try value(.retention(of: member), as: WireRetentionState.self)
             ?? WireRetentionState()
     }
 
     /// What stands in the way of a record's erasure.
     package func recordGuard(_ record: Identifier) throws -> WireRecordGuardState {
-        try overlay.value(.recordGuard(record), as: WireRecordGuardState.self)
+        try value(.recordGuard(record), as: WireRecordGuardState.self)
             ?? WireRecordGuardState()
     }
 
@@ -151,7 +152,7 @@ package struct LedgerState: Sendable {
     package func claim(
         _ id: Digest, of member: Identifier, nowMs: UInt64
     ) throws -> WireClaimState? {
-        guard let claim = try overlay.value(.claim(id, of: member), as: WireClaimState.self),
+        guard let claim = try value(.claim(id, of: member), as: WireClaimState.self),
             claim.expiresMs == 0 || claim.expiresMs > nowMs
         else { return nil }
         return claim
@@ -159,7 +160,7 @@ package struct LedgerState: Sendable {
 
     /// What the network agreed on at genesis.
     package func parameters() throws -> WireParameters {
-        try overlay.value(.parameters, as: WireParameters.self) ?? WireParameters()
+        try value(.parameters, as: WireParameters.self) ?? WireParameters()
     }
 
     /// The parsed key with that id.
@@ -216,7 +217,7 @@ package struct LedgerState: Sendable {
         network: Digest, channel: String, ordering: Header.Ordering = .local,
         sealed: ((BegunSeal) throws -> SealedState)? = nil
     ) -> Execution {
-        Execution(
+        var execution = Execution(
             contracts: .standard, network: network, channel: channel, ordering: ordering,
             entry: { try store.value(for: $0) }, page: { try store.stateNode($0) },
             isAccepted: isAccepted, members: { try members() },
@@ -227,6 +228,8 @@ package struct LedgerState: Sendable {
                 }
                 return found
             }, sealed: sealed)
+        execution.decoder = DecodedEntries.shared
+        return execution
     }
 
     /// Whether a transaction was accepted in a block stored here. Earlier ids rest on the
@@ -288,7 +291,10 @@ package enum Tiles {
     }
 
     /// The stored form of a tile.
-    package static func bytes(_ tile: LogTree.Tile) -> [UInt8] { tile.hashes.flatMap(\.bytes) }
+    package static func bytes(_ tile: LogTree.Tile) -> [UInt8] {
+        // A digest is its 32 bytes in memory.
+        tile.hashes.withUnsafeBytes { [UInt8]($0) }
+    }
 }
 
 extension ExecutedBlock {
