@@ -282,16 +282,12 @@ struct SnapshotTests {
     /// comes to that root, though it never saw what the seal covers.
     @Test func isMadeBetweenTheTwoStepsOfASeal() async throws {
         let folder = try TestFolder()
-        let node = try await TestNode(folder.path + "/busy")
+        // By a running clock, a seal ends a second after it began, and a write may take longer.
+        let nowMs = Mutex(TestNode.clock())
+        let node = try await TestNode(folder.path + "/busy", clock: { nowMs.withLock { $0 } })
         let verifier = SnapshotVerifier(trust: .genesis(node.node.identity.genesis.bytes))
-        var found: (bytes: [UInt8], manifest: SnapshotManifest)?
-        // A machine that stands still for a second misses the moment.
-        for _ in 0..<10 where found?.manifest.rootHeight ?? 0 == found?.manifest.stateHeight ?? 0 {
-            let bytes = try await betweenTwoSteps(node)
-            let manifest = try verifier.verify(read: SnapshotParts.reader(bytes)).summary.manifest
-            found = (bytes, manifest)
-        }
-        let (bytes, manifest) = try #require(found)
+        let bytes = try await betweenTwoSteps(node) { nowMs.withLock { $0 += 1_000 } }
+        let manifest = try verifier.verify(read: SnapshotParts.reader(bytes)).summary.manifest
         try #require(manifest.rootHeight > manifest.stateHeight)
         let block = try #require(try node.node.reader.block(manifest.stateHeight))
         #expect(try Batch(bytes: block.batchBytes).seal == .begin)
@@ -327,8 +323,8 @@ struct SnapshotTests {
     }
 
     /// Writes as much as begins a seal, asks for a snapshot, and writes on until it is made.
-    private func betweenTwoSteps(_ node: TestNode) async throws -> [UInt8] {
-        func write() async throws {
+    private func betweenTwoSteps(_ node: TestNode, passSecond: () -> Void) async throws -> [UInt8] {
+        func beginSeal() async throws {
             let entry = String(decoding: TestNode.patient("Many"), as: UTF8.self)
             let entries = [String](
                 repeating: #"{"resource":\#(entry),"request":{"method":"POST","url":"Patient"}}"#,
@@ -336,12 +332,13 @@ struct SnapshotTests {
             let all = entries.joined(separator: ",")
             let bundle = #"{"resourceType":"Bundle","type":"transaction","entry":[\#(all)]}"#
             _ = try await node.node.records.bundle(Array(bundle.utf8), node.request())
+            let written = node.node.engine.head.tip.height
+            passSecond()
+            try await TwoNodes.eventually("a seal is begun") {
+                node.node.engine.head.tip.begun?.height ?? 0 > written
+            }
         }
-        try await write()
-        try await TwoNodes.eventually("a seal is begun") {
-            let tip = node.node.engine.head.tip
-            return tip.begun?.height == tip.height
-        }
+        try await beginSeal()
         let made = Writing()
         return try await withThrowingTaskGroup(of: [UInt8].self) { group in
             group.addTask {
@@ -350,7 +347,7 @@ struct SnapshotTests {
             }
             try await Task.sleep(for: .milliseconds(300))
             while !made.isOver {
-                try await write()
+                try await beginSeal()
                 try await Task.sleep(for: .milliseconds(100))
             }
             return try await group.next() ?? []
