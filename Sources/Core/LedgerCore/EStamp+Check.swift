@@ -62,8 +62,16 @@ extension EStamp {
 
 /// The signature that was verified last. The stamps of a batch share key, signature and signed
 /// bytes, so that only their paths to the root have to be checked for each.
-package struct LastValidSignature {
+package struct LastValidSignature: Sendable {
     fileprivate var valid: (key: Digest, signature: [UInt8], signed: [UInt8])?
 
     package init() {}
+
+    /// Takes a stamp as valid without verifying it. The caller MUST have just signed it.
+    package init(own stamp: EStamp, intent: Digest) {
+        valid = (stamp.key, stamp.signature, stamp.message(intent: intent))
+    }
+
+    /// The signature's bytes; `nil` before the first.
+    package var signature: [UInt8]? { valid?.signature }
 }

@@ -4,6 +4,7 @@ package import FoundationEssentials
 package import Identity
 package import LedgerCore
 import NodeSupport
+import Synchronization
 package import struct LedgerCore.Digest
 
 /// Members and nodes as the ledger has them, and which of them a certificate belongs to.
@@ -80,8 +81,9 @@ package struct PeerDirectory: Sendable {
     /// The node whose certificate this is: it names a node in service and holds its key, was issued
     /// by that node's member, and is valid at `time`. That the peer holds the key is TLS's matter.
     package func peer(certificate der: [UInt8], at time: Date) async throws -> Node {
-        guard let certificate = try? MemberCertificate(der: der),
-            let key = PeerDirectory.key(of: certificate)
+        let known = PeerDirectory.validated.withLock { $0[ByteKey(der)] }
+        guard let certificate = known?.certificate ?? (try? MemberCertificate(der: der)),
+            let key = known?.key ?? PeerDirectory.key(of: certificate)
         else { throw PeerRefusal(.malformed, "the peer's certificate cannot be read") }
         // The key alone is not enough: another member may have registered it too. Only the named
         // node is read, since this runs on every request and nodes are unlimited.
@@ -96,16 +98,38 @@ package struct PeerDirectory: Sendable {
         guard !node.isRetired else {
             throw PeerRefusal(.retired, "the peer's node was retired")
         }
-        let authorities = try (state.member(node.member)?.authorities ?? [])
-            .compactMap { try? MemberCertificate(der: $0) }
+        let encoded = try state.member(node.member)?.authorities ?? []
+        if let known, known.authorities == encoded, known.validity.contains(time) { return node }
+        let authorities = encoded.compactMap { try? MemberCertificate(der: $0) }
         guard let newest = authorities.first else {
             throw PeerRefusal(.untrusted, "the CA certificate of the peer's member cannot be read")
         }
         // A replaced authority stays valid until it is ended.
         let issuer = authorities.first { certificate.isIssued(by: $0) } ?? newest
         try await PeerDirectory.check(certificate, by: issuer, at: time)
+        let start = max(certificate.notBefore, issuer.notBefore)
+        let chain = ValidatedChain(
+            certificate: certificate, key: key, authorities: encoded,
+            validity: start...min(certificate.notAfter, issuer.notAfter))
+        PeerDirectory.validated.withLock { all in
+            if all.count == PeerDirectory.validatedMax { all.removeAll() }
+            all[ByteKey(der)] = chain
+        }
         return node
     }
+
+    /// A certificate that was validated under a member's authorities. That takes longer than most
+    /// requests, and depends on nothing else in the ledger.
+    private struct ValidatedChain {
+        let certificate: MemberCertificate
+        let key: PublicKey
+        let authorities: [[UInt8]]
+        let validity: ClosedRange<Date>
+    }
+
+    /// By the certificate's bytes; emptied when it holds more than a large network has nodes.
+    private static let validated = Mutex<[ByteKey: ValidatedChain]>([:])
+    private static let validatedMax = 1_024
 
     /// The id of the key in a certificate (DER), whoever issued it.
     package static func keyID(certificate der: [UInt8]) throws -> Digest {

@@ -147,6 +147,12 @@ struct KnownKeysTests {
         ).current.certificate
         let peer = try await first.peers.peer(certificate: certificate, at: Date())
         #expect(peer.id == second.identity.node)
+        // Having been valid once does not make it so at other times.
+        for time in [Date.distantPast, .distantFuture] {
+            await #expect(throws: PeerRefusal.self) {
+                try await first.peers.peer(certificate: certificate, at: time)
+            }
+        }
         try await nodes.stop()
     }
 

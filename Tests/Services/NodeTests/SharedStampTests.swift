@@ -43,6 +43,13 @@ struct SharedStampTests {
             }, at: 1)
         let results = await StampChecker.check(transactions, state: engine.state)
         #expect(results.indices.filter { (try? results[$0].get()) == nil } == [1, 2])
+        // Nor does it help them that the node knows the signature as its own.
+        #expect(batcher.recent.find(stamp) != nil)
+        for (place, transaction) in transactions.prefix(4).enumerated() {
+            let alone = await StampChecker.check(
+                [transaction], state: engine.state, recent: batcher.recent)
+            #expect(((try? alone[0].get()) == nil) == [1, 2].contains(place))
+        }
         try await node.stop()
         withExtendedLifetime(folder) {}
     }

@@ -1,26 +1,20 @@
 import Contracts
 package import LedgerCore
 import NodeSupport
+import Ordering
 import Synchronization
 
 extension LedgerEngine {
     /// A caller waiting for a transaction's outcome.
     struct Waiter {
-        let answer: Answer
+        let gathering: Gathering
+        /// The transaction's place among those that are answered together.
+        let place: Int
         let since = ContinuousClock.now
-
-        enum Answer {
-            case one(CheckedContinuation<CommittedTransaction, any Error>)
-            /// One of several that are answered together, and its place among them.
-            case part(Gathering, Int)
-        }
 
         /// Answers. Called once.
         func resume(with result: Result<CommittedTransaction, any Error>) {
-            switch answer {
-            case .one(let continuation): continuation.resume(with: result)
-            case .part(let gathering, let place): gathering.put(result, at: place)
-            }
+            gathering.put(result, at: place)
         }
     }
 
@@ -59,10 +53,7 @@ extension LedgerEngine {
     /// - Throws: `NodeError` if it was not taken (queue full, stopped, invalid signature). A
     ///   contract's refusal is returned, not thrown.
     package func submit(_ transaction: UnverifiedTransaction) async throws -> CommittedTransaction {
-        try await submissionGuard.withLock { $0 }?.willSubmit([transaction])
-        return try await withCheckedThrowingContinuation { continuation in
-            take([transaction]) { _ in .one(continuation) }
-        }
+        try await submit([transaction])[0].get()
     }
 
     /// Submits independent transactions and waits for their blocks. They may land in one block, in
@@ -75,33 +66,42 @@ extension LedgerEngine {
         guard !transactions.isEmpty else { return [] }
         do {
             try await submissionGuard.withLock { $0 }?.willSubmit(transactions)
+            if let problem = shared.withLock({ $0.stopped }) ?? held { throw problem }
         } catch {
             return transactions.map { _ in .failure(error) }
         }
+        let checked = await StampChecker.check(transactions, state: state, recent: onBehalf.recent)
         return await withCheckedContinuation { continuation in
             let gathering = Gathering(transactions.count, continuation)
-            take(transactions) { .part(gathering, $0) }
+            var valid = [(VerifiedTransaction, Waiter)]()
+            for (place, result) in checked.enumerated() {
+                do {
+                    let verified = try result.get()
+                    if let problem = try doubt(about: verified.transaction) { throw problem }
+                    valid.append((verified, Waiter(gathering: gathering, place: place)))
+                } catch { gathering.put(.failure(StampRefusal.error(error)), at: place) }
+            }
+            enqueue(valid)
         }
     }
 
-    private func take(
-        _ transactions: [UnverifiedTransaction], _ answer: (Int) -> Waiter.Answer
-    ) {
-        let waiters = transactions.indices.map { Waiter(answer: answer($0)) }
+    private func enqueue(_ valid: [(VerifiedTransaction, Waiter)]) {
         let problem: (any Error)? = shared.withLock { shared in
             if let stopped = shared.stopped ?? held { return stopped }
-            for (transaction, waiter) in zip(transactions, waiters) {
-                shared.waiters[transaction.digest, default: []].append(waiter)
+            for (verified, waiter) in valid {
+                shared.waiters[verified.transaction.digest, default: []].append(waiter)
             }
             return nil
         }
         if let problem {
-            for waiter in waiters { waiter.resume(with: .failure(problem)) }
-        } else if !arrivals.offer(contentsOf: transactions) {
+            for (_, waiter) in valid { waiter.resume(with: .failure(problem)) }
+        } else if !arrivals.offer(contentsOf: valid.map(\.0)) {
             let busy = NodeError(
                 .busy, "too many transactions are queued on this node",
                 hint: "try again in a second")
-            for transaction in transactions { fail(transaction.digest, busy) }
+            for (verified, _) in valid { fail(verified.transaction.digest, busy) }
+        } else if ordering.decidesElsewhere {
+            submitted.step()
         }
     }
 
@@ -112,6 +112,10 @@ extension LedgerEngine {
 
     /// Answers those who wait for a block's transactions.
     func answer(_ block: ExecutedBlock) throws {
+        let isAwaited = shared.withLock { shared in
+            block.outcomes.contains { shared.waiters[$0.transaction.digest] != nil }
+        }
+        guard isAwaited else { return }
         let receipts = try ReceiptMaker(
             block: block, node: node, stampKey: keys.stamp(ofBlock: block.tip.height))
         let waiting = shared.withLock { shared in

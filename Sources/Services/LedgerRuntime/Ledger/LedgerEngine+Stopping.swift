@@ -18,6 +18,7 @@ extension LedgerEngine {
         arrivals.close()
         gate.close()
         ordering.close()
+        reconfigurations.step()
         return false
     }
 
@@ -25,6 +26,9 @@ extension LedgerEngine {
     /// submissions that no batch is expected to include.
     func expire() async {
         while true {
+            try? await submitted.until {
+                shared.withLock { !$0.waiters.isEmpty || !$0.handedIn.isEmpty }
+            }
             try? await Task.sleep(for: .milliseconds(EngineLimit.expiryPauseMs))
             if Task.isCancelled { return }
             let forgotten = ordering.takeForgotten().map { Digest.sha256($0) }

@@ -28,7 +28,7 @@ package final class LedgerEngine: Sendable {
     package let passkeys: PasskeyTable
     let holding = EngineHold()
     private let writer: BlockWriter
-    let arrivals = Handoff<UnverifiedTransaction>(limit: EngineLimit.waitingSubmissions)
+    let arrivals = Handoff<VerifiedTransaction>(limit: EngineLimit.waitingSubmissions)
     private let applied = Handoff<ExecutedBlock>(limit: EngineLimit.unpublishedBlocks)
     let gate: SubmissionGate
     private let seals: StateRootWorker
@@ -43,6 +43,11 @@ package final class LedgerEngine: Sendable {
     package let heads: HeadSignal
     /// Signs on behalf of authors who do not sign themselves.
     package let onBehalf = StampBatcher()
+    /// Counts the events that may change whom this node works with: blocks about members and
+    /// people, new addresses, the move to etcd, and a halt.
+    package let reconfigurations = HeadSignal(height: 0)
+    /// Counts calls of `submit` while ordering happens elsewhere.
+    let submitted = HeadSignal(height: 0)
 
     struct Shared {
         var tip: LedgerTip
@@ -101,37 +106,34 @@ package final class LedgerEngine: Sendable {
 
     // MARK: Submitting
 
-    /// Collects arriving transactions, verifies their signatures, and submits them in groups under
-    /// this node's signature.
-    private func handIn() async {
+    /// Submits arriving transactions in groups under this node's signature.
+    ///
+    /// With local ordering it runs between blocks on their thread, so that a block takes all that
+    /// arrived during the one before, and a lone write changes threads once less.
+    private func handIn(beside applier: SerialThread) async {
         await gate.enter()
-        while let arrived = await arrivals.takeAll() {
-            var rest = arrived[...]
-            while !rest.isEmpty {
-                let group = EngineLimit.group(rest)
-                rest = rest.dropFirst(group.count)
-                if await !handIn(Array(group)) { gate.leave() }
-                await gate.enter()
-            }
+        await withTaskExecutorPreference(applier) {
+            while !ordering.decidesElsewhere, await handInArrivals() {}
         }
+        while await handInArrivals() {}
         ordering.close()
     }
 
-    /// - Returns: whether a submission waits to be ordered now.
-    private func handIn(_ transactions: [UnverifiedTransaction]) async -> Bool {
-        var verified = [VerifiedTransaction]()
-        let results = await StampChecker.check(transactions, state: state)
-        for (transaction, result) in zip(transactions, results) {
-            switch result {
-            case .success(let checked):
-                do {
-                    if let problem = try doubt(about: transaction) { throw problem }
-                    verified.append(checked)
-                } catch { fail(transaction.digest, error) }
-            case .failure(let error): fail(transaction.digest, StampRefusal.error(error))
-            }
+    /// - Returns: `false` once nothing more can arrive.
+    private func handInArrivals() async -> Bool {
+        guard let arrived = await arrivals.takeAll() else { return false }
+        var rest = arrived.map(\.transaction)[...]
+        while !rest.isEmpty {
+            let group = EngineLimit.group(rest)
+            rest = rest.dropFirst(group.count)
+            if await !handIn(Array(arrived[group.indices])) { gate.leave() }
+            await gate.enter()
         }
-        guard !verified.isEmpty else { return false }
+        return true
+    }
+
+    /// - Returns: whether a submission waits to be ordered now.
+    private func handIn(_ verified: [VerifiedTransaction]) async -> Bool {
         do {
             let submission = try Submission(
                 network: network, node: node, transactions: verified.map(\.transaction),
@@ -169,7 +171,7 @@ package final class LedgerEngine: Sendable {
         let sealer = SerialThread("cairn.seal")
         do {
             try await withThrowingTaskGroup(of: Void.self) { group in
-                group.addTask { await self.handIn() }
+                group.addTask { await self.handIn(beside: applier) }
                 group.addTask(executorPreference: applier) {
                     try await self.haltingOnFailure { try await self.applyBatches() }
                 }
@@ -236,6 +238,7 @@ package final class LedgerEngine: Sendable {
         applied.close()
         seals.close()
         ordering.close()
+        reconfigurations.step()
     }
 
     private func applyBatches() async throws {
@@ -261,7 +264,10 @@ package final class LedgerEngine: Sendable {
             ordering.handOver(at: height)
             gate.close()
             handover.close()
+            reconfigurations.step()
         }
+        // `handIn` may be waiting for this thread.
+        await Task.yield()
         if ordering.decidesElsewhere { return await ahead.next() }
         guard let ordered = await ordering.next() else { return nil }
         return await ahead.prepare(ordered, state: state, isOwn: isOwn)
@@ -312,6 +318,9 @@ package final class LedgerEngine: Sendable {
             $0.isWaitingForSpace = false
         }
         heads.move(to: executed.tip.height)
+        if executed.outcomes.contains(where: { Contracts.isMembership($0.transaction) }) {
+            reconfigurations.step()
+        }
         if let begun = executed.tip.begun, begun.height == executed.tip.height {
             await seals.begin(begun)
         }

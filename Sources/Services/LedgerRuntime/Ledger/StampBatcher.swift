@@ -16,6 +16,8 @@ package final class StampBatcher: Sendable {
     }
 
     private let open = Mutex(Batch())
+    /// Spares the node the verification of its own signatures.
+    let recent = RecentSignatures()
 
     package init() {}
 
@@ -33,10 +35,10 @@ package final class StampBatcher: Sendable {
         await Task.yield()
         open.withLock { if $0 === batch { $0 = Batch() } }
         return try batch.stamps.withLock { stamps in
-            let all =
-                try stamps
-                ?? EStamp.batch(
-                    intents: batch.intents.withLock { $0 }, purpose: .onBehalf, signingWith: key)
+            if let stamps { return stamps[index] }
+            let all = try EStamp.batch(
+                intents: batch.intents.withLock { $0 }, purpose: .onBehalf, signingWith: key)
+            recent.add(LastValidSignature(own: all[index], intent: intent))
             stamps = all
             return all[index]
         }

@@ -1,4 +1,5 @@
 import LedgerCore
+import Synchronization
 
 /// Verifies the signatures of many transactions on all cores, before they are ordered.
 enum StampChecker {
@@ -10,10 +11,10 @@ enum StampChecker {
 
     /// For each transaction, in order: verified, or why not.
     static func check(
-        _ transactions: [UnverifiedTransaction], state: LedgerState
+        _ transactions: [UnverifiedTransaction], state: LedgerState, recent: RecentSignatures? = nil
     ) async -> [Result<VerifiedTransaction, any Error>] {
         let chunk = min(max(transactions.count / parts, chunks.lowerBound), chunks.upperBound)
-        if transactions.count <= chunk { return check(transactions[...], state) }
+        if transactions.count <= chunk { return check(transactions[...], state, recent) }
         return await withTaskGroup(
             of: (Int, [Result<VerifiedTransaction, any Error>]).self
         ) { group in
@@ -21,7 +22,7 @@ enum StampChecker {
                 let part = transactions[start..<min(start + chunk, transactions.count)]
                 // The caller may be pinned to a single thread.
                 group.addTask(executorPreference: globalConcurrentExecutor) {
-                    (start, check(part, state))
+                    (start, check(part, state, recent))
                 }
             }
             var parts = [(Int, [Result<VerifiedTransaction, any Error>])]()
@@ -31,11 +32,34 @@ enum StampChecker {
     }
 
     private static func check(
-        _ transactions: ArraySlice<UnverifiedTransaction>, _ state: LedgerState
+        _ transactions: ArraySlice<UnverifiedTransaction>, _ state: LedgerState,
+        _ recent: RecentSignatures?
     ) -> [Result<VerifiedTransaction, any Error>] {
-        var last = LastValidSignature()
+        let first = transactions.first?.stamps.first
+        let known = first.flatMap { recent?.find($0) }
+        var last = known ?? LastValidSignature()
+        defer { if known == nil, first?.batch != nil { recent?.add(last) } }
         return transactions.map { transaction in
             Result { try transaction.verified(after: &last) { try state.key($0) } }
+        }
+    }
+}
+
+/// The last few signatures that this node made, or verified for a batch of intents. The
+/// transactions that share one are submitted separately.
+final class RecentSignatures: Sendable {
+    /// More than the batches that are on their way to the ledger at once.
+    private static let capacity = 16
+    private let all = Mutex<[LastValidSignature]>([])
+
+    func find(_ stamp: EStamp) -> LastValidSignature? {
+        all.withLock { $0.last { $0.signature == stamp.signature } }
+    }
+
+    func add(_ valid: LastValidSignature) {
+        all.withLock { all in
+            if all.count == RecentSignatures.capacity { all.removeFirst() }
+            all.append(valid)
         }
     }
 }
