@@ -135,6 +135,7 @@ extension EtcdOrdering {
     /// Sends again what may not have arrived.
     func resend() async throws {
         while true {
+            try await queue.waitForOutstanding()
             await queue.caughtUp()
             try await Task.sleep(for: EtcdOrdering.probePause)
         }
@@ -144,6 +145,10 @@ extension EtcdOrdering {
     func compact() async throws {
         var done: (height: UInt64, revision: Int64) = (0, 0)
         while true {
+            try await shared.until { [done] shared in
+                guard shared.status.isCutter, let mirror = shared.mirror else { return false }
+                return (mirror.position.height, mirror.revision) != done
+            }
             let (height, revision) = (try ledger.finalHeight(), try mirror().revision)
             try await Task.sleep(for: EtcdOrdering.compactionPause)
             guard (height, revision) != done, shared.withLock({ $0.status.isCutter }) else {

@@ -147,6 +147,7 @@ package final class EtcdOrdering: Sendable {
 
     private func refuseAfterGrace() async throws {
         while true {
+            try await shared.until { $0.mirror == nil }
             try await Task.sleep(for: EtcdOrdering.retryPause)
             shared.withLock { shared in
                 guard shared.mirror == nil, !shared.isRecent

@@ -112,9 +112,8 @@ package final class Consortium: Sendable {
 
     private func waitForEtcd(following follow: (@Sendable () async -> Void)?) async throws {
         let moved: @Sendable () async throws -> Void = { [self] in
-            while !isOrdering || !engine.ordering.decidesElsewhere {
-                _ = await engine.heads.wait(above: engine.heads.height, atMostMs: 250)
-                try await Task.sleep(for: Consortium.pause)
+            try await engine.reconfigurations.until {
+                isOrdering && engine.ordering.decidesElsewhere
             }
         }
         guard let follow else { return try await moved() }
@@ -171,9 +170,9 @@ package final class Consortium: Sendable {
                 }
             },
             {
-                while try self.endpoints() == client.endpoints {
+                try await self.engine.reconfigurations.until {
                     try self.requireInService()
-                    try await Task.sleep(for: Consortium.pause)
+                    return try self.endpoints() != client.endpoints
                 }
             })
     }

@@ -39,10 +39,11 @@ final class CosignatureExchange: Sendable {
         try await withThrowingDiscardingTaskGroup { group in
             var known = Set<Identifier>()
             while true {
+                let seen = engine.reconfigurations.height
                 for node in peers.nodes() where known.insert(node).inserted {
                     group.addTask { try await self.run(with: node) }
                 }
-                try await Task.sleep(for: .milliseconds(250))
+                try await engine.reconfigurations.wait(above: seen)
             }
         }
     }

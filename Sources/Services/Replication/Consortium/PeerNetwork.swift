@@ -135,6 +135,7 @@ package final class PeerNetwork: Sendable {
             for (node, url) in news { urls[node] = url }
             return urls.map { "\($0) \($1)\n" }.sorted()
         }
+        engine.reconfigurations.step()
         // Without the file, a restart finds its peers once etcd answers.
         FailureLog.attempt("saving peers' addresses") {
             try FileSystem.writePrivate(Array(lines.joined().utf8), to: folder + "/addresses")

@@ -1,4 +1,5 @@
 import CivilTime
+import Contracts
 package import LedgerCore
 package import LedgerRuntime
 package import NodeSupport
@@ -94,6 +95,11 @@ package final class Publication: Sendable {
     package func run(_ transport: OutsideTransport) async {
         guard !witnesses.isEmpty else { return }
         while !Task.isCancelled {
+            if let published = shared.withLock({ $0.published }),
+                witnesses.allSatisfy({ $0.key.verify(published) != nil })
+            {
+                await waitForLog(above: published.size)
+            }
             try? await Task.sleep(for: .milliseconds(Publication.lookMs))
             let final = FailureLog.attempt("choosing a checkpoint to publish") {
                 try finality.final()
@@ -103,6 +109,11 @@ package final class Publication: Sendable {
             guard !missing.isEmpty else { continue }
             await show(final, to: missing, transport)
         }
+    }
+
+    /// Returns once the log has more leaves, or on cancellation.
+    func waitForLog(above size: UInt64) async {
+        try? await finality.engine.heads.until { finality.engine.head.tip.log.size > size }
     }
 
     /// The witnesses that have not cosigned it and may be asked now.

@@ -139,6 +139,7 @@ package final class Timestamps: Sendable {
     package func run(_ transport: OutsideTransport) async {
         guard let plan else { return }
         while !Task.isCancelled {
+            await publication.waitForLog(above: shared.withLock { $0.sizes.last ?? 0 })
             try? await Task.sleep(for: .milliseconds(Timestamps.lookMs))
             let checkpoint = FailureLog.attempt("choosing a checkpoint to timestamp") {
                 try publication.newest()

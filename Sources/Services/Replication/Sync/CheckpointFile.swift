@@ -25,15 +25,16 @@ package struct CheckpointFile: Sendable {
 
     /// Writes each newer one, until it is cancelled, and once more then.
     package func run() async {
-        var saved = finality.newestFinal?.size
+        var saved = finality.newestFinal?.size ?? 0
         while !Task.isCancelled {
+            try? await finality.finals.wait(above: saved)
             try? await Task.sleep(for: CheckpointFile.pause)
-            // A lone member can sign again by itself, so nothing needs saving.
-            guard let final = finality.newestFinal, final.size != saved,
-                final.signatures.count(where: { $0.name != final.origin }) > 1
-            else { continue }
+            guard let final = finality.newestFinal, final.size != saved else { continue }
             do {
-                try FileSystem.writePrivate(Array(final.note.utf8), to: path)
+                // A lone member can sign again by itself, so nothing needs saving.
+                if final.signatures.count(where: { $0.name != final.origin }) > 1 {
+                    try FileSystem.writePrivate(Array(final.note.utf8), to: path)
+                }
                 saved = final.size
             } catch { FailureLog.note("saving the final checkpoint", error) }
         }

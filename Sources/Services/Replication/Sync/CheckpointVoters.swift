@@ -8,14 +8,16 @@ import Synchronization
 final class CheckpointVoters: Sendable {
     private let origin: String
     private let reader: LedgerReader
-    private let state: LedgerState
+    private let engine: LedgerEngine
     /// Header leaf index by height, for blocks that changed members, keys or the quorum.
     private let seals = Mutex<[UInt64: UInt64]>([:])
+    /// All members, as read at a height or later.
+    private let listed = Mutex<(height: UInt64, members: [PeerDirectory.Member])?>(nil)
 
-    init(origin: String, reader: LedgerReader, state: LedgerState) {
+    init(origin: String, reader: LedgerReader, engine: LedgerEngine) {
         self.origin = origin
         self.reader = reader
-        self.state = state
+        self.engine = engine
     }
 
     /// The cosignature keys of the members that the first `size` leaves admit.
@@ -34,12 +36,12 @@ final class CheckpointVoters: Sendable {
 
     /// The quorum that the first `size` leaves have decided.
     func quorum(size: UInt64) throws -> WireFinalityQuorum {
-        try Consensus.quorum(state.overlay) { try seal(ofBlock: $0) < size }
+        try Consensus.quorum(engine.state.overlay) { try seal(ofBlock: $0) < size }
     }
 
     /// The members after the first `size` leaves, each with its checkpoint key at that point.
     private func members(size: UInt64) throws -> [(id: Identifier, key: [UInt8])] {
-        try PeerDirectory(state: state).members().compactMap { member in
+        try allMembers().compactMap { member in
             guard try seal(ofBlock: member.since) < size else { return nil }
             if let until = member.until, try seal(ofBlock: until) < size { return nil }
             let former = try member.formerCheckpointKeys.first {
@@ -47,6 +49,14 @@ final class CheckpointVoters: Sendable {
             }
             return (member.id, former?.key ?? member.checkpointKey)
         }
+    }
+
+    private func allMembers() throws -> [PeerDirectory.Member] {
+        let height = engine.head.tip.height
+        if let known = listed.withLock({ $0 }), known.height == height { return known.members }
+        let members = try PeerDirectory(state: engine.state).members()
+        listed.withLock { $0 = (height, members) }
+        return members
     }
 
     private func seal(ofBlock height: UInt64) throws -> UInt64 {

@@ -62,7 +62,7 @@ package final class Finality: Sendable {
         self.signer = signer
         self.reader = reader
         self.engine = engine
-        voters = CheckpointVoters(origin: signer.origin, reader: reader, state: engine.state)
+        voters = CheckpointVoters(origin: signer.origin, reader: reader, engine: engine)
     }
 
     /// Whether etcd orders, so that every node signs as the log.
