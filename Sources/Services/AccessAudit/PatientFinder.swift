@@ -57,9 +57,9 @@ package struct PatientFinder: Sendable {
                 hint: "start the node; it fetches them from the other members")
         }
         let identity = try NodeIdentity.open(directory)
-        let state = try RocksLedgerStore(directory: directory.state, readOnly: true)
-        defer { state.close() }
-        let ledger = LedgerState(store: state)
+        let ledgerStore = try RocksLedgerStore(directory: directory.state, readOnly: true)
+        defer { ledgerStore.close() }
+        let ledger = LedgerState(store: ledgerStore)
         let ties = ProviderTies(directory, identity, ledger, peers)
         let configuration = try ties.connect(try ProvidersFile.configuration(directory))
         let root = SearchIndex.Index.rootOfOtherIndices(
