@@ -25,7 +25,7 @@ package struct AccessFolding {
     package mutating func add(_ batch: AccessJournal.Batch) throws {
         waiting.append(batch)
         count += batch.receipts.count
-        let newest = batch.receipts.last?.receipt.number ?? 0
+        let newest = batch.receipts.last?.number ?? 0
         let mayBeTaken = batch.number <= begunAt && known.map { newest > $0 } ?? false
         if count >= AccessFolding.receiptsMax || newest == known || mayBeTaken { try finish() }
     }

@@ -1,6 +1,7 @@
 package import ChainStore
 package import LedgerCore
 import NodeSupport
+import RecordStore
 import Synchronization
 
 /// The audit journal: encrypted batches of events, each durable before the data it records is sent.
@@ -21,8 +22,8 @@ package final class AccessJournal: Sendable {
     package struct Batch: Sendable {
         package let number: UInt64
         package let position: ChainPosition
-        /// The events with their exact bytes, in order.
-        package let receipts: [(bytes: [UInt8], receipt: WireAccessReceipt)]
+        /// In order.
+        package let receipts: [EncodedEvent]
     }
 
     /// Opens the journal, creating it if absent.
@@ -44,7 +45,7 @@ package final class AccessJournal: Sendable {
         newest = Mutex(0)
         guard let last = log.last else { return }
         let batch = try AccessJournal.batch(log.read(height: last), seal)
-        newest.withLock { $0 = batch.receipts.last?.receipt.number ?? 0 }
+        newest.withLock { $0 = batch.receipts.last?.number ?? 0 }
     }
 
     /// The newest batch that is durable; `nil` where there is none.
@@ -114,20 +115,15 @@ package final class AccessJournal: Sendable {
         return Batch(number: record.height, position: record.position, receipts: receipts)
     }
 
-    /// The events of a decrypted batch, each with its exact bytes.
-    static func receipts(in bytes: [UInt8]) throws -> [(bytes: [UInt8], receipt: WireAccessReceipt)]
-    {
-        let what = "audit events"
-        let batch = try Wire.decode(
-            WireAccessBatch.self, from: bytes, what: what, limitBytes: ChainLimits.payloadBytesMax)
-        return try batch.receipts.map { field in
-            let bytes = [UInt8](field)
-            return (
-                bytes,
-                try Wire.decode(
-                    WireAccessReceipt.self, from: bytes, what: what,
-                    limitBytes: AccessListFile.receiptBytesMax)
-            )
+    /// The events of a decrypted `WireAccessBatch`.
+    static func receipts(in bytes: [UInt8]) throws -> [EncodedEvent] {
+        try bytes.withUnsafeBytes { message in
+            var (rest, events) = (message, [EncodedEvent]())
+            while let field = try WireField(popping: &rest) {
+                guard field.number == 1 else { throw WireField.invalid }
+                events.append(try EncodedEvent(field.bytes))
+            }
+            return events
         }
     }
 }

@@ -80,7 +80,8 @@ extension AccessLog {
                 throw NodeError(
                     .damaged, "an audit event is missing from its place in the audit log")
             }
-            return batch.receipts[place.index]
+            let event = batch.receipts[place.index]
+            return (event.bytes, try event.receipt)
         }
     }
 }

@@ -119,7 +119,7 @@ package final class AccessLog: Sendable {
     ///
     /// - Throws: `NodeError`: `storageFull`, `busy`, or `unavailable` after a disk failure.
     package func keep(_ request: AccessRequest, _ notes: [AccessNote]) async throws {
-        let (now, parts) = (clock(), notes.flatMap(\.parts))
+        let (now, parts) = (clock(), notes.flatMap { $0.parts })
         try allowance.withLock {
             try $0.take(parts.count, of: request.caller, at: commits.identity.member)
         }
@@ -154,9 +154,9 @@ package final class AccessLog: Sendable {
     /// are stored without their patient. Reads MUST all be listed, or many would hide the next.
     private func bounded(_ receipts: [WireAccessReceipt]) -> [WireAccessReceipt] {
         receipts.map { receipt in
-            guard let member = Identifier(receipt.member), member != commits.identity.member,
-                let subject = Identifier(receipt.subject),
-                receipt.kind == AccessNote.Kind.refusal.rawValue
+            guard receipt.kind == AccessNote.Kind.refusal.rawValue,
+                let member = Identifier(receipt.member), member != commits.identity.member,
+                let subject = Identifier(receipt.subject)
             else { return receipt }
             let isRoom = refusals.withLock { $0[member, default: .ofPatient].takes(1, of: subject) }
             guard !isRoom else { return receipt }
@@ -195,6 +195,8 @@ package final class AccessLog: Sendable {
     package func run() async {
         for reserve in [reserve, emergencies.reserve] { reserve.fill() }
         var due = commitMs.map { ContinuousClock.now + .milliseconds($0) }
+        var committed: (batch: UInt64, height: UInt64)?
+        // By a timer, because another process may spool events.
         while !Task.isCancelled {
             let pauseMs = min(commitMs ?? AccessLog.pauseMs, AccessLog.pauseMs)
             try? await Task.sleep(for: .milliseconds(pauseMs))
@@ -203,13 +205,16 @@ package final class AccessLog: Sendable {
                 try emergencies.move { try journal.append($0) }
             }
             beside.move { try journal.append($0) }
-            guard (try? journal)?.last != nil else { continue }
+            guard let batch = (try? journal)?.last else { continue }
             for reserve in [reserve, emergencies.reserve] { reserve.fill() }
             FailureLog.attempt("updating the access log's map") { try catchUp() }
             guard let commitMs, let time = due, ContinuousClock.now >= time else { continue }
+            let current = (batch, commits.engine.heads.height)
+            if let committed, committed == current, !FileSystem.exists(restored) { continue }
             var nextMs = commitMs
             do {
                 _ = try await commit()
+                committed = current
                 trouble.withLock { $0 = nil }
             } catch {
                 trouble.withLock { $0 = error.nodeMessage }
@@ -309,7 +314,7 @@ package final class AccessLog: Sendable {
             guard let first = try map.batch(holding: number + 1) else { return [] }
             var found = [WireAccessReceipt]()
             try journal.forEach(from: first) { batch in
-                found += batch.receipts.map(\.receipt).filter { $0.number > number }
+                found += try batch.receipts.filter { $0.number > number }.map { try $0.receipt }
                 return found.count < limit
             }
             return Array(found.prefix(limit))

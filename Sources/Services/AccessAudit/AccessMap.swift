@@ -57,20 +57,21 @@ package struct AccessMap: Sendable {
         let fold = (try store.head()?.height ?? 0) + 1
         var commit = LedgerCommit(
             height: fold, head: [],
-            block: BlockPlace(position: first.position, firstLeaf: firstReceipt.receipt.number))
-        var subjects = [[UInt8]: WireSubjectAccess]()
+            block: BlockPlace(position: first.position, firstLeaf: firstReceipt.number))
+        var subjects = [ByteKey: WireSubjectAccess]()
         for batch in batches {
             guard batch.number == head.batch + 1, let start = batch.receipts.first else {
                 throw AccessMap.damaged
             }
             head.batch = batch.number
             commit.tiles.append(
-                (0, batch.number, AccessMap.bytes(batch.position, start.receipt.number)))
-            for (index, (_, receipt)) in batch.receipts.enumerated() {
-                for key in AccessChain.keys(of: receipt) {
-                    var subject = try subjects[key] ?? access(of: key)
-                    AccessChain.add(AccessChain.digest(of: receipt), to: &subject)
-                    subjects[key] = subject
+                (0, batch.number, AccessMap.bytes(batch.position, start.number)))
+            for (index, receipt) in batch.receipts.enumerated() {
+                let (keys, digest) = try receipt.chainEntry()
+                for key in keys {
+                    var subject = try subjects[ByteKey(key)] ?? access(of: key)
+                    AccessChain.add(digest, to: &subject)
+                    subjects[ByteKey(key)] = subject
                     commit.transactions.append(
                         (
                             AccessMap.name(key, subject.count),
@@ -81,7 +82,7 @@ package struct AccessMap: Sendable {
                 head.receipts = receipt.number
             }
         }
-        head.root = try write(subjects, into: &commit)
+        head.root = try write(subjects.map { ($0.key.bytes, $0.value) }, into: &commit)
         commit.head = head.bytes
         // Folds are looked up by root.
         commit.hash = head.root
@@ -93,7 +94,7 @@ package struct AccessMap: Sendable {
 
     /// Puts subjects' new entries into the tree; gives its root.
     private func write(
-        _ subjects: [[UInt8]: WireSubjectAccess], into commit: inout LedgerCommit
+        _ subjects: [(key: [UInt8], value: WireSubjectAccess)], into commit: inout LedgerCommit
     ) throws -> Digest {
         var changes = [StateTree.Change]()
         for (key, subject) in subjects.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {

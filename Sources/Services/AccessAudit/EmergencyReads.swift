@@ -86,7 +86,7 @@ final class EmergencyReads: Sendable {
             defer { state.moved = moved }
             try journal.forEach(from: nil) { batch in
                 guard batch.number > moved else { return true }
-                try take(batch.receipts.map(\.receipt))
+                try take(batch.receipts.map { try $0.receipt })
                 moved = batch.number
                 return true
             }

@@ -109,7 +109,7 @@ final class OfflineAuditSpool: Sendable {
     ) throws {
         let sealed = try FileSystem.read(path, limitBytes: ChainLimits.payloadBytesMax)
         let batch = try seal.open(sealed, number: OfflineAuditSpool.number)
-        try take(AccessJournal.receipts(in: batch).map(\.receipt))
+        try take(AccessJournal.receipts(in: batch).map { try $0.receipt })
         try FileSystem.remove(path)
     }
 }

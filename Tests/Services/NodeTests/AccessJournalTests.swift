@@ -38,7 +38,7 @@ import struct LedgerCore.Digest
     private static func numbers(_ journal: AccessJournal) throws -> [UInt64] {
         var numbers = [UInt64]()
         try journal.forEach(from: nil) { batch in
-            numbers += batch.receipts.map(\.receipt.number)
+            numbers += try batch.receipts.map { try $0.receipt.number }
             return true
         }
         return numbers

@@ -91,44 +91,6 @@ package struct Sidecar: Equatable, Sendable {
         self.author = author
     }
 
-    package init(bytes: [UInt8]) throws(MalformedBytes) {
-        let wire = try Wire.decode(
-            WireSidecar.self, from: bytes, what: "sidecar", limitBytes: Sidecar.bytesMax)
-        guard let form = Form(rawValue: wire.form.rawValue) else {
-            throw MalformedBytes("sidecar", .badField)
-        }
-        self.init(
-            record: try Identifier(field: wire.record, of: "sidecar"), version: wire.version,
-            type: wire.type, fhirID: wire.fhirID,
-            lastUpdatedMs: Int64(clamping: wire.lastUpdatedMs), form: form,
-            author: try Identifier(field: wire.author, of: "sidecar"))
-        mediaType = wire.mediaType
-        edits = wire.edits.map {
-            Edit(offset: Int($0.offset), deleted: Int($0.deleted), inserted: [UInt8]($0.inserted))
-        }
-        if !wire.patient.isEmpty { patient = try Identifier(field: wire.patient, of: "sidecar") }
-        for claim in wire.claims {
-            claims.append(
-                HeldReservation(
-                    id: try Digest(field: claim.id, of: "sidecar"), criteria: claim.criteria))
-        }
-        contentBytes = wire.contentBytes
-        sensitivity.bits = wire.sensitivity
-        judgedIn = wire.judgedIn
-        awaited = wire.awaited
-        for author in wire.earlierAuthors {
-            earlierAuthors.append(try Identifier(field: author, of: "sidecar"))
-        }
-        if wire.hasOrigin {
-            origin = Origin(
-                custodian: try Identifier(field: wire.origin.custodian, of: "sidecar"),
-                share: try Digest(field: wire.origin.share, of: "sidecar"),
-                transaction: try Digest(field: wire.origin.transaction, of: "sidecar"),
-                requester: Identifier(wire.origin.requester),
-                contexts: wire.origin.contexts.compactMap { Identifier($0) })
-        }
-    }
-
     package var bytes: [UInt8] {
         var wire = WireSidecar()
         wire.record = record.bytes.field

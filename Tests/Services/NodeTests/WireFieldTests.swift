@@ -1,0 +1,78 @@
+import Contracts
+import FHIR
+import Foundation
+import LedgerCore
+import NodeSupport
+import Testing
+import Vault
+
+@testable import AccessAudit
+@testable import RecordStore
+
+/// Messages that are read in place, against what SwiftProtobuf wrote.
+struct WireFieldTests {
+    private let bare = Sidecar(
+        record: .random(), version: 0, type: "", fhirID: "", lastUpdatedMs: 0, form: .raw,
+        author: .random())
+
+    private func full() -> Sidecar {
+        var full = bare
+        (full.version, full.type, full.fhirID, full.mediaType) = (.max, "Patient", "a", "text/ä")
+        (full.lastUpdatedMs, full.contentBytes, full.judgedIn) = (.max, .max, 128)
+        full.edits = [
+            Edit(offset: 0, deleted: 0, inserted: []),
+            Edit(offset: 300, deleted: 2, inserted: Array(0...255)),
+        ]
+        (full.patient, full.awaited) = (.random(), ["Encounter/1", ""])
+        full.earlierAuthors = [.random(), .random()]
+        full.claims = [.init(id: .sha256([1]), criteria: "identifier=1")]
+        full.sensitivity.bits = 5
+        full.origin = .init(
+            custodian: .random(), share: .sha256([2]), transaction: .sha256([3]),
+            requester: .random(), contexts: [.random()])
+        return full
+    }
+
+    @Test func aSidecarIsReadBack() throws {
+        for sidecar in [bare, full()] { #expect(try Sidecar(bytes: sidecar.bytes) == sidecar) }
+    }
+
+    @Test func aMalformedSidecarIsRefused() {
+        let huge = [UInt8](repeating: 0xff, count: 9)
+        // An unknown field, a short id, a fixed-size type, an unknown form, and bad varints.
+        let tails: [[UInt8]] = [
+            [0xa0, 1, 1], [0x52, 1, 7], [0x15, 0], [0x30, 9], [0x1a] + huge + [1],
+            [0x10] + huge + huge + [1],
+        ]
+        for tail in tails {
+            #expect(throws: MalformedBytes.self) { try Sidecar(bytes: bare.bytes + tail) }
+        }
+        let bytes = full().bytes
+        for count in bytes.indices {
+            let cut = Array(bytes.prefix(count))
+            // Only a cut between two fields leaves a message.
+            if let read = try? Sidecar(bytes: cut) { #expect(read.bytes == cut) }
+        }
+    }
+
+    @Test func anEncodedEventHasTheDigestThatVerifiersCompute() throws {
+        let id = { Identifier.random().bytes.field }
+        let fields: [(inout WireAccessReceipt) -> Void] = [
+            { _ in }, { $0.atMs = 1 << 41 }, { $0.number = 300 }, { $0.person = id() },
+            { $0.member = id() }, { $0.roles = ["nurse", "auditor"] }, { $0.tier = 2 },
+            { $0.evidence = id() }, { $0.client = "app" }, { $0.workstation = "ward" },
+            { $0.purpose = "treat" }, { $0.kind = "opening" }, { $0.rule = "consent" },
+            { $0.basis = id() }, { $0.subject = id() }, { $0.records = [id(), id()] },
+            { $0.salt = id() }, { $0.custodian = id() }, { $0.told.node = id() },
+        ]
+        var receipt = WireAccessReceipt()
+        for set in fields {
+            set(&receipt)
+            let event = try Wire.encode(receipt).withUnsafeBytes { try EncodedEvent($0) }
+            let (keys, digest) = try event.chainEntry()
+            #expect(keys == AccessChain.keys(of: receipt))
+            #expect(digest == AccessChain.digest(of: receipt))
+            #expect(event.number == receipt.number)
+        }
+    }
+}
