@@ -6,8 +6,7 @@ package final class RouteTable: Sendable {
     package let routes: [Endpoint]
     /// The named schemas of the OpenAPI document.
     let schemas: [(String, JSONSchema)]
-    /// The more literal patterns first.
-    private let sorted: [Endpoint]
+    private let tree: RouteTree
     /// Paths open to any CORS origin; `applicationPaths` are open to registered applications.
     let openPaths: Set<String>
     let applicationPaths: Set<String>
@@ -27,9 +26,7 @@ package final class RouteTable: Sendable {
         self.routes = routes
         schemas = providers.flatMap { $0.schemas }
         standardAPIs = providers.compactMap { $0.standardAPI }
-        sorted = routes.sorted {
-            $0.path.specificity.lexicographicallyPrecedes($1.path.specificity)
-        }
+        tree = RouteTree(routes)
         openPaths = Set(routes.filter { $0.traits.contains(.anyOrigin) }.map { $0.pattern })
         applicationPaths = Set(
             routes.filter { $0.traits.contains(.applicationOrigins) }.map { $0.pattern })
@@ -56,14 +53,12 @@ package final class RouteTable: Sendable {
         guard let segments = RouteTable.segments(path) else { return .unknown }
         let sought = method == .head ? HTTPRequest.Method.get : method
         var allowed = [HTTPRequest.Method]()
-        // By index: copying each endpoint costs more than comparing its path.
-        for index in sorted.indices where sorted[index].path.matches(segments) {
-            let route = sorted[index]
-            if route.method == sought {
-                return .found(route, arguments: route.path.arguments(in: segments))
-            }
+        let found = tree.first(at: segments[...]) { route in
+            if route.method == sought { return true }
             if !allowed.contains(route.method) { allowed.append(route.method) }
+            return false
         }
+        if let found { return .found(found, arguments: found.path.arguments(in: segments)) }
         guard !allowed.isEmpty else { return .unknown }
         if allowed.contains(.get) { allowed.append(.head) }
         return .otherMethod(allowed: allowed.sorted { $0.rawValue < $1.rawValue })
@@ -71,12 +66,20 @@ package final class RouteTable: Sendable {
 
     /// The segments of an absolute path; one slash at the end is let pass, as FHIR clients send it.
     private static func segments(_ path: String) -> [String]? {
-        var bytes = path.utf8[...]
-        guard bytes.popFirst() == UInt8(ascii: "/") else { return nil }
-        if bytes.isEmpty { return [] }
-        if bytes.last == UInt8(ascii: "/") { bytes.removeLast() }
-        let parts = bytes.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-        guard !parts.contains(where: \.isEmpty) else { return nil }
-        return parts.map { String(decoding: $0, as: UTF8.self) }
+        var path = path
+        return path.withUTF8 { all in
+            var bytes = all[...]
+            guard bytes.popFirst() == UInt8(ascii: "/") else { return nil }
+            var segments = [String]()
+            segments.reserveCapacity(4)
+            while !bytes.isEmpty {
+                let part = bytes.prefix { $0 != UInt8(ascii: "/") }
+                guard !part.isEmpty else { return nil }
+                segments.append(
+                    String(decoding: UnsafeBufferPointer(rebasing: part), as: UTF8.self))
+                bytes = bytes.dropFirst(part.count + 1)
+            }
+            return segments
+        }
     }
 }
