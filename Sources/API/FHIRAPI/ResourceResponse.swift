@@ -9,11 +9,10 @@ package import RecordStore
 /// Answers that carry one version of a resource, and the headers that name it.
 package enum ResourceResponse {
     static func headers(_ row: VersionRow) -> HTTPFields {
-        var headers = HTTPFields()
-        headers[.eTag] = row.etag
-        headers[.lastModified] = HTTPDate.format(row.lastUpdatedMs)
-        headers[.cairnRecord] = row.record.description
-        return headers
+        [
+            .eTag: row.etag, .lastModified: HTTPDate.format(row.lastUpdatedMs),
+            .cairnRecord: row.record.description,
+        ]
     }
 
     /// Adds headers for a shared copy's custodian and for the record's sensitivity classes.

@@ -40,9 +40,8 @@ extension FHIRHandler {
         _ outcome: WriteOutcome, isFile: Bool = false
     ) async throws -> Response {
         var headers = outcome.row.map(ResourceResponse.headers) ?? HTTPFields()
-        if let row = outcome.row {
-            headers[.cairnRecord] = row.record.description
-            if !row.deleted { headers[.location] = "/fhir/\(ResourceResponse.location(row))" }
+        if let row = outcome.row, !row.deleted {
+            headers[.location] = "/fhir/\(ResourceResponse.location(row))"
         }
         if let receipt = outcome.receipt {
             headers[.cairnTransaction] = receipt.transaction.description

@@ -15,7 +15,7 @@ import SignIn
 ///
 /// It replaces Hummingbird's router, so nothing can bypass it, and an unauthenticated request gets
 /// 401 whether or not its path exists, unless the route is open.
-package struct GatewayResponder: HTTPResponder {
+package final class GatewayResponder: HTTPResponder {
     package typealias Context = GatewayContext
 
     let authenticator: Authenticator
@@ -27,6 +27,20 @@ package struct GatewayResponder: HTTPResponder {
     /// Creates the audit trail that collects one request's reads.
     let trail: @Sendable () -> AccessTrail
     let forwarder: (any RequestForwarder)?
+
+    init(
+        handlers: Handlers, budget: ByteBudget, connections: OpenConnections,
+        trail: @escaping @Sendable () -> AccessTrail
+    ) {
+        self.handlers = handlers
+        self.budget = budget
+        self.connections = connections
+        self.trail = trail
+        authenticator = handlers.authenticator
+        observer = RequestObserver(logger: handlers.logger, metrics: handlers.metrics)
+        clock = handlers.clock
+        forwarder = handlers.node.services.all((any RequestForwarder).self).first
+    }
 
     /// Answers a request; every failure becomes an answer.
     package func respond(to request: Request, context: GatewayContext) async throws -> Response {
@@ -86,7 +100,7 @@ package struct GatewayResponder: HTTPResponder {
             response = try await ResponseEncoding(request.head, target).encode(response)
         }
         if request.method == .head { response = response.createHeadResponse() }
-        response.headers[.requestID] = requestID
+        response.headers.set(HTTPField(name: .requestID, value: requestID))
         sites.mark(&response)
         if let body, !body.isDrained {
             response = response.closing(channel)
@@ -141,7 +155,7 @@ package struct GatewayResponder: HTTPResponder {
                 do {
                     try permit(route, outcome.caller, arguments)
                     if route.traits.contains(.onRecords) {
-                        _ = try outcome.caller.purpose(request.head)
+                        _ = try outcome.caller.statedPurpose(request.head)
                     }
                 } catch {
                     try await keepRefusal(of: route, outcome.caller, arguments, address)
@@ -255,7 +269,7 @@ package struct GatewayResponder: HTTPResponder {
     private static func requireHost(_ head: HTTPRequest, _ match: RouteTable.Match) throws {
         let authority = head.authority ?? ""
         if !authority.isEmpty {
-            guard authority.utf8.allSatisfy(isHostByte), head.headerFields[.secondHost] == nil
+            guard authority.utf8.allSatisfy(isHostByte), head.headerFields.value(.secondHost) == nil
             else {
                 throw NodeError(
                     .badRequest, "the Host header is invalid or repeated",
@@ -283,8 +297,8 @@ package struct GatewayResponder: HTTPResponder {
     }
 
     private static func announcesBody(_ head: HTTPRequest) -> Bool {
-        (head.headerFields[.contentLength].flatMap { Int($0) } ?? 0) > 0
-            || head.headerFields[.transferEncoding] != nil
+        (head.headerFields.value(.contentLength).flatMap { Int($0) } ?? 0) > 0
+            || head.headerFields.value(.transferEncoding) != nil
     }
 }
 

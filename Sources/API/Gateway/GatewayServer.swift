@@ -71,17 +71,13 @@ package struct GatewayServer: Service {
             in: metrics, node: node, budget: budget, authenticator: authenticator,
             connections: connections, clock: clock)
         responder = GatewayResponder(
-            authenticator: authenticator,
             handlers: Handlers(
                 node: node, routes: routes, configuration: configuration, audience: audience,
                 clock: clock, metrics: metrics, logger: logger,
                 lifecycle: lifecycle, sessions: sessions, cookie: cookie,
                 authenticator: authenticator, live: LiveStreams(), answers: answers,
                 startedMs: clock()),
-            budget: budget, connections: connections,
-            observer: RequestObserver(logger: logger, metrics: metrics), clock: clock,
-            trail: trail ?? { node.access.trail() },
-            forwarder: node.services.all((any RequestForwarder).self).first)
+            budget: budget, connections: connections, trail: trail ?? { node.access.trail() })
         responder.forwarder?.attach { [responder] in
             try await responder.respond(to: $0, on: $1, from: $2)
         }

@@ -12,7 +12,7 @@ package enum ContentNegotiation {
 
     static let fhirXML = "application/fhir+xml"
     static let xmlTypes: Set<String> = [fhirXML, "application/xml", "text/xml"]
-    private static let fhirJSON = "application/fhir+json"
+    static let fhirJSON = "application/fhir+json"
     private static let jsonTypes: Set<String> = [fhirJSON, "application/json", "text/json"]
 
     /// Checks that the client takes the handler's JSON, as it is or converted to XML; `format` is
@@ -33,7 +33,8 @@ package enum ContentNegotiation {
     /// equal weights a named type wins over a wildcard, and JSON over XML.
     static func format(_ parameter: String?, accept: String?) -> Format? {
         if let parameter { return format(named: parameter) }
-        let ranges = MediaRange.all(accept ?? "")
+        guard let accept, accept != fhirJSON, accept != "*/*" else { return .json }
+        let ranges = MediaRange.all(accept)
         guard !ranges.isEmpty else { return .json }
         func weight(_ type: String) -> Double? { ranges.first { $0.type == type }?.weight }
         func best(_ types: Set<String>) -> Double {
@@ -51,7 +52,8 @@ package enum ContentNegotiation {
 
     /// Whether `Accept-Encoding` allows gzip (RFC 9110 section 12.5.3).
     static func acceptsGzip(_ field: String?) -> Bool {
-        let codings = MediaRange.all(field ?? "")
+        guard let field else { return false }
+        let codings = MediaRange.all(field)
         func weight(_ coding: String) -> Double? { codings.first { $0.type == coding }?.weight }
         let gzip = weight("gzip") ?? weight("x-gzip") ?? weight("*") ?? 0
         return gzip > 0 && gzip >= weight("identity") ?? 0
@@ -120,7 +122,12 @@ package struct MediaRange {
 
     /// All entries, in order.
     static func all(_ field: String) -> [MediaRange] {
-        field.utf8.split(separator: UInt8(ascii: ",")).prefix(entriesMax).compactMap { entry in
+        // Nearly every write has this type, and asks for it more than once.
+        if field == ContentNegotiation.fhirJSON {
+            return [MediaRange(type: field, weight: 1, charset: nil)]
+        }
+        return field.utf8.split(separator: UInt8(ascii: ",")).prefix(entriesMax).compactMap {
+            entry in
             let parts = entry.split(separator: UInt8(ascii: ";")).map { part in
                 String(decoding: part.filter { $0 != 0x20 && $0 != 0x09 }, as: UTF8.self)
                     .lowercased()

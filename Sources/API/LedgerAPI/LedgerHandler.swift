@@ -8,7 +8,8 @@ struct LedgerHandler: RouteHandler {
     /// Refuses a path that names a channel which this node does not hold.
     init(context: RouteContext) throws {
         self.context = context
-        if call.endpoint.pattern.contains("{channel}") { try handlers.requireChannel(call) }
+        guard !call.arguments.isEmpty, call.endpoint.pattern.contains("{channel}") else { return }
+        try handlers.requireChannel(call)
     }
 }
 

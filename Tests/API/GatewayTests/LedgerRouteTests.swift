@@ -4,6 +4,7 @@ import FeatureKit
 import Foundation
 import Identity
 import LedgerCore
+import Logging
 import NodeSupport
 import StandardContracts
 import Testing
@@ -209,6 +210,7 @@ import Testing
         #expect(figures.text.contains("cairn_http_requests_total{route=\"/fhir/{type}\""))
         #expect(figures.text.contains("cairn_http_request_seconds_bucket"))
         #expect(figures.text.contains("process_resident_memory_bytes"))
+        server.logger.info("this line follows the queued ones")
         let log = try String(contentsOfFile: server.logPath, encoding: .utf8)
         #expect(log.contains("\"route\":\"/fhir/{type}/{id}\""))
         #expect(!log.contains("secret") && !figures.text.contains("secret"))

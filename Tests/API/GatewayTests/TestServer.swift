@@ -19,6 +19,7 @@ struct TestServer: Sendable {
     let node: CairnNode
     let wallet: Wallet
     let clock: @Sendable () -> UInt64
+    let logger: Logger
     let logPath: String
     let gateway: GatewayServer
     /// How far the gateway's clock is ahead of the node's.
@@ -62,12 +63,13 @@ struct TestServer: Sendable {
         let wallet = try WalletFile.read(directory.administratorWallet).unlock(passphrase: nil)
         let (ports, found) = AsyncStream<Int>.makeStream()
         let sink = LogSink(path: directory.log + "/cairn.log", echoesToStderr: false)
+        let logger = JSONLogHandler.logger("gateway", sink: sink, clock: clock)
         let ahead = Ahead()
         let server = GatewayServer(
             node: node,
             configuration: GatewayConfiguration(
                 port: 0, version: "0", outside: TestProvider.transport),
-            logger: JSONLogHandler.logger("gateway", sink: sink, clock: clock),
+            logger: logger,
             clock: { clock() + ahead.ms.load(ordering: .relaxed) },
             onReady: { found.yield($0) })
         let group = ServiceGroup(
@@ -88,7 +90,7 @@ struct TestServer: Sendable {
             guard let port = await ready.next() else { throw SocketClosed() }
             let result = try await body(
                 TestServer(
-                    port: port, node: node, wallet: wallet, clock: clock,
+                    port: port, node: node, wallet: wallet, clock: clock, logger: logger,
                     logPath: directory.log + "/cairn.log", gateway: server, ahead: ahead),
                 { stop.yield() })
             stop.yield()

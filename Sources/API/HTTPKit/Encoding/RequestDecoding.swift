@@ -17,6 +17,8 @@ struct RequestDecoding {
     /// Whether this is `$validate`, where a malformed resource is a result instead of an error.
     private let isValidation: Bool
 
+    private static let uploadComplete = HTTPField.Name.own("Upload-Complete")
+
     /// `nil` for a request that needs no decoding.
     ///
     /// - Throws: `unsupportedMediaType` for a content coding that this request cannot have.
@@ -25,7 +27,7 @@ struct RequestDecoding {
         let target = RequestTarget(call.path)
         // The offsets of a resumable upload count the bytes as they are sent.
         let isDecodable =
-            target.isFHIR && call.caller != nil && call.header(.own("Upload-Complete")) == nil
+            target.isFHIR && call.caller != nil && call.header(Self.uploadComplete) == nil
         let coding = call.header(.contentEncoding)?.lowercased() ?? "identity"
         isGzip = isDecodable && (coding == "gzip" || coding == "x-gzip")
         guard isGzip || coding == "identity" else {

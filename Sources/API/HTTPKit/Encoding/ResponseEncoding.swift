@@ -25,9 +25,9 @@ package struct ResponseEncoding: Sendable {
             .filter { $0.hasPrefix("_format=") || $0.hasPrefix("_pretty=") }
             .flatMap { (try? QueryString.pairs(String($0))) ?? [] }
         let format = format ?? pairs.last { $0.name == "_format" && !$0.value.isEmpty }?.value
-        isXML = ContentNegotiation.format(format, accept: head.headerFields[.accept]) == .xml
+        isXML = ContentNegotiation.format(format, accept: head.headerFields.value(.accept)) == .xml
         isPretty = pairs.last { $0.name == "_pretty" }?.value == "true"
-        acceptsGzip = ContentNegotiation.acceptsGzip(head.headerFields[.acceptEncoding])
+        acceptsGzip = ContentNegotiation.acceptsGzip(head.headerFields.value(.acceptEncoding))
     }
 
     /// The response as the client gets it.
@@ -35,7 +35,9 @@ package struct ResponseEncoding: Sendable {
     /// - Parameter lease: where to reserve memory for a conversion; `nil` if the request must not
     ///   fail for lack of it, as after a write.
     package func encode(_ response: Response, lease: AnswerLease? = nil) async throws -> Response {
-        guard target.isFHIR, let type = response.headers[.contentType] else { return response }
+        guard target.isFHIR, let type = response.headers.value(.contentType) else {
+            return response
+        }
         var response = response
         let size = response.body.contentLength
         let isCompressible = !target.isBinary && size ?? .max >= GatewayLimits.gzipBytesMin
@@ -43,7 +45,8 @@ package struct ResponseEncoding: Sendable {
             response.vary(by: "Accept-Encoding")
             return acceptsGzip ? compressedStream(response) : response
         }
-        guard type == Response.fhirJSON, response.headers[.contentDisposition] == nil, let size
+        guard type == Response.fhirJSON, response.headers.value(.contentDisposition) == nil,
+            let size
         else { return response }
         if isCompressible { response.vary(by: "Accept-Encoding") }
         let isIndented = isPretty && size <= GatewayLimits.prettyBytesMax
@@ -117,7 +120,7 @@ package final class RequestedFormat: Sendable {
 extension Response {
     /// Adds a request header to `Vary`.
     mutating func vary(by name: String) {
-        headers[.vary] = headers[.vary].map { "\($0), \(name)" } ?? name
+        headers[.vary] = headers.value(.vary).map { "\($0), \(name)" } ?? name
     }
 }
 

@@ -39,24 +39,33 @@ package struct JSONLogHandler: LogHandler {
 
     /// Writes one line.
     package func log(event: LogEvent) {
-        var writer = JSONWriter(capacityBytes: 256)
-        writer.beginObject()
-        writer.member("time", Instant.format(Int64(clamping: clock())))
-        writer.member("level", event.level.rawValue)
-        writer.member("logger", label)
-        writer.member("message", "\(event.message)")
-        var all = event.metadata ?? [:]
-        // Most loggers have nothing of their own, and every request writes a line.
-        if !metadata.isEmpty || metadataProvider != nil {
-            let own = metadata.merging(metadataProvider?.get() ?? [:]) { _, new in new }
-            all = own.merging(all) { _, new in new }
-        }
+        var writer = begin(event.level, "\(event.message)")
+        let all = metadata.merging(metadataProvider?.get() ?? [:]) { _, new in new }
+            .merging(event.metadata ?? [:]) { _, new in new }
         for (key, value) in all.sorted(by: { $0.key < $1.key }) {
             writer.key(key)
             JSONLogHandler.write(value, to: &writer)
         }
         writer.endObject()
         sink.write(writer.bytes + [UInt8(ascii: "\n")])
+    }
+
+    /// Queues a line at level `info`, without the cost of a dictionary of metadata.
+    func logSoon(_ message: String, members: (inout JSONWriter) -> Void) {
+        var writer = begin(.info, message)
+        members(&writer)
+        writer.endObject()
+        sink.writeSoon(writer.bytes + [UInt8(ascii: "\n")])
+    }
+
+    private func begin(_ level: Logger.Level, _ message: String) -> JSONWriter {
+        var writer = JSONWriter(capacityBytes: 256)
+        writer.beginObject()
+        writer.member("time", Instant.format(Int64(clamping: clock())))
+        writer.member("level", level.rawValue)
+        writer.member("logger", label)
+        writer.member("message", message)
+        return writer
     }
 
     /// Numbers and booleans stay what they are.

@@ -16,10 +16,10 @@ final class LogEcho: Sendable {
 
     init(to descriptor: CInt = STDERR_FILENO) { self.descriptor = descriptor }
 
-    /// One line at a time, so that they do not mix.
-    func write(_ line: [UInt8]) {
+    /// Writes whole lines at a time, so that they do not mix with those of other processes.
+    func write(_ lines: [UInt8]) {
         hurry.withLock { hurry in
-            var rest = line[...]
+            var rest = lines[...]
             while !rest.isEmpty {
                 let isHurried = ContinuousClock.now < hurry
                 var look = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
@@ -27,7 +27,9 @@ final class LogEcho: Sendable {
                     if !isHurried { hurry = ContinuousClock.now + LogEcho.hurryFor }
                     return
                 }
-                let written = rest.prefix(LogEcho.pieceBytes).withUnsafeBytes {
+                let piece = rest.prefix(LogEcho.pieceBytes)
+                let last = piece.lastIndex(of: UInt8(ascii: "\n")) ?? piece.endIndex - 1
+                let written = piece[...last].withUnsafeBytes {
                     Glibc.write(descriptor, $0.baseAddress, $0.count)
                 }
                 guard written > 0 else { return }

@@ -1,9 +1,10 @@
+import Dispatch
 import Glibc
 import Synchronization
 
 /// Where log lines go: stderr, and a file that is rotated at a size.
 ///
-/// A line is one `write`, so that lines of several threads do not mix and a crash loses none.
+/// Lines keep their order and do not mix. A crash loses only those given to `writeSoon`.
 /// Neither an unwritable log nor a stalled reader stops the node. If the file was moved or removed,
 /// or could not be opened, the next line tries a new one.
 package final class LogSink: Sendable {
@@ -11,6 +12,13 @@ package final class LogSink: Sendable {
     private let echo: LogEcho?
     private let limitBytes: Int
     private let file: Mutex<File>
+    private let pending = Mutex<[UInt8]>([])
+    private let queue = DispatchQueue(label: "cairn.log")
+
+    /// How long a line may wait for others: too short to notice when following the log.
+    private static let delayMs = 50
+    /// Beyond this, the disk is slower than the requests, which then wait for it.
+    private static let pendingBytesMax = 1 << 20
 
     private struct File {
         var descriptor: CInt = -1
@@ -30,22 +38,37 @@ package final class LogSink: Sendable {
 
     deinit { file.withLock { if $0.descriptor >= 0 { _ = close($0.descriptor) } } }
 
+    /// Queues a line, to be written with others on another thread.
+    func writeSoon(_ line: [UInt8]) {
+        let waitingBytes = pending.withLock { pending in
+            defer { pending += line }
+            return pending.count
+        }
+        if waitingBytes == 0 {
+            queue.asyncAfter(deadline: .now() + .milliseconds(LogSink.delayMs)) { self.write([]) }
+        } else if waitingBytes > LogSink.pendingBytesMax {
+            write([])
+        }
+    }
+
+    /// Writes the queued lines and then this one.
     func write(_ line: [UInt8]) {
-        echo?.write(line)
-        guard let path else { return }
         file.withLock { file in
+            let lines = pending.withLock { exchange(&$0, with: []) } + line
+            echo?.write(lines)
+            guard let path, !lines.isEmpty else { return }
             var status = stat()
             let isThere =
                 file.descriptor >= 0 && stat(path, &status) == 0 && status.st_ino == file.number
             let sizeBytes = isThere ? Int(status.st_size) : 0
-            let isFull = sizeBytes > 0 && sizeBytes + line.count > limitBytes
+            let isFull = sizeBytes > 0 && sizeBytes + lines.count > limitBytes
             if isFull { LogSink.rotate(path) }
             if isFull || !isThere {
                 if file.descriptor >= 0 { _ = close(file.descriptor) }
                 file = LogSink.open(path)
             }
             guard file.descriptor >= 0 else { return }
-            LogSink.write(line, to: file.descriptor)
+            LogSink.write(lines, to: file.descriptor)
         }
     }
 

@@ -1,3 +1,4 @@
+import FHIR
 package import HTTPTypes
 package import LedgerCore
 package import Logging
@@ -30,15 +31,18 @@ package struct RequestRecord {
 }
 
 /// Counts each request and writes its line.
-package struct RequestObserver: Sendable {
+package final class RequestObserver: Sendable {
     let logger: Logger
     let metrics: PrometheusRegistry
     private let series: RequestSeries
+    /// The logger's handler, if it takes the lines of ordinary requests directly.
+    private let lines: JSONLogHandler?
 
     package init(logger: Logger, metrics: PrometheusRegistry) {
         self.logger = logger
         self.metrics = metrics
         series = RequestSeries(metrics)
+        lines = logger.logLevel <= .info ? logger.handler as? JSONLogHandler : nil
     }
 
     package func observe(_ record: RequestRecord, took: Duration) {
@@ -50,15 +54,30 @@ package struct RequestObserver: Sendable {
         instruments.seconds.record(seconds)
         instruments.bytesIn.increment(by: Int64(record.bytesIn))
         instruments.bytesOut.increment(by: Int64(record.bytesOut))
+        log(record, ms: (seconds * 100_000).rounded() / 100)
+    }
+
+    private func log(_ record: RequestRecord, ms: Double) {
+        let person = record.person.map { String($0.description.prefix(8)) }
+        if let lines, record.status < 500, !record.isInterrupted {
+            return lines.logSoon("request") { line in
+                line.member("method", record.methodName)
+                line.key("ms")
+                line.raw(ms.description.utf8)
+                if let person { line.member("person", person) }
+                line.member("request", record.id)
+                line.member("route", record.pattern)
+                line.key("status")
+                line.integer(record.status)
+            }
+        }
         var metadata: Logger.Metadata = [
             "method": "\(record.methodName)", "route": "\(record.pattern)",
             "status": .stringConvertible(record.status),
-            "ms": .stringConvertible((seconds * 100_000).rounded() / 100),
+            "ms": .stringConvertible(ms),
             "request": "\(record.id)",
         ]
-        if let person = record.person {
-            metadata["person"] = "\(person.description.prefix(8))"
-        }
+        if let person { metadata["person"] = "\(person)" }
         if record.isInterrupted { metadata["interrupted"] = .stringConvertible(true) }
         logger.log(level: record.status >= 500 ? .warning : .info, "request", metadata: metadata)
     }

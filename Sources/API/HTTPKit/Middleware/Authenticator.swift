@@ -68,10 +68,10 @@ package final class Authenticator: Sendable {
     package func authenticate(
         _ head: HTTPRequest, at local: SocketAddress?, nowMs: UInt64
     ) throws -> Outcome {
-        guard let parts = SignedRequestParts(head) else {
+        guard head.authority != nil else {
             throw Authenticator.refusal("the request has no host", hint: "send a Host header")
         }
-        if RequestVerifier.isSigned(parts) {
+        if let parts = SignedRequestParts(ifSigned: head) {
             guard address.isOwn(parts.authority, at: local) else {
                 throw Authenticator.refusal(
                     "the request was signed for an address other than this node's",
@@ -245,5 +245,15 @@ package final class Authenticator: Sendable {
 
     static func refusal(_ message: String, hint: String) -> NodeError {
         NodeError(.unauthorized, message, hint: hint)
+    }
+}
+
+extension SignedRequestParts {
+    private static let fields = ["Signature-Input", "Signature"].map(HTTPField.Name.own)
+
+    /// `nil` for a request without a signature, whose headers need not be copied.
+    fileprivate init?(ifSigned head: HTTPRequest) {
+        guard Self.fields.contains(where: { head.headerFields.contains($0) }) else { return nil }
+        self.init(head)
     }
 }

@@ -20,10 +20,10 @@ package struct CORSPolicy {
         _ head: HTTPRequest, _ target: RequestTarget, _ routes: RouteTable,
         _ clients: () throws -> ClientRegistry
     ) {
-        let origin = head.headerFields[.origin]
+        let origin = head.headerFields.value(.origin)
         isPreflight =
             head.method == .options && origin != nil
-            && head.headerFields[.accessControlRequestMethod] != nil
+            && head.headerFields.value(.accessControlRequestMethod) != nil
         let isForAll = routes.openPaths.contains(target.path)
         let isAPI =
             target.isFHIR || routes.standardAPI(at: target.path)?.allowsApplicationOrigins == true

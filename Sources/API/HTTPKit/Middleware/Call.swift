@@ -57,12 +57,13 @@ package struct Call: Sendable {
     }
 
     /// The value of a header field; several lines joined by a comma.
-    package func header(_ name: HTTPField.Name) -> String? { head.headerFields[name] }
+    package func header(_ name: HTTPField.Name) -> String? { head.headerFields.value(name) }
 
     /// The query's parameters, decoded.
     package func parameters() throws -> [(name: String, value: String)] {
+        guard let query else { return [] }
         do {
-            return try QueryString.pairs(query ?? "")
+            return try QueryString.pairs(query)
         } catch {
             throw NodeError(.badRequest, error.description)
         }
@@ -94,9 +95,13 @@ package enum Origin {
     /// The client's IP address: the remote address or, for a loopback proxy, the last entry of
     /// `X-Forwarded-For`. That header is not trusted from anywhere else.
     package static func client(_ head: HTTPRequest, at remote: SocketAddress?) -> String {
-        let near = remote?.ipAddress ?? ""
+        var near = ""
+        // An accepted connection's address is formatted already.
+        if case .v4(let address) = remote { near = address.host }
+        if near.isEmpty { near = remote?.ipAddress ?? "" }
+        guard let forwarded = head.headerFields.value(forwardedFor) else { return near }
         let isProxy = near == "::1" || near.hasPrefix("127.") || near.hasPrefix("::ffff:127.")
-        let said = head.headerFields[forwardedFor]?.split(separator: ",").last.map { trimmed($0) }
+        let said = forwarded.split(separator: ",").last.map { trimmed($0) }
         guard isProxy, let said, (try? SocketAddress(ipAddress: said, port: 0)) != nil else {
             return near
         }
@@ -111,8 +116,8 @@ package enum Origin {
     /// What the proxy nearest to the client says, in `Forwarded` (RFC 7239) or the older
     /// `X-Forwarded-Proto`; anything but https is http.
     private static func scheme(_ fields: HTTPFields) -> String {
-        var said = first(fields[forwardedScheme] ?? "", before: ",")
-        if let element = fields[forwarded].map({ first($0, before: ",") }) {
+        var said = first(fields.value(forwardedScheme) ?? "", before: ",")
+        if let element = fields.value(forwarded).map({ first($0, before: ",") }) {
             for pair in element.split(separator: ";") {
                 let parts = pair.split(separator: "=", maxSplits: 1).map { trimmed($0) }
                 if parts.count == 2, parts[0] == "proto" { said = parts[1] }

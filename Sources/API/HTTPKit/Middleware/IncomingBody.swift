@@ -48,9 +48,9 @@ package final class IncomingBody: Sendable {
         self.transfers = transfers
         self.channel = channel
         self.clock = clock
-        isAwaitingContinue = head.headerFields[.expect]?.lowercased() == "100-continue"
-        announcedBytes = head.headerFields[.contentLength].flatMap { Int($0) }
-        isAnnounced = (announcedBytes ?? 0) > 0 || head.headerFields[.transferEncoding] != nil
+        isAwaitingContinue = head.headerFields.value(.expect)?.lowercased() == "100-continue"
+        announcedBytes = head.headerFields.value(.contentLength).flatMap { Int($0) }
+        isAnnounced = (announcedBytes ?? 0) > 0 || head.headerFields.value(.transferEncoding) != nil
     }
 
     /// Bytes read so far.

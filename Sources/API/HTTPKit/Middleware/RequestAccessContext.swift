@@ -33,8 +33,8 @@ package final class RequestAccessContext: Sendable {
 
     /// Makes the audit events durable, before the response is sent.
     package func settle() async throws {
-        guard let reader = made.withLock({ $0 }) else { return }
-        try await trail.settle(reader.request)
+        guard let request = made.withLock({ $0?.request }) else { return }
+        try await trail.settle(request)
     }
 
     /// Delays the response to the next time boundary, if records may be hidden from the caller.
@@ -61,9 +61,14 @@ extension Handlers {
 }
 
 extension Caller {
-    /// The purpose of use from `Cairn-Purpose`, which the caller's roles must allow.
+    /// The purpose of use that the request states, or else the caller's default.
     package func purpose(_ head: HTTPRequest) throws -> PurposeOfUse {
-        guard let text = head.headerFields[.cairnPurpose] else { return .usual(for: self) }
+        try statedPurpose(head) ?? .usual(for: self)
+    }
+
+    /// The purpose of use from `Cairn-Purpose`, which the caller's roles must allow.
+    package func statedPurpose(_ head: HTTPRequest) throws -> PurposeOfUse? {
+        guard let text = head.headerFields.value(.cairnPurpose) else { return nil }
         guard let purpose = PurposeOfUse(rawValue: text.lowercased()) else {
             throw NodeError(
                 .badRequest, "Cairn-Purpose is not a valid purpose of use",

@@ -1,11 +1,10 @@
 package import HTTPTypes
-import LedgerCore
 
 /// Request ids: random, so that they reveal nothing, and short enough to read aloud.
 package enum RequestName {
     package static func fresh() -> String {
-        var random = SystemRandomNumberGenerator()
-        return Hex.encode(withUnsafeBytes(of: random.next() as UInt64) { [UInt8]($0) })
+        let digits = String(UInt64.random(in: 0 ... .max), radix: 16)
+        return String(repeating: "0", count: 16 - digits.utf8.count) + digits
     }
 }
 

@@ -5,9 +5,12 @@ package struct RequestTarget: Sendable, Equatable {
     package let query: String?
 
     package init(_ target: String) {
-        let mark = target.utf8.firstIndex(of: UInt8(ascii: "?"))
-        path = String(target[..<(mark ?? target.endIndex)])
-        query = mark.map { String(target[target.utf8.index(after: $0)...]) }
+        guard let mark = target.utf8.firstIndex(of: UInt8(ascii: "?")) else {
+            (path, query) = (target, nil)
+            return
+        }
+        path = String(target[..<mark])
+        query = String(target[target.utf8.index(after: mark)...])
     }
 
     /// Whether errors are written as FHIR has them.

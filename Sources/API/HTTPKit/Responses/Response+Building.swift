@@ -10,12 +10,19 @@ extension Response {
     package static let octets = "application/octet-stream"
     package static let text = "text/plain; charset=utf-8"
 
-    /// Adds the headers that forbid caching and content sniffing.
+    /// They forbid caching and content sniffing.
+    private static let guards = [
+        HTTPField(name: .cacheControl, value: "no-store"),
+        HTTPField(name: .xContentTypeOptions, value: "nosniff"),
+    ]
+    /// Room for the fields that a response gains on its way out.
+    private static let addedFields = 7
+
     private static func guarded(_ headers: HTTPFields, mediaType: String) -> HTTPFields {
         var headers = headers
-        headers[.contentType] = mediaType
-        headers[.cacheControl] = "no-store"
-        headers[.xContentTypeOptions] = "nosniff"
+        headers.reserveCapacity(headers.count + addedFields)
+        headers.set(HTTPField(name: .contentType, value: mediaType))
+        for field in guards { headers.set(field) }
         return headers
     }
 
@@ -23,8 +30,10 @@ extension Response {
         _ bytes: [UInt8], mediaType: String, status: HTTPResponse.Status = .ok,
         headers: HTTPFields = [:]
     ) -> Response {
-        Response(
-            status: status, headers: guarded(headers, mediaType: mediaType),
+        var headers = guarded(headers, mediaType: mediaType)
+        headers.set(HTTPField(name: .contentLength, value: String(bytes.count)))
+        return Response(
+            status: status, headers: headers,
             body: ResponseBody(byteBuffer: ByteBuffer(bytes: bytes)))
     }
 
