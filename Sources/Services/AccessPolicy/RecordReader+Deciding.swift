@@ -45,6 +45,9 @@ extension RecordReader {
             let decision = try records.index.found(record: cause).map { try decide($0.data, .read) }
             if decision?.isPermitted != true { return (decision ?? .shareOver, found.data.subject) }
         }
+        if found.row.type == "DetectedIssue" {
+            return (try decide(issue: found, operation), found.data.subject)
+        }
         guard found.row.type == "Binary" else {
             return (try decide(found.data, operation), found.data.subject)
         }

@@ -1,6 +1,7 @@
+import BreakGlass
 package import FeatureKit
 package import LedgerRuntime
-import NodeSupport
+package import NodeSupport
 import Vault
 import VaultSharing
 
@@ -26,4 +27,9 @@ extension CairnNode {
             throw NodeError(.forbidden, "\(fault): the shared batch is refused")
         }
     }
+}
+
+extension ShareExchange {
+    /// Moves whenever copies have come from another member.
+    package var arrivedCopies: HeadSignal { receiver.emergencies.arrivals }
 }

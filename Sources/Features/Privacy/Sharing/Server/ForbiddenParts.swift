@@ -86,12 +86,17 @@ extension ShareSender.Given {
 extension ShareSender {
     /// Tells another member's node what a patient forbids there.
     func word(
-        of forbidden: ForbiddenParts, about share: WireShareProgress, to member: Identifier
-    ) -> WireShareBatch {
+        of forbidden: ForbiddenParts, _ given: Given, about share: WireShareProgress,
+        to member: Identifier
+    ) throws -> WireShareBatch {
         var batch = nothing(for: member)
         batch.share = share.share
         batch.withheld = forbidden.isAll
         batch.forbidden = forbidden.parts
+        if !forbidden.parts.isEmpty {
+            batch.withdrawn = try issues(
+                barredBy: forbidden.rules, in: given, through: share.height)
+        }
         // What was lost here may be an objection that the other node knows.
         if !table.lost.isEmpty {
             batch.forbidden += share.forbidden.filter { !forbidden.parts.contains($0) }

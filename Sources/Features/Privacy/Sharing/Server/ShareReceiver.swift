@@ -188,8 +188,10 @@ package final class ShareReceiver: Sendable {
             Identifier(share.custodian) == custodian, !share.isOver(atMs: clock())
         else { return nil }
         var kept = try vault.keystore.kept(id) ?? WireKeptShare()
+        let withdrawn = Set(batch.withdrawn.compactMap { Identifier($0) })
         // What the patient forbids is told by itself, and no key comes with it.
         guard batch.hasKeyring else {
+            try await eraser.withdraw(withdrawn, of: id, from: share.custodian)
             try note(forbidden: batch, of: id, kept)
             return nil
         }
@@ -206,8 +208,7 @@ package final class ShareReceiver: Sendable {
             try keep(terms, share.terms)
             try table.note(id, terms, vault.keystore)
         }
-        try await eraser.withdraw(
-            Set(batch.withdrawn.compactMap { Identifier($0) }), of: id, from: share.custodian)
+        try await eraser.withdraw(withdrawn, of: id, from: share.custodian)
         // In an emergency they come as long as there is any.
         if !batch.versions.isEmpty, !share.isByEmergency { try space.checkForOthers() }
         let namedBy = batch.file ? kept.progress.files.first?.namedBy : nil

@@ -1,4 +1,6 @@
+import AccessPolicy
 import ChainStore
+import Contracts
 import FHIR
 import FoundationEssentials
 import LedgerCore
@@ -19,17 +21,65 @@ extension Records {
     }
 }
 
-/// In the share of a whole patient, a DetectedIssue goes only with all the records that it quotes.
+/// A DetectedIssue goes only where all the records that it quotes could go.
 extension ShareSender {
     func quotesBeyond(_ given: Given, _ row: VersionRow, of patient: Identifier) async throws
         -> Bool
     {
-        guard given.records.isEmpty else { return false }
-        return try await records.implicated(in: row).contains { found in
-            guard let found else { return true }
+        guard row.type == "DetectedIssue" else { return false }
+        return try await isBeyond(
+            given, records.implicated(in: row) + records.quoted(by: row), of: patient)
+    }
+
+    private func isBeyond(_ given: Given, _ quoted: [FoundRecord?], of patient: Identifier) throws
+        -> Bool
+    {
+        // Whoever names the issue need not name these too. Labels, periods and objections count.
+        var given = given
+        if !given.records.isEmpty { given.rule.records = [] }
+        return try quoted.contains { found in
+            guard let found, !found.row.deleted else { return true }
             guard let subject = found.data.subject else { return false }
             return try subject != patient || !isOwn(found.row.record) || !reaches(given, found)
         }
+    }
+
+    private func issues(in given: Given, of patient: Identifier) throws -> [VersionRow] {
+        let named = given.records
+        return try records.index.records(ofSubject: patient, type: "DetectedIssue").filter {
+            try (named.isEmpty || named.contains($0.record)) && isOwn($0.record)
+        }
+    }
+
+    /// The DetectedIssues that a share names but may not carry, and the changed records that they
+    /// quote: the share has to pass their versions to withdraw the issues, but sends none of them.
+    func barredIssues(namedBy given: Given, of patient: Identifier) throws
+        -> (issues: [Data], causes: [Identifier])
+    {
+        var (barred, causes) = ([Data](), Set<Identifier>())
+        for issue in given.records.isEmpty ? [] : try issues(in: given, of: patient) {
+            let quoted = try records.quoted(by: issue)
+            guard try isBeyond(given, quoted, of: patient) else { continue }
+            barred.append(issue.record.bytes.field)
+            causes.formUnion(quoted.compactMap { $0?.row }.filter { $0.version > 1 }.map(\.record))
+        }
+        return (barred, causes.subtracting(given.records).sorted())
+    }
+
+    /// The DetectedIssues up to a height that quote a record which objections keep back. The
+    /// grantee's node could judge them only by their own dates.
+    func issues(barredBy objections: [AccessRule], in given: Given, through height: UInt64) throws
+        -> [Data]
+    {
+        guard !objections.isEmpty, let patient = try subject(of: given) else { return [] }
+        var opposed = given
+        opposed.objections = objections
+        return try issues(in: given, of: patient).filter { issue in
+            let quoted = try records.quoted(by: issue)
+            return try isBeyond(opposed, quoted, of: patient)
+                && !isBeyond(given, quoted, of: patient)
+                && records.index.places(of: issue.record).contains { $0.place.height <= height }
+        }.map(\.record.bytes.field)
     }
 
     /// The earlier DetectedIssues that quote a record which a version withdraws.

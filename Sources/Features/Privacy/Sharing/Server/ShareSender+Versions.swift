@@ -53,20 +53,22 @@ extension ShareSender {
     ) async throws -> Next {
         guard let subject = try subject(of: given) else { return .nothing }
         let place = VersionPlace(height: progress.height, locator: Identifier(progress.locator))
+        let barred = try barredIssues(namedBy: given, of: subject)
         let found = try records.index.versions(
-            ofSubject: subject, records: given.records, after: place,
+            ofSubject: subject, records: given.records + barred.causes, after: place,
             limit: ShareSender.versionsMax)
         guard let first = found.first else { return .nothing }
         guard first.place.height <= height else { return .later }
         var batch = WireShareBatch()
         batch.height = progress.height
         batch.locator = progress.locator
+        batch.withdrawn = barred.issues
         // Of one block, as far as they are not in the batch.
         var intents: (height: UInt64, left: [Digest: Data]) = (0, [:])
         for one in found where one.place.height <= height {
             var next: Part? = Part()
             do {
-                if try isOwn(one.row.record) {
+                if try isOwn(one.row.record), !barred.causes.contains(one.row.record) {
                     next = try await self.part(
                         of: one, given, subject, progress, isFirst: batch.versions.isEmpty)
                     var gone = try await removed(by: one, given, from: subject)

@@ -141,7 +141,7 @@ package final class ShareSender: Sendable {
                 // What was lost may be the objection by which this rests there.
                 if !table.lost.isEmpty, forbidden.isLess(than: one) { continue }
                 guard forbidden.isAll == one.withheld, forbidden.parts == one.forbidden else {
-                    return word(of: forbidden, about: one, to: peer.member)
+                    return try word(of: forbidden, given, about: one, to: peer.member)
                 }
                 given.objections = forbidden.rules
                 guard !forbidden.isAll,
@@ -184,7 +184,7 @@ package final class ShareSender: Sendable {
                 if rules.changes != moment { unopposed.withLock { _ = $0.remove(id) } }
                 continue
             }
-            return word(of: forbidden, about: one, to: member)
+            return try word(of: forbidden, given, about: one, to: member)
         }
         return nil
     }
@@ -287,7 +287,7 @@ package final class ShareSender: Sendable {
         /// Whether there is a receipt that records went out.
         let isHanded: Bool
         /// What anybody there may be let read.
-        let rule: AccessRule
+        var rule: AccessRule
         /// To which parts of it the patient objects.
         var objections: [AccessRule] = []
 
