@@ -42,16 +42,28 @@ import Testing
         #expect(Array(read.symmetricDifference(expected).prefix(20)) == [])
         let starters = Set(StarterTerm.all(.diagnosis).compactMap(\.term.code))
         #expect(starters.subtracting(read) == [])
-        return try release.subset("C5", "D8", "E1", "H8", "I9", "J4", "K9", "R0", "S5", "W1", "Z8")
+        return try release.subset(
+            "C5", "D8", "E1", "E2", "H8", "I9", "J4", "K9", "R0", "S5", "W1", "Z8")
     }
 
     private func withNothingImported(_ doctor: TestPerson) async throws {
-        try await doctor.expectFirst([("astma", .diagnosis, "J45"), ("t2dm", .diagnosis, "E11")])
+        try await doctor.expectFirst([
+            ("astma", .diagnosis, "J45"), ("t2dm", .diagnosis, "E11"), ("asma", .diagnosis, "J45"),
+            ("skizofrenia", .diagnosis, "F20"),
+        ])
+        for (text, first) in [
+            ("metfromin 500", "metformin 500"), ("ramipirl 2.5mg", "ramipril 2.5mg"),
+        ] {
+            let reply = try await doctor.post(
+                "/api/v1/terms/search", json: #"{"text":"\#(text)","kind":"medicine"}"#)
+            #expect(try reply.json.at("terms.display")?.lowercased() == first)
+        }
         try await enter(
             doctor,
             [
                 ("Asthma", "C50.9", "Breast cancer"), ("Severe asthma", "Q90", "usually coded J45"),
                 ("Type 1 diabetes", "E11.9", "was not checked"), ("Vertigo", "44054006", "Type 2"),
+                ("Diabetes", "E23.2", "usually coded"),
                 ("Radius fracture", "S52.501A", nil), ("Asthma", "J45.9", nil),
             ])
         #expect(
@@ -64,7 +76,8 @@ import Testing
             ("sarcodosis", .diagnosis, "D86.9"), ("Meniere’s disease", .diagnosis, "H81.0"),
             ("coeliac disease", .diagnosis, "K90.0"), ("chest pain", .diagnosis, "R07.9"),
             ("haed ct", .test, "24725-4"), ("type II diabetes", .diagnosis, "E11"),
-            ("hypotension orthostatc", .diagnosis, "I95.1"),
+            ("hypotension orthostatc", .diagnosis, "I95.1"), ("asma", .diagnosis, "J45"),
+            ("emfisema", .diagnosis, "J43.9"),
         ])
         try await enter(
             doctor,
@@ -72,7 +85,8 @@ import Testing
                 ("Asthma", "C50.9", "Malignant neoplasm of breast"),
                 ("Asthma", "J45.7", "not a code of"),
                 ("Asthma", "Z82.5", "Family history"), ("Stroke", "Z82.3", "Family history"),
-                ("r07.9", "", nil),
+                ("r07.9", "", nil), ("Diabetes", "E23.2", "insipidus"),
+                ("Diabetes insipidus", "E23.2", nil), ("Diabetes", "E11.9", nil),
                 ("Fracture of left radius", "S52.501A", "right radius"),
                 ("Type 1 diabetes", "E11.9", "Type 2"), ("Lung cancer", "C50.9", "breast"),
                 ("Fracture", "S52.501Z", "not a code of"), ("Right wrist fracture", "s52501a", nil),
@@ -87,7 +101,10 @@ import Testing
         let saved = try await doctor.find("Condition?patient=p").map {
             $0.at("code.coding.code") ?? ""
         }
-        #expect(saved.sorted() == ["", "J45", "J45.9", "K90.0", "R07.9", "S52.501A", "S52.501A"])
+        #expect(
+            saved.sorted() == [
+                "", "E11.9", "E23.2", "J45", "J45.9", "K90.0", "R07.9", "S52.501A", "S52.501A",
+            ])
     }
 
     /// Each entry is saved, or comes back with these words.

@@ -6,11 +6,14 @@ final class TermIndex: Sendable {
     private static let candidatesMax = 60
     /// Corrections that are tried for one word, most frequent first.
     private static let correctionsMax = 16
+    /// Prefixes up to this length have an index of their own.
+    private static let indexedPrefixMax = 3
 
     let system: TermSystem
     let summary: ImportedTerminology
     private let queue: DatabaseQueue
     private let vocabulary: [Words.Word]
+    private let bySound: [Words.Word: [Words.Word]]
 
     init(_ system: TermSystem, path: String) throws {
         var configuration = Configuration()
@@ -26,6 +29,7 @@ final class TermIndex: Sendable {
             let words = try String.fetchAll(db, sql: "SELECT term FROM word ORDER BY rowid")
             return (summary, words.map { Array($0.utf8) })
         }
+        bySound = Dictionary(grouping: vocabulary, by: Words.sound)
     }
 
     func entry(_ code: String) throws -> TermEntry? { try entries("code = ?", [code]).first }
@@ -82,8 +86,19 @@ final class TermIndex: Sendable {
     private func spellings(_ typed: Words.Word, edits: Int) -> String {
         func quoted(_ word: Words.Word) -> String { "\"\(String(decoding: word, as: UTF8.self))\"" }
         var terms = [quoted(typed) + "*"]
+        // FTS5 reads all matches of a prefix before it gives the first, but streams a word's.
+        if typed.count > Self.indexedPrefixMax, !Words.isDigit(typed[0]) {
+            let whole = vocabulary.filter { $0.starts(with: typed) }
+            if (1...Self.correctionsMax).contains(whole.count) {
+                terms = [whole.map(quoted).joined(separator: " OR ")]
+            }
+        }
         // A word that is spelt right stays: "hypotension" must not become "hypertension".
         guard edits > 0, !vocabulary.contains(typed) else { return terms[0] }
+        let alike = bySound[Words.sound(of: typed), default: []].prefix(Self.correctionsMax)
+        terms += alike.map { quoted($0) + "*" }
+        // A short word is one error away from so many that they would crowd these out.
+        if edits == 1, !alike.isEmpty { return terms.joined(separator: " OR ") }
         for word in vocabulary where Words.starts(word, with: typed, edits: edits) {
             terms.append(quoted(word))
             if terms.count > Self.correctionsMax { break }

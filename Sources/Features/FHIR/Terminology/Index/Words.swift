@@ -97,6 +97,7 @@ struct TermQuery {
 
     let text: String
     let words: [Words.Word]
+    private let sounds: [Words.Word]
     /// The typing errors to tolerate in each word.
     var edits = 0
 
@@ -104,6 +105,7 @@ struct TermQuery {
         self.text = text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
         let significant = Words.significant(text)
         words = Array((significant.isEmpty ? Words.of(text) : significant).prefix(Self.wordsMax))
+        sounds = words.map(Words.sound)
     }
 
     /// The text as the start of a code, if it could be one.
@@ -113,12 +115,19 @@ struct TermQuery {
 
     func edits(in word: Words.Word) -> Int { min(edits, Words.editsAllowed(in: word)) }
 
-    /// How many typed words are not whole words of a name; `nil` unless each starts one.
+    /// How many typed words are not whole words of a name, by spelling or, if errors are tolerated,
+    /// by sound; `nil` unless each of these starts one.
     func partialWords(in name: String) -> Int? {
         let name = Words.of(name)
-        let isFound = words.allSatisfy { typed in
-            name.contains { Words.starts($0, with: typed, edits: edits(in: typed)) }
+        var count = 0
+        for (typed, sound) in zip(words, sounds) where !name.contains(typed) {
+            let edits = edits(in: typed)
+            if edits > 0, name.contains(where: { Words.sound(of: $0) == sound }) { continue }
+            guard name.contains(where: { Words.starts($0, with: typed, edits: edits) }) else {
+                return nil
+            }
+            count += 1
         }
-        return isFound ? words.count { !name.contains($0) } : nil
+        return count
     }
 }

@@ -16,6 +16,7 @@ package struct DiagnosisCheck: Sendable {
     private static let stemBytesMin = 5
     /// With these words, a code does not say that the patient has the disease.
     private static let contexts = Set(Words.of("family history screening exposure carrier"))
+    private static let qualifiers = Words.of("unspecified nos")
     private static let icd10 = "http://hl7.org/fhir/sid/icd-10"
 
     /// The code system's URL, and the code in its standard spelling.
@@ -58,8 +59,12 @@ package struct DiagnosisCheck: Sendable {
                     && $0.names.map(Words.significant).contains(words)
             }
         let omitsContext = !Self.contexts.intersection(Words.of(entry.display)).isSubset(of: words)
+        let isWholeName = names.contains {
+            Set(Words.significant($0)).subtracting(Self.qualifiers) == Set(words)
+        }
+        let isVague = !isWholeName && Self.commoner(words, than: lineage.map(\.code)) != nil
         let agrees =
-            !namesAnother && !omitsContext && !words.isEmpty
+            !namesAnother && !isVague && !omitsContext && !words.isEmpty
             && Self.count(words, in: names) == words.count
         verdict = agrees ? .agrees : .differs("\(code) means “\(entry.display)”.")
     }
@@ -79,11 +84,24 @@ package struct DiagnosisCheck: Sendable {
         {
             return .differs("\(code) belongs to “\(meant.term.display)”. \(caveat)")
         }
-        guard let other = named.first,
+        let commoner = source == .icd10CM ? Self.commoner(words, than: [code]) : nil
+        guard let other = named.first ?? commoner,
             let usual = source == .snomed ? other.snomed : other.term.code,
             !code.hasPrefix(source == .snomed ? usual : String(usual.prefix(3)))
         else { return .notChecked }
         return .differs("“\(other.term.display)” is usually coded \(usual). \(caveat)")
+    }
+
+    /// A common diagnosis that the words are short for, if none such is near one of the codes:
+    /// "diabetes" alone seldom means diabetes insipidus.
+    private static func commoner(_ words: [Words.Word], than codes: [String]) -> StarterTerm? {
+        let meant = StarterTerm.all(.diagnosis).filter { starter in
+            starter.names.contains { Set(words).isSubset(of: Words.of($0)) }
+        }
+        let isNear = meant.contains { starter in
+            codes.contains { starter.covers($0) || starter.term.code?.prefix(2) == $0.prefix(2) }
+        }
+        return isNear || words.isEmpty ? nil : meant.first
     }
 
     private static func count(_ words: [Words.Word], in names: [String]) -> Int {

@@ -21,7 +21,22 @@ extension TermStore {
         let swapped = text.replacing("ae", with: "ea")
         let found = try swapped == text ? [] : matches(TermQuery(swapped), kind)
         let terms = found.filter { !codedOnly || $0.code != nil }.prefix(Self.suggestionsMax)
+        if terms.isEmpty, kind == .medicine, !codedOnly { return try keepingStrength(query.text) }
         return (Array(terms), !terms.isEmpty)
+    }
+
+    /// For a strength that no list has: medicines of that name, uncoded, with the rest as typed.
+    private func keepingStrength(_ text: String) throws -> (terms: [Term], isCorrected: Bool) {
+        let name = String(text.prefix { !$0.isNumber })
+        guard name != text else { return ([], false) }
+        let found = try search(name, .medicine, codedOnly: false)
+        var seen = Set<String>()
+        let names = found.terms.map(\.display).filter {
+            !$0.contains(where: \.isNumber) && seen.insert($0.lowercased()).inserted
+        }
+        return (
+            names.map { Term(display: "\($0) \(text.dropFirst(name.count))") }, found.isCorrected
+        )
     }
 
     /// Ranked: the exact name or code, whole words, this site's entries, names before synonyms,
