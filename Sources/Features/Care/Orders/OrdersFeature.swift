@@ -25,7 +25,7 @@ package enum OrdersFeature: NodeFeature, SiteFileOwner {
 
 extension OrdersFeature: NoticeKindProvider {
     package static let noticeKinds: [Notice.Kind] = [
-        .resultAwaits, .criticalResult, .resultEscalated,
+        .resultAwaits, .criticalResult, .resultEscalated, .unrequestedResult,
     ]
 }
 

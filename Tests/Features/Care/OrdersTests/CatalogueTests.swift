@@ -43,6 +43,29 @@ struct CatalogueTests {
         }
     }
 
+    @Test func aNameAloneRaisesAnAlarmButNeverReassures() throws {
+        for (code, value, word) in [
+            ("{'text':'potassium'}", "8.1", "Critical high"),
+            ("{'text':'Potassium, serum'}", "5.6 mmol/L", "High"),
+            (
+                "{'coding':[{'system':'urn:lab','code':'7','display':'S-SODIUM'}]}", "110 mmol/L",
+                "Critical low"
+            ),
+            ("{'text':'potassium'}", "4.1 mmol/L", "No range"),
+            ("{'text':'Urine potassium'}", "40 mmol/L", "No range"),
+            ("{'text':'Potassium'},'specimen':{'display':'Urine'}", "40 mmol/L", "No range"),
+            (
+                "{'text':'Potassium','coding':[{'system':'http://loinc.org','code':'2828-2'}]}",
+                "40 mmol/L", "No range"
+            ),
+        ] {
+            let result = try json(
+                "'code':\(code),'valueString':'\(value)','effectiveDateTime':'2020'")
+            let patient = try json("'birthDate':'1970-01-02'")
+            #expect(catalogue.interpret(result, patient: patient).word == word, "\(code)")
+        }
+    }
+
     @Test func nothingIsNormalWithoutARangeThatApplies() throws {
         let range = "'referenceRange':[{'low':{'value':3},'high':{'value':6,'code':'mmol/L'}"
         try check(

@@ -2,6 +2,7 @@ import FHIR
 import Foundation
 import LedgerCore
 @testable import NodeTestSupport
+@testable import Orders
 import Testing
 
 struct ResultSafetyTests {
@@ -13,6 +14,19 @@ struct ResultSafetyTests {
             try await amend(stage, doctor)
             try await insurer(stage, doctor)
             try await wrongPatient(stage, doctor)
+        }
+    }
+
+    @Test func aDoctorsPermissionsMakeNoInstituteAClinic() {
+        var random = SystemRandomNumberGenerator()
+        let member = Identifier(using: &random)
+        for (roles, treats) in [
+            (["researcher", "public-health-officer"], false),
+            (["researcher", "practitioner"], true), (["researcher", "surgeon", "nurse"], true),
+            (["pharmacist", "surgeon"], true),
+        ] {
+            let staff = roles.map { (member, [$0], Set([Role(rawValue: $0) ?? .practitioner])) }
+            #expect(Performers(staff: staff).treats(member) == treats, "\(roles)")
         }
     }
 
@@ -54,6 +68,8 @@ struct ResultSafetyTests {
             try await put("k", #""valueString":"\#(value)""#, stage)
             let home = try await doctor.wait("/home", for: page, "Ada &lt;img", "Critical high")
             #expect(!home.shows("Observation/old"))
+            #expect(
+                try await doctor.get("/inbox").shows(page, "without a requester", "Ada &lt;img"))
             #expect(try await doctor.post(page + "/acknowledge", form: seen).status == 409)
             try await doctor.wait("/patients/41", for: page)
             let shown = try await doctor.wait(page, for: "not yet ack", "not clinically validated")
@@ -61,6 +77,7 @@ struct ResultSafetyTests {
             try await doctor.save(page + "/acknowledge", seen)
             try await doctor.wait(page, for: "Acknowledged by Dr. Solberg", "Ada &lt;img")
             #expect(try await !doctor.get("/patients/41").shows("/results/Observation/"))
+            #expect(try await !doctor.get("/inbox").shows(page))
             #expect(try await !doctor.get("/home").shows(page))
         }
         try await put("k", #""valueString":"4.1 mmol/L""#, stage)

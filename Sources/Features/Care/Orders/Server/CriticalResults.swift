@@ -4,6 +4,7 @@ import ConsoleKit
 import FHIR
 import FeatureKit
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
 import RecordStore
 import SearchIndex
@@ -39,6 +40,11 @@ final class CriticalResults: ResultSource {
         let test: String?
     }
 
+    /// `Unacknowledged`, before anything is opened for the caller.
+    typealias Sifted = (
+        results: [(found: FoundRecord, path: String)], isComplete: Bool, isCut: Bool
+    )
+
     /// The newest results of one kind that are sifted.
     static let siftedMax = 2_000
     /// So long a result without a requester is on every doctor's home page.
@@ -73,14 +79,20 @@ final class CriticalResults: ResultSource {
                         "Observation", [about, $0, .missing(parameter: "device", isManual)], reader)
                 }
             } + [newest("DiagnosticReport", [about], reader)]
-        return try await unacknowledged(among: found, reader) { _ in true }
+        return try await opened(unacknowledged(among: found, reader) { _ in true }, reader)
+    }
+
+    func opened(_ sifted: Sifted, _ reader: RecordReader) async throws -> Unacknowledged {
+        var all = [(stored: StoredVersion, path: String)]()
+        for (found, path) in sifted.results {
+            all += try await reader.opened(all: [found]).map { ($0, path) }
+        }
+        return (all, sifted.isComplete, sifted.isCut)
     }
 
     /// This member's recent ones that are on no doctor's or nurse's own list, also those
     /// that a correction has made harmless: somebody may have acted on the first value.
-    func withoutRequester(_ reader: RecordReader, isClinician: (Identifier) throws -> Bool)
-        async throws -> Unacknowledged
-    {
+    func withoutRequester(_ reader: RecordReader) async throws -> Sifted {
         let recent = DateMatch.within(days: Self.recentDays, of: access.clock())
         let clauses: [IndexClause] = [
             .lastUpdated(anyOf: [recent]), CopyMark.absent,
@@ -94,7 +106,9 @@ final class CriticalResults: ResultSource {
         }
         return try await unacknowledged(among: found, and: revised, reader) { order in
             guard order.custodian == nil else { return false }
-            return try await access.records.requester(of: order).map(isClinician) != true
+            let requester = try await access.records.requester(of: order)
+                .flatMap(PeopleDirectory(state: access.state).person)
+            return requester?.knownRoles.isDisjoint(with: OrdersFeature.acknowledging) != false
         }
     }
 
@@ -112,8 +126,8 @@ final class CriticalResults: ResultSource {
     private func unacknowledged(
         among found: [[FoundRecord]], and revised: [FoundRecord] = [], _ reader: RecordReader,
         where counts: (Order) async throws -> Bool
-    ) async throws -> Unacknowledged {
-        var (all, parser) = ([(stored: StoredVersion, path: String)](), ResultParser(access))
+    ) async throws -> Sifted {
+        var (all, parser) = ([(found: FoundRecord, path: String)](), ResultParser(access))
         var isComplete = true
         let start = ContinuousClock.now
         // One damaged record must not hide the others.
@@ -141,7 +155,7 @@ final class CriticalResults: ResultSource {
                 }
             }
             let path = order.flatMap { $0.custodian == nil ? $0.path : nil } ?? part.path
-            all += try await reader.opened(all: [one]).map { ($0, path) }
+            all.append((one, path))
         }
         return (all, isComplete, found.contains { $0.count >= Self.siftedMax })
     }

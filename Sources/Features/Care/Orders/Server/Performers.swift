@@ -5,6 +5,9 @@ package import LedgerRuntime
 package struct Performers {
     private var roles: [Identifier: Set<Role>] = [:]
 
+    /// Members at which somebody has the role `practitioner` itself, not just its permissions.
+    private var withDoctors: Set<Identifier> = []
+
     private static let clinical: Set<Role> = [
         .practitioner, .nurse, .laboratoryTechnician, .radiographer,
     ]
@@ -13,19 +16,29 @@ package struct Performers {
     ]
 
     package init(_ people: PeopleDirectory) throws {
-        for person in try people.staff(and: []) {
+        self.init(staff: try people.staff(and: []).map { ($0.member, $0.roles, $0.knownRoles) })
+    }
+
+    init(staff: [(member: Identifier, roles: [String], knownRoles: Set<Role>)]) {
+        for person in staff {
             // Every member's first administrator is also a practitioner, an insurer's too.
             let isAdministrator = person.knownRoles.contains(.administrator)
             roles[person.member, default: []].formUnion(
                 person.knownRoles.subtracting(isAdministrator ? [.practitioner] : []))
+            if !isAdministrator, person.roles.contains(Role.practitioner.rawValue) {
+                withDoctors.insert(person.member)
+            }
         }
     }
 
     /// Whether a member sees patients. One with no staff of any trade may be a solo practice.
     package func treats(_ member: Identifier) -> Bool {
         let held = roles[member, default: []]
-        // An insurer's doctors review claims.
-        let reviewing: Set<Role> = held.contains(.insurerOfficer) ? [.practitioner] : []
+        // An insurer's doctors review claims, and an institute's officers only read like doctors.
+        let isOffice =
+            held.contains(.insurerOfficer)
+            || held.contains(.researcher) && !withDoctors.contains(member)
+        let reviewing: Set<Role> = isOffice ? [.practitioner] : []
         return !held.subtracting(reviewing).isDisjoint(with: Self.clinical)
             || held.isDisjoint(with: Self.otherTrades)
     }

@@ -5,6 +5,7 @@ import Contracts
 import FeatureKit
 import Identity
 import LedgerCore
+import NodeSupport
 import Notifications
 import RecordStore
 import Synchronization
@@ -18,6 +19,11 @@ extension Notice.Kind {
         "critical-result", isAwaited: true,
         headline: "A critical result awaits your acknowledgement"
     ) { "a critical result awaits your acknowledgement in the console: /orders/\($0)" }
+    /// For every doctor who may read it: the result's `Type/id`.
+    static let unrequestedResult = Notice.Kind(
+        "unrequested-critical-result", isAwaited: true,
+        headline: "A critical result without a requester, or its correction, awaits a doctor"
+    ) { "a critical result without a requester awaits a doctor in the console: /results/\($0)" }
     /// Somebody for whom one is responsible has left a critical result: the order's record id.
     static let resultEscalated = Notice.Kind(
         "result-escalated", isAwaited: true,
@@ -45,7 +51,7 @@ final class ResultNotices: RecordNoticeSource {
     /// Between two looks for people to mail.
     private static let mailPauseMs: UInt64 = 10_000
     /// In one inbox: an import may name one requester thousands of times.
-    private static let noticesMax = 200
+    fileprivate static let noticesMax = 200
 
     let tracker: ResultTracker
     /// Kept in memory alone: a restart repeats the mails about what is still unacknowledged.
@@ -126,5 +132,24 @@ final class ResultNotices: RecordNoticeSource {
             defer { mailed = (nowMs, mails) }
             return Set(mails.subtracting(mailed.mails).map(\.person))
         }
+    }
+}
+
+extension CriticalResults: RecordNoticeSource {
+    func notices(for reader: RecordReader, upTo nowMs: UInt64) async -> [Notice] {
+        guard reader.request.caller.holds(.practitioner) else { return [] }
+        // A failure must not hide the other notices. The home page reports it.
+        let results = await FailureLog.attempt("looking for critical results") {
+            try await withoutRequester(reader).results
+        }
+        return (results ?? []).prefix(ResultNotices.noticesMax).map(\.found.row).map {
+            Notice(
+                kind: .unrequestedResult, atMs: UInt64(clamping: $0.lastUpdatedMs),
+                about: $0.reference)
+        }
+    }
+
+    func address(of notice: Notice) -> String? {
+        notice.kind == .unrequestedResult ? "/results/\(notice.about)" : nil
     }
 }

@@ -124,14 +124,17 @@ extension Catalogue: ObservationInterpreter {
         let given = Flag(sentWith: element)
         guard given?.isCritical != true, let observed = ObservedValue(element) else { return given }
         var flag = sent?.flag(observed)
-        if flag != .normal, let analyte = analyte(for: element["code"]) {
+        let coded = analyte(for: element["code"])
+        if flag != .normal, let analyte = coded ?? guessedAnalyte(of: element) {
             let stated = analyte.scale(observed.units.isEmpty ? sent?.units ?? [] : observed.units)
             // The catalogue's range beside the sender's flag could contradict it.
-            if sent == nil, given == nil, let range = stated?.range(.reference, subject) {
+            if sent == nil, given == nil, let range = stated?.range(.reference, subject),
+                coded != nil || range.flag(observed.value) != .normal
+            {
                 (flag, result.range) = (range.flag(observed.value), range.text)
                 result.isFromCatalogue = true
             }
-            // A guessed unit may raise an alarm, but never reassure.
+            // A guessed test or unit may raise an alarm, but never reassure.
             let isRemark =
                 element["valueString"] != nil
                 && !observed.units.joined().contains(where: "/%".contains)

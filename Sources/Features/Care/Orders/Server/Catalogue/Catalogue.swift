@@ -49,6 +49,17 @@ struct Catalogue: Sendable {
     var entries: [CatalogueEntry] = []
     /// By each of their LOINC codes, and by `system|code` for local ones.
     var analytes: [String: Analyte] = [:]
+    /// By the `words` of each of their names.
+    var named: [Set<Substring>: Analyte] = [:]
+
+    private static let fillers: Set<Substring> = [
+        "serum", "plasma", "blood", "whole", "venous", "level", "specimen", "in", "or", "s", "p",
+    ]
+
+    /// What tells a test's name from others: "Potassium, serum" has the words of "S-Potassium".
+    static func words(_ name: String) -> Set<Substring> {
+        Set(name.lowercased().split { !$0.isLetter && !$0.isNumber }).subtracting(fillers)
+    }
 
     func entry(_ code: String) -> CatalogueEntry? { entries.first { $0.code == code } }
 
@@ -70,6 +81,16 @@ struct Catalogue: Sendable {
             ?? CodeableConceptView(concept)?.codings.compactMap {
                 analytes["\($0.system ?? "")|\($0.code ?? "")"]
             }.first
+    }
+
+    /// What the name of a result without a LOINC code suggests, unless its specimen is another.
+    func guessedAnalyte(of result: JSONView) -> Analyte? {
+        let codings = CodeableConceptView(result["code"])?.codings ?? []
+        guard !codings.contains(where: { $0.system == Self.loinc }) else { return nil }
+        let specimen = result.reference("specimen")?.display ?? ""
+        return ([result["code"]?["text"]?.string] + codings.map(\.display)).compactMap { name in
+            name.flatMap { named[Self.words("\($0) \(specimen)")] }
+        }.first
     }
 
     func isOrderable(_ analyte: Analyte) -> Bool {

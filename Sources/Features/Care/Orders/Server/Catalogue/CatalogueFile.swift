@@ -178,6 +178,9 @@ struct CatalogueFile {
             }
             guard let analyte = try analyte(section) else { continue }
             for code in codes { catalogue.analytes[code] = analyte }
+            for words in names.map(Catalogue.words) where !words.isEmpty {
+                catalogue.named[words] = catalogue.named[words] ?? analyte
+            }
         }
         for section in sections {
             line = section.line

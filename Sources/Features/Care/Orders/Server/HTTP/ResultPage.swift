@@ -83,10 +83,8 @@ extension OrderHandler {
     func resultsWithoutRequester() async throws -> [WorkItem] {
         var items = [WorkItem]()
         do {
-            let found = try await node.criticalResults.withoutRequester(reader) {
-                try node.people.person($0)?.knownRoles
-                    .isDisjoint(with: OrdersFeature.acknowledging) == false
-            }
+            let critical = node.criticalResults
+            let found = try await critical.opened(critical.withoutRequester(reader), reader)
             if !found.isComplete {
                 items.append(WorkItem("Some results cannot be read", path: nil))
             }
