@@ -191,7 +191,7 @@ enum PatientPage {
                 html.element(
                     "li",
                     silent.joined(separator: ", ")
-                        + " cannot be reached. Their records may be missing or out of date.")
+                        + " did not answer in time. Their records may be missing or out of date.")
             }
             for member in missing where silent.count <= 2 || member.reason != .unreachable {
                 html.element("li") { html in

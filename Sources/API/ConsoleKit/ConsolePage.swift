@@ -261,8 +261,11 @@ extension RouteHandler {
             hasDoubtedKey: keys.contains { node.passkeys.isDoubted($0.id) }, nowMs: nowMs,
             ledgerMs: node.engine.head.tip.timeMs)
         (page.links, page.path) = (handlers.navigation(for: call.caller), call.path)
-        // The chart writes the banner as its heading.
-        if kind != "patient" { page.banner = await banner() }
+        switch kind {
+        case "patient": break  // The chart writes the banner as its heading.
+        case "access", "consents": page.banner = await nameBanner()
+        default: page.banner = await banner()
+        }
         return page
     }
 

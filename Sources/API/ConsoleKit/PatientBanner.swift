@@ -44,9 +44,15 @@ package struct PatientBanner {
         try await readDeath(stored.row.record, reader)
         try await readAllergies(stored.row.record, reader)
         try await readWeight(stored.row.record, reader)
-        if !missing.isEmpty {
-            gaps.append("Records from \(missing.map(\.name).joined(separator: ", ")) are missing")
-        } else if reader.withheldCopies != nil {
+        let silent = missing.filter { $0.reason == .unreachable }.map(\.name)
+        let unshared = missing.filter { $0.reason != .unreachable }.map(\.name)
+        if !silent.isEmpty {
+            gaps.append("\(silent.joined(separator: ", ")) did not answer in time")
+        }
+        if !unshared.isEmpty {
+            gaps.append("Records from \(unshared.joined(separator: ", ")) are missing")
+        }
+        if reader.withheldCopies != nil {
             gaps.append("Other members' records are unavailable")
         }
     }
@@ -171,6 +177,18 @@ package struct PatientBanner {
             html.element("span", [("class", "id")]) { html in
                 html.text((identifier["type"]?.concept ?? "Identifier") + " ")
                 html.element("span", [("class", "figures")], value)
+            }
+        }
+    }
+}
+
+extension HTML {
+    /// The banner of a page that is about a patient, but not about their care.
+    package mutating func nameBanner(_ name: String, detail: String? = nil) {
+        element("section", [("class", "banner"), ("aria-label", "Patient")]) { html in
+            html.element("div") { html in
+                html.element("strong", [("class", "name")], name)
+                if let detail { html.element("p", detail) }
             }
         }
     }

@@ -1,6 +1,8 @@
 import AccessAudit
 import AccessPolicy
+import FHIR
 import HTTPKit
+import Identity
 import LedgerCore
 import NodeSupport
 import RecordStore
@@ -35,6 +37,22 @@ extension RouteHandler {
             FailureLog.note("reading a patient's banner", error)
             return warning("cannot be read at the moment")
         }
+    }
+
+    /// For a consent page or access log, whose handler has audited its look at the Patient in the
+    /// path. These need no clinical data. Privacy officers see the name, and auditors the id.
+    func nameBanner() async -> PageSection {
+        let id = call.argument(0)
+        let patient: JSONView? = await FailureLog.attempt("reading a patient's banner") {
+            guard let row = try records.index.current(type: "Patient", fhirID: id), !row.deleted,
+                try caller.holds(.privacyOfficer) && caller.scope == nil
+                    || reader.referenced(type: "Patient", id: id) != nil
+            else { return nil }
+            return try await records.open(row, isDecided: true).parsed()
+        }
+        let name = patient?["name"]?.humanName ?? "Patient \(id)"
+        let detail = patient.map { Person.line($0, today: FHIRTime.date(Int64(clamping: clock()))) }
+        return { $0.nameBanner(name, detail: detail) }
     }
 
     private func warning(_ reason: String) -> PageSection {

@@ -37,7 +37,8 @@ package struct MissingMember: Sendable, Hashable {
         switch reason {
         case .notShared: "\(name) may hold records that are not shared with you."
         case .partlyShared: "\(name) has shared only part of its records with you."
-        case .unreachable: "\(name) cannot be reached. Its records may be missing or out of date."
+        case .unreachable:
+            "\(name) did not answer in time. Its records may be missing or out of date."
         }
     }
 

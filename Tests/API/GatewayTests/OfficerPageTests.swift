@@ -89,6 +89,12 @@ import Testing
             for fact in [Self.escaped, "unconscious", "1 record: patient (1)", "(nurse, "] {
                 #expect(page.contains(fact), "\(fact): \(page)")
             }
+            for path in ["/inbox", "/patients/41/access", "/patients/41/consents"] {
+                #expect(try await officer.get(path).text.contains(Self.escaped), "\(path)")
+                #expect(try await !auditor.get(path).text.contains("Ada"), "\(path)")
+            }
+            let awaited = try await User(administratorOf: server).get("/inbox").text
+            #expect(awaited.contains("awaits review") && !awaited.contains("Ada"))
             let audited = try await auditor.get(path).text
             #expect(audited.contains("Patient 41") && !audited.contains("Ada"))
             let administered = try await User(administratorOf: server).get(path).text
@@ -104,6 +110,7 @@ import Testing
             for (note, status) in [("<i>", 204), ("<i>", 204), ("another", 409)] {
                 #expect(try await officer.post("\(path)/note", ["note": note]).status == status)
             }
+            #expect(try await nurse.get("/inbox").text.contains(Self.escaped))
             let reviewed = try await auditor.get(path).text
             #expect(reviewed.contains("Not justified, signed by") && reviewed.contains("&lt;i&gt;"))
             #expect(try await !User(administratorOf: server).get(path).text.contains("&lt;i&gt;"))

@@ -2,6 +2,7 @@ import AccessPolicy
 package import ArgumentParser
 import BreakGlass
 package import CLIKit
+import Contracts
 import Erasure
 package import FeatureKit
 package import FoundationEssentials
@@ -66,7 +67,8 @@ extension CairnNode {
 }
 
 /// Sends notifications while the node runs, and mails patients before their records are erased.
-private final class NoticeDelivery: BackgroundWorker, ErasureParticipant {
+private final class NoticeDelivery: BackgroundWorker, BlockObserver, ErasureParticipant {
+    let stage = BlockStage.workers
     let subscriptions: Subscriptions
     private let sendsMail = Atomic(false)
 
@@ -81,6 +83,10 @@ private final class NoticeDelivery: BackgroundWorker, ErasureParticipant {
         await withTaskExecutorPreference(SerialThread("cairn.notices")) {
             await subscriptions.run(notices) { environment.servesRecords() }
         }
+    }
+
+    func note(_ blocks: [ExecutedBlock]) {
+        if sendsMail.load(ordering: .acquiring) { subscriptions.work.step() }
     }
 
     func willErase(_ erasure: WireErasureState) async {

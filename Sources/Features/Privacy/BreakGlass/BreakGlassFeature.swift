@@ -9,6 +9,7 @@ package enum BreakGlassFeature: NodeFeature {
     package static func open(_ context: NodeContext) throws {
         context.services.add(try BreakGlassService(context))
         context.services.add(try ReviewNotes(context))
+        context.services.add(EmergencyPatients())
     }
 }
 

@@ -140,7 +140,9 @@ struct LinkedPatientTests {
                 #","patient":{"reference":"Patient/m"},"code":{"text":"No known allergies"}"#)
             func check(_ sentence: String, offersRequest: Bool) async throws {
                 let form = try await doctor.page("/care/patients/m/note")
-                #expect(form.contains("from \(name) are missing") && !form.contains("No known"))
+                let gap =
+                    offersRequest ? "from \(name) are missing" : "\(name) did not answer in time"
+                #expect(form.contains(gap) && !form.contains("No known"))
                 for search in [
                     "MedicationRequest?patient=m", "Patient/m/$everything",
                     "Observation/$lastn?patient=m",
@@ -162,7 +164,7 @@ struct LinkedPatientTests {
             try await network.stop(holder)
             try await network.pass(ms: 7_200_000)
             try await check(
-                "\(name) cannot be reached. Its records may be missing or out of date.",
+                "\(name) did not answer in time. Its records may be missing or out of date.",
                 offersRequest: false)
         }
     }
@@ -201,7 +203,7 @@ struct LinkedPatientTests {
             let doctor = try await hospital.enrol(.practitioner)
             let clerk = try await hospital.enrol(.registrationClerk)
             let warnings = try await doctor.warnings("AllergyIntolerance?patient=m")
-            #expect(warnings.map { $0.hasPrefix("Clinic cannot be reached") } == [true])
+            #expect(warnings.map { $0.hasPrefix("Clinic did not answer in time") } == [true])
             #expect(try await doctor.warnings("Observation?patient=m").isEmpty)
             #expect(try await doctor.warnings("AllergyIntolerance?patient=nobody").isEmpty)
             #expect(try await clerk.warnings("AllergyIntolerance?patient=m").isEmpty)

@@ -104,7 +104,7 @@ import Testing
         }
         expect(
             try await check("Tylenol", as: doctor),
-            has: ["at 34.93 kg", "is out of date", "Clinic cannot be reached", "Ask the patient"])
+            has: ["at 34.93 kg", "is out of date", "Clinic did not answer", "Ask the patient"])
         let technician = try await site.enrol(.laboratoryTechnician).caller
         let access = site.node.access
         let reader = try access.reader(

@@ -4,6 +4,7 @@ import FHIR
 import FeatureKit
 import LedgerCore
 import LedgerRuntime
+import NodeSupport
 import Notifications
 import RecordStore
 import Vault
@@ -102,6 +103,7 @@ extension Subscriptions {
 
     /// A full disk must not block break-glass access, so that mail then waits in memory.
     func queueMail(aboutOpened record: Identifier) {
+        defer { work.step() }
         do {
             try breakGlassMail.add(record, untilMs: access.clock() + Subscriptions.givenUpMs)
         } catch {

@@ -3,13 +3,17 @@ import CivilTime
 import FeatureKit
 import Identity
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
+import RecordStore
 import Synchronization
 
 /// Brings notices to those who asked for them, in order, until they are confirmed.
 extension Subscriptions {
     /// Between two looks at what is new.
     private static let pauseMs = 250
+    /// The same without a subscription or an event. Time alone brings escalations to mail.
+    private static let (idleMs, idleWithMailMs) = (60_000, 5_000)
     /// After a failure, and after many.
     private static let retryMs: UInt64 = 100
     private static let retryMsMax = Duration.minutes(1).ms
@@ -30,11 +34,17 @@ extension Subscriptions {
         await withDiscardingTaskGroup { group in
             var people = PeopleProgress()
             while !Task.isCancelled {
+                let seen = work.height
+                var isIdle = false
                 if isCurrent() {
-                    await retries.attempt("load", load)
+                    isIdle = await retries.attempt("load", load) == nil
                     if transport.mail != nil {
                         await retries.attempt("people") { try await writeAboutPeople(&people) }
                         await writeAboutEmergencies()
+                        let height = access.records.committer.engine.heads.height
+                        isIdle =
+                            isIdle && people.height == height && people.waiting.isEmpty
+                            && breakGlassMail.all.isEmpty
                     } else {
                         let now = access.clock()
                         let expired = breakGlassMail.all.filter { $0.value.untilMs <= now }.keys
@@ -44,6 +54,9 @@ extension Subscriptions {
                     for id in due() { group.addTask { [self] in await send(id, transport) } }
                 }
                 try? await Task.sleep(for: .milliseconds(Subscriptions.pauseMs))
+                guard isIdle, ids.isEmpty else { continue }
+                let limitMs = transport.mail == nil ? Self.idleMs : Self.idleWithMailMs
+                _ = await work.wait(above: seen, atMostMs: limitMs)
             }
         }
     }

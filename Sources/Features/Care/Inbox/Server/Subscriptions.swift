@@ -49,6 +49,8 @@ package final class Subscriptions: Sendable {
     private let unread: Mutex<Set<Identifier>>
     /// Whether all stored state is in memory.
     private let isLoaded = Mutex(false)
+    /// Moves when an idle sender has something to do.
+    let work = HeadSignal(height: 0)
 
     static let declaration = StoreDeclaration("notices", .perNode)
     /// Of all people, at some kilobytes each.
@@ -152,6 +154,7 @@ package final class Subscriptions: Sendable {
             }
             entries[id] = entry
         }
+        work.step()
         return Known(kept: kept, problem: nil)
     }
 
@@ -178,6 +181,7 @@ package final class Subscriptions: Sendable {
             try save(entry.kept)
             entries[id] = entry
         }
+        work.step()
     }
 
     /// Those of one person, by id. They are complete once `load` has succeeded.

@@ -10,6 +10,8 @@ struct EmergencyReads: Sendable {
     private(set) var opened: Set<Identifier> = []
     private(set) var exported: Set<Identifier> = []
     private(set) var listed: Set<Identifier> = []
+    /// The number of the last audit event that was looked at.
+    private var last: UInt64 = 0
 
     /// Audit events that are in memory at once.
     private static let receiptsAtOnce = 4_096
@@ -22,19 +24,28 @@ struct EmergencyReads: Sendable {
         try await withTaskExecutorPreference(thread) { try await scan(id, entry, log) }
     }
 
-    private static func scan(
-        _ id: Digest, _ entry: WireEmergencyState, _ log: AccessLog
+    /// Reads on until a patient is known.
+    func continued(
+        _ id: Digest, _ entry: WireEmergencyState, in log: AccessLog
     ) async throws -> EmergencyReads {
-        var reads = EmergencyReads()
-        var last = try log.count(beforeMs: min(entry.event.atMs, entry.sinceMs))
+        try await withTaskExecutorPreference(Self.thread) {
+            try await Self.scan(id, entry, log, after: self)
+        }
+    }
+
+    private static func scan(
+        _ id: Digest, _ entry: WireEmergencyState, _ log: AccessLog, after known: Self? = nil
+    ) async throws -> EmergencyReads {
+        var reads = known ?? EmergencyReads()
+        reads.last = max(reads.last, try log.count(beforeMs: min(entry.event.atMs, entry.sinceMs)))
         // Another member may report its reads late.
         let end = try log.count(beforeMs: entry.sinceMs + 2 * Emergencies.lastsMs)
-        while last < end {
+        while reads.last < end, known == nil || reads.subjects.isEmpty {
             try Task.checkCancellation()
-            let receipts = try log.receipts(after: last, limit: receiptsAtOnce)
+            let receipts = try log.receipts(after: reads.last, limit: receiptsAtOnce)
             guard let newest = receipts.last else { break }
             for receipt in receipts where Digest(receipt.basis) == id { reads.add(receipt) }
-            last = newest.number
+            reads.last = newest.number
         }
         return reads
     }

@@ -1,11 +1,13 @@
 import AccessAudit
 import AccessPolicy
+import BreakGlass
 import ConsoleKit
 import Contracts
 import FHIR
 import FeatureKit
 import HTTPKit
 import Hummingbird
+import Identity
 import LedgerCore
 import NodeSupport
 import Notifications
@@ -22,6 +24,11 @@ extension InboxHandler {
             try address(ofRecord: $0)
         }
         try await namePatients(&lines, reader)
+        for (place, line) in lines.enumerated() where line.isBreakGlass {
+            lines[place].patient = await FailureLog.attempt("naming a break-glass patient") {
+                try await self.patients(ofBreakGlass: line, reader)
+            }
+        }
         let patients = try reader.request.own.compactMap { try node.reference(ofSubject: $0) }
             .sorted()
         return await page(title: "Inbox", kind: "inbox") { html in
@@ -59,6 +66,26 @@ extension InboxHandler {
             if names[subject] == nil { names[subject] = try await .some(label(subject, reader)) }
             lines[place].patient = names[subject] ?? nil
         }
+    }
+
+    /// Named to the clinician, the patient and those who trace accesses. As on the review's page,
+    /// administrators and supervisors do not learn who it was.
+    private func patients(ofBreakGlass line: InboxLine, _ reader: RecordReader) async throws
+        -> String?
+    {
+        guard let id = Digest(hex: line.about) else { return nil }
+        var names = [String?]()
+        for subject in try await services[EmergencyPatients.self].subjects(of: id, node.access) {
+            if line.kind == .emergencyReviewed || reader.request.own.contains(subject) {
+                names.append(try await label(subject, reader))
+            } else if reader.request.caller.roles.contains(where: Permissions.tracers.contains) {
+                let rows = try records.index.records(ofSubject: subject, type: "Patient")
+                let traced = try await handlers.tracedPatients(rows.filter { !$0.deleted }, call)
+                names.append(traced.first?.name)
+            }
+        }
+        let known = Set(names.compactMap(\.self)).sorted()
+        return known.isEmpty ? nil : known.joined(separator: "; ")
     }
 
     private func label(_ subject: Identifier, _ reader: RecordReader) async throws -> String? {
@@ -112,6 +139,8 @@ struct InboxLine {
     /// What shows or answers it where no page does.
     var command: String?
 
+    var isBreakGlass: Bool { BreakGlassFeature.noticeKinds.contains(kind) }
+
     /// What takes an answer comes first, each by itself. Of the rest there may be hundreds.
     ///
     /// - Parameters:
@@ -136,7 +165,9 @@ struct InboxLine {
             } else if let command = notice.kind.command {
                 line.command = "\(command) \(notice.about)"
                 awaited.append(line)
-            } else if let place = told.firstIndex(where: { $0.kind == notice.kind }) {
+            } else if let place = told.firstIndex(where: {
+                $0.kind == notice.kind && (!line.isBreakGlass || $0.about == notice.about)
+            }) {
                 told[place].count += 1
             } else {
                 told.append(line)

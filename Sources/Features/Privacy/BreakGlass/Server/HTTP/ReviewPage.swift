@@ -162,6 +162,7 @@ extension ReviewHandler {
         let traced = try await handlers.tracedPatients(shown, call)
         let patients = isTracer ? traced : []
         return { [facts] html in
+            for patient in patients { html.nameBanner(patient.name) }
             html.element("dl", [("class", "facts"), ("id", "emergency")]) { html in
                 for (name, path) in patients {
                     html.element("dt", "Patient")
