@@ -184,7 +184,7 @@ struct Summary {
             let reference = entry.stored.row.reference
             let custodian = entry.stored.sidecar.origin?.custodian ?? reader.access.member
             // Merge renewals: the same named medication with the same dosage.
-            let key = [entry.name ?? reference, entry.detail ?? ""]
+            let key = [entry.name == nil ? reference : entry.title, entry.detail ?? ""]
             if let place = places[key] {
                 medication[place].sources.append(custodian)
                 continue

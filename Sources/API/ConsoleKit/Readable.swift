@@ -91,7 +91,10 @@ package struct Reading {
             (FHIRTime.range($0)?.highMs ?? .max) < nowMs
         }
         guard past.count == periods.count, let last = past.max() else { return nil }
-        return "ended \(FHIRTime.words(String(last.prefix(10))))"
+        // A medicine that was dispensed late is still being taken.
+        let verb =
+            resource.resourceType == "MedicationRequest" ? "prescribed course ended" : "ended"
+        return "\(verb) \(FHIRTime.words(String(last.prefix(10))))"
     }
 
     private static let endings: Set = [

@@ -1,4 +1,6 @@
+import AccessAudit
 package import AccessPolicy
+import Contracts
 package import FHIR
 package import LedgerCore
 import NodeSupport
@@ -12,19 +14,30 @@ package struct MedicationEntry: Sendable {
     /// A statement that it was stopped, by a member that cannot change this record.
     package fileprivate(set) var reportedStop: JSONView?
 
-    package init(_ stored: StoredVersion, nowMs: Int64) throws {
-        self.stored = stored
+    /// The oldest first.
+    package let dispenses: [Dispense]
+
+    package init(_ stored: StoredVersion, nowMs: Int64, dispenses: [Dispense] = []) throws {
+        (self.stored, self.dispenses) = (stored, dispenses)
         json = try stored.parsed()
-        state = MedicationState(json, nowMs: nowMs)
+        state = MedicationState(json, nowMs: nowMs, dispenses: dispenses)
     }
+
+    /// The last dispense, if that was of another product.
+    package var substitute: Dispense? { dispenses.last.flatMap { $0.isSubstitute ? $0 : nil } }
 
     /// The medicine's name; `nil` if its Medication is missing or hidden.
     package var name: String? {
         Reading(resource: json).name ?? DosageText.joined(concepts.map(\.concept), " / ")
     }
 
-    /// The name, for a list.
-    package var title: String { name ?? "Unnamed medicine" }
+    /// What the patient has, for a list.
+    package var title: String {
+        let prescribed = name ?? "Unnamed medicine"
+        guard let substitute else { return prescribed }
+        let given = Reading(resource: substitute.json).name ?? "Unnamed medicine"
+        return "\(given), dispensed instead of \(prescribed)"
+    }
 
     /// The CodeableConcepts in the record: the medicine's, and a contained one's ingredients.
     package var concepts: [JSONView] {
@@ -39,7 +52,7 @@ package struct MedicationEntry: Sendable {
     package var startMs: Int64? { Course(json).startMs }
 
     /// When its course ends, if it has an end.
-    package var endMs: Int64? { Course(json).endMs }
+    package var endMs: Int64? { Course(json).endMs(after: dispenses) }
 
     /// Why it is not simply being taken: "on hold", "stopped".
     package var caveat: String? {
@@ -75,6 +88,11 @@ package struct MedicationList: Sendable {
     package private(set) var past: [MedicationEntry] = []
     /// Records that cannot be read now. Whoever shows or checks the list MUST say so.
     package private(set) var unread: [VersionRow] = []
+    /// By the reference of their prescription, which may not be listed.
+    package private(set) var dispenses: [String?: [Dispense]] = [:]
+
+    /// The types of its entries.
+    package static let types = ["MedicationRequest", "MedicationStatement"]
 
     /// Far more than a lifetime's prescriptions.
     private static let recordsMax = 100_000
@@ -84,31 +102,48 @@ package struct MedicationList: Sendable {
         async throws
     {
         let reader = reader.forPeople()
-        let (start, nowMs) = (ContinuousClock.now, Int64(clamping: reader.records.clock()))
-        let rows = try ["MedicationRequest", "MedicationStatement"].flatMap { type in
+        let nowMs = Int64(clamping: reader.records.clock())
+        let rows = try (Self.types + ["MedicationDispense"]).flatMap { type in
             try reader.versions(
                 ofPatient: patient, type: type, atMost: Self.recordsMax,
                 onlyActive: !withPast && type == "MedicationRequest")
         }
-        await reader.bring(rows)
+        let versions = try await open(rows, reader)
+        dispenses = try Dispense.byPrescription(
+            versions.filter { !Self.types.contains($0.row.type) })
         var entries = [(startMs: Int64, entry: MedicationEntry)]()
-        for row in rows.reversed() {
-            do {
-                let entry = try MedicationEntry(try await reader.opened(row), nowMs: nowMs)
-                entries.append((entry.startMs ?? .min, entry))
-            } catch let error as NodeError where error.isOfOne(since: start) {
-                unread.append(row)
-            }
+        for stored in versions.reversed() where Self.types.contains(stored.row.type) {
+            let entry = try MedicationEntry(
+                stored, nowMs: nowMs, dispenses: dispenses[stored.row.reference] ?? [])
+            entries.append((entry.startMs ?? .min, entry))
         }
         for (_, entry) in entries.sorted(by: { $0.startMs > $1.startMs }) {
             if entry.state.isCurrent { current.append(entry) }
             if case .past = entry.state { past.append(entry) }
         }
-        for stop in past where stop.json["status"]?.string == "stopped" {
-            for source in stop.json.references("derivedFrom") {
+        // A report that came by itself is filed under a Patient that is not here.
+        let reports = try StopReport.all(
+            about: current.map(\.stored.row.record), in: reader.records
+        )
+        .filter {
+            try !rows.contains($0.row) && reader.judge($0, .read).decision.isPermitted
+                && reader.note(.opening, $0)
+        }
+        let sent = try await open(reports.map(\.row), reader).map { try $0.parsed() }
+        for stop in past.map(\.json) + sent where stop["status"]?.string == "stopped" {
+            for source in stop.references("derivedFrom") {
                 let place = current.firstIndex { $0.stored.row.reference == source.literal }
-                if let place { current[place].reportedStop = stop.json }
+                if let place { current[place].reportedStop = stop }
             }
         }
+    }
+
+    private mutating func open(_ rows: [VersionRow], _ reader: RecordReader) async throws
+        -> [StoredVersion]
+    {
+        let versions = try await reader.readable(rows).versions
+        let read = Set(versions.map(\.row.record))
+        unread += rows.filter { !read.contains($0.record) }
+        return versions
     }
 }

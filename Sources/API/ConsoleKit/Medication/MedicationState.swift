@@ -16,7 +16,7 @@ package enum MedicationState: Equatable, Sendable {
     /// SNOMED CT, and the International Patient Summary.
     private static let absences: Set = ["787481004", "no-known-medications", "no-medication-info"]
 
-    package init(_ resource: JSONView, nowMs: Int64) {
+    package init(_ resource: JSONView, nowMs: Int64, dispenses: [Dispense] = []) {
         let status = resource["status"]?.string ?? "unknown"
         if ["draft", "entered-in-error"].contains(status)
             || ["proposal", "option"].contains(resource["intent"]?.string)
@@ -28,7 +28,7 @@ package enum MedicationState: Equatable, Sendable {
             self = status == "active" ? .past("not to be given") : .void
         } else if ["cancelled", "completed", "not-taken", "stopped"].contains(status) {
             self = .past(status.replacing("-", with: " "))
-        } else if let end = Course(resource).endMs, end < nowMs {
+        } else if let end = Course(resource).endMs(after: dispenses), end < nowMs {
             self = .past("ended \(FHIRTime.day(end))")
         } else if status != "active" {
             self = .current(
@@ -68,6 +68,20 @@ struct Course {
     var startMs: Int64? {
         steps.first?["timing"]?["repeat"]?.period("boundsPeriod")?.startMs
             ?? resource.clinicalDate?.start.flatMap(FHIRTime.range)?.lowMs
+    }
+
+    /// The course runs from its first dispense, and again from one that comes after its end. An end
+    /// without a start is a date to stop, and does not move.
+    func endMs(after dispenses: [Dispense]) -> Int64? {
+        guard var end = endMs else { return nil }
+        let bounds = steps.compactMap { $0["timing"]?["repeat"]?.period("boundsPeriod") }
+        guard let start = startMs, bounds.allSatisfy({ $0.start != nil }) else { return end }
+        let lengthMs = end - start
+        for (place, atMs) in dispenses.compactMap(\.handedOverMs).enumerated()
+        where place == 0 || atMs > end {
+            end = max(end, atMs + lengthMs)
+        }
+        return end
     }
 
     /// `nil` unless every step has an end. Steps without dates are taken to follow each other.

@@ -24,6 +24,8 @@ package enum PrescriptionsFeature: NodeFeature {
         context.services.add(
             PrescriptionWorker(pharmacy: pharmacy, eraser: context.services[Eraser.self]))
         context.services.add(Recalls())
+        context.services.add(MedicineNotices(issuer))
+        context.services.add(StopReportSender(issuer, context.services))
         let reads = try DispenseReads(issuer.ledger)
         context.services.add(reads)
         context.access.addressee.withLock {
@@ -33,5 +35,7 @@ package enum PrescriptionsFeature: NodeFeature {
 }
 
 extension PrescriptionsFeature: NoticeKindProvider {
-    package static let noticeKinds: [Notice.Kind] = [.dispenseRecalled, .medicineRecalled]
+    package static let noticeKinds: [Notice.Kind] = [
+        .dispenseRecalled, .medicineRecalled, .allergyConflict, .medicineStopped,
+    ]
 }

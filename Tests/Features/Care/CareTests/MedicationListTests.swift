@@ -21,6 +21,7 @@ import Testing
             try await homeMedicines(nurse)
             try await anotherMembersMedicine(hospital, doctor, network[1])
             try await stopping(doctor, nurse, try await hospital.enrol(.pharmacist))
+            try await lateSubstitute(hospital, doctor)
             try await vaccinationAndDeath(doctor)
         }
     }
@@ -148,8 +149,64 @@ import Testing
             lacks: ["?change="])
         let local = String(page.dropFirst("/patients/".count))
         check(try await doctor.get("/fhir/Patient/\(local)/$summary").text, has: ["Cough"])
-        try await clinic.share(patient: local, with: hospital)
+        // The clinic shares nothing else.
         try await prescriber.wait("\(chart)/medicines", for: "reported stopped", "Cough")
+        try await prescriber.wait("/inbox", for: "reports a medicine as stopped", "Ada Quill")
+        let held = try await prescriber.get("/fhir/MedicationRequest/held").text
+        _ = try await prescriber.put(
+            "/fhir/MedicationRequest/held", json: held.replacing("on-hold", with: "active"))
+        let token = try await prescriber.post(
+            "/api/v1/prescriptions/token", json: #"{"prescription":"held"}"#
+        ).json.at("token")
+        for member in [hospital, clinic] {
+            let pharmacist = try await member.enrol(.pharmacist)
+            let refusal = try await pharmacist.post(
+                "/api/v1/prescriptions/dispense",
+                json: #"{"token":"\#(token ?? "")","quantity":"1"}"#)
+            check(
+                refusal.text, has: ["nothing was dispensed", "Reported stopped"], lacks: ["Cough"])
+        }
+        try await clinic.share(patient: local, with: hospital)
+        try await prescriber.wait("/patients/ada", for: "Combines 2", "reported stopped")
+    }
+
+    /// A week's course of years ago is collected today, as another medicine. Then that is undone.
+    private func lateSubstitute(_ hospital: TestMember, _ doctor: TestPerson) async throws {
+        func put(_ type: String, _ medicine: String, _ more: String) async throws {
+            let members =
+                ",'subject':{'reference':'Patient/bo'},'medicationCodeableConcept':"
+                + "{'text':'\(medicine)'},\(more)"
+            try await hospital.put(type, "late", members.replacing("'", with: "\""))
+        }
+        try await put(
+            "MedicationRequest", "Erythromycin",
+            "'status':'active','intent':'order','dosageInstruction':[{'timing':{'repeat':"
+                + "{'boundsPeriod':{'start':'2021-03-01','end':'2021-03-07'}}}}]")
+        for (status, time, isTaken) in [
+            ("completed", moment(), true), ("entered-in-error", moment(), false),
+            ("completed", "2021-04-01", false),
+        ] {
+            try await put(
+                "MedicationDispense", "Clarithromycin",
+                "'status':'\(status)','whenHandedOver':'\(time)',"
+                    + "'substitution':{'wasSubstituted':true},"
+                    + "'authorizingPrescription':[{'reference':'MedicationRequest/late'}]")
+            let form = ["medication": "Simvastatin", "dosage": "10 mg daily", "quantity": "9"]
+            let title = "Clarithromycin, dispensed instead of Erythromycin"
+            let views = [
+                (
+                    part(
+                        "id=\"current\"", of: try await doctor.page("/care/patients/bo/medicines")),
+                    title
+                ),
+                (part("id=\"h-medication\"", of: try await doctor.page("/patients/bo")), title),
+                (try await doctor.get("/fhir/Patient/bo/$summary").text, "Clarithromycin"),
+                (try await doctor.post("/prescribe/bo", form: form).text, "with erythromycin"),
+            ]
+            for (view, words) in views {
+                #expect(view.contains(words) == isTaken, "\(time): \(view)")
+            }
+        }
     }
 
     private func stopping(_ doctor: TestPerson, _ nurse: TestPerson, _ pharmacist: TestPerson)

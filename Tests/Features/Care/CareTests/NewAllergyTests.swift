@@ -9,7 +9,7 @@ import Testing
             let (site, form) = (network[0], "/care/patients/p/allergy")
             let doctor = site.administrator
             _ = try await site.put("Patient", "p")
-            _ = try await site.put("Patient", "q")
+            _ = try await site.put("Patient", "q", #","name":[{"family":"Quill"}]"#)
             _ = try await site.put(
                 "MedicationStatement", "m",
                 #","status":"active","subject":{"reference":"Patient/p"},"#
@@ -23,6 +23,27 @@ import Testing
             }
             #expect(try await doctor.save(form, ["substance": "ibuprofen"]) == "/patients/p")
             _ = try await doctor.id(of: "AllergyIntolerance?code=5640")
+
+            // One that arrives through the API reaches the medicine's doctor, until it is stopped.
+            let (prescriber, page) = (
+                try await site.enrol(.practitioner), "/care/patients/q/medicines"
+            )
+            let chart = "/care/patients/q"
+            try await prescriber.save("\(chart)/medicine", ["medicine": "Naproxen"])
+            for name in ["Latex", "Ibuprofen"] {
+                #expect(try await !prescriber.get("/inbox").shows(page))
+                try await site.put(
+                    "AllergyIntolerance", name,
+                    #","patient":{"reference":"Patient/q"},"code":{"text":"\#(name)"}"#)
+            }
+            try await prescriber.wait("/inbox", for: "A new allergy conflicts", page, "Quill")
+            #expect(try await !doctor.get("/inbox").shows(page))
+            let id = try await doctor.id(of: "MedicationStatement?patient=q")
+            try await prescriber.save(
+                "\(chart)/stop", ["medicines": "MedicationStatement/\(id)", "reason": "Allergy"])
+            try await network.eventually("the notice is gone") {
+                try await !prescriber.get("/inbox").shows(page)
+            }
         }
     }
 }

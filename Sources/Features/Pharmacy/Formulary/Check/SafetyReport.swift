@@ -5,6 +5,8 @@ package struct SafetyAlert: Codable, Hashable, Sendable {
     /// The hazard. Cross-reactivity is `allergy`.
     package enum Kind: String, Codable, CaseIterable, Sendable {
         case allergy, interaction, duplicate, dose, deceased
+        /// Only at a pharmacy: another member reports the medicine as stopped.
+        case stopped
     }
 
     /// Only `severe` interrupts.

@@ -55,22 +55,18 @@ extension MedicationProfile {
             guard let endMs = past.lastTakenMs else { continue }
             finished.append((try entry(past.stored, past.json), endMs))
         }
-        for stored in try await open(try reader.list("MedicationDispense", of: person), reader) {
-            let json = try stored.parsed()
-            guard json["status"]?.string == "completed",
-                json["substitution"]?["wasSubstituted"]?.bool == true
-            else { continue }
-            let named = json.references("authorizingPrescription").map(\.literal)
-            let order = (list.current + list.past).first { named.contains($0.stored.row.reference) }
-            var substitute = try entry(stored, json)
-            substitute.order = order?.stored.row.record
-            if order?.state.isCurrent == true {
-                medicines.append(substitute)
-            } else {
-                let givenMs =
-                    json["whenHandedOver"]?.string.flatMap(FHIRTime.range)?.highMs
-                    ?? stored.sidecar.lastUpdatedMs
-                finished.append((substitute, max(givenMs, order?.lastTakenMs ?? .min)))
+        for (reference, dispenses) in list.dispenses.sorted(by: { $0.key ?? "" < $1.key ?? "" }) {
+            for given in dispenses where given.isSubstitute {
+                let order = (list.current + list.past).first {
+                    $0.stored.row.reference == reference
+                }
+                var substitute = try entry(given.stored, given.json)
+                substitute.order = order?.stored.row.record
+                if order?.state.isCurrent == true {
+                    medicines.append(substitute)
+                } else {
+                    finished.append((substitute, max(given.atMs, order?.lastTakenMs ?? .min)))
+                }
             }
         }
         finished.removeAll { [nowMs] in $0.endMs <= nowMs - Self.longLingerMs }

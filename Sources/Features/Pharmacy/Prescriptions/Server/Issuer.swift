@@ -51,6 +51,8 @@ struct PrescriptionAnswer: Codable, Sendable {
     var overrideCount: Int?
     /// See `Issuer.unreviewedAllergy`.
     var hasUnreviewedAllergy: Bool?
+    /// Whether the issuer has a `StopReport` about it.
+    var isReportedStopped: Bool?
 }
 
 /// The prescriber's side: keeps the ledger in step with this member's MedicationRequests, and
@@ -274,6 +276,7 @@ final class Issuer: Sendable {
             let all = try await overrides(of: source)
             allergy = try await unreviewedAllergy(source, all, for: pharmacist.member)
             answer.hasUnreviewedAllergy = allergy != nil
+            answer.isReportedStopped = try isReportedStopped(source)
             answer.overrideCount = all.count
             answer.overrides = try await share(all, of: source, with: pharmacist.member)
                 .map { "\($0.row.record)" }

@@ -98,6 +98,7 @@ extension CareHandler {
         let verb = entry.json["effectivePeriod"] == nil ? "Reported" : "Reported as taken from"
         return line(
             (entry.isPrescription ? "Prescribed" : verb) + (start.map { " \($0)" } ?? ""),
+            entry.dispenses.last.map { "dispensed \(FHIRTime.day($0.atMs))" },
             entry.state.isCurrent ? entry.endMs.map { "until \(FHIRTime.day($0))" } : nil,
             person?.display,
             try entry.stored.sidecar.origin.flatMap { try memberName($0.custodian) })
@@ -122,7 +123,11 @@ extension CareHandler {
             )
         }
         if entry.reportedStop != nil, entry.isPrescription {
-            row.notes.append("It can still be dispensed until its prescriber stops it.")
+            row.notes.append(
+                "It can still be dispensed, with a reason, until its prescriber stops it.")
+        }
+        if entry.substitute != nil {
+            row.notes.append("The directions were written for the prescribed medicine.")
         }
         guard let local else { return row }
         // What somebody stopped on purpose is prescribed anew, not renewed.

@@ -164,13 +164,15 @@ extension Chart {
                 guard let origin = entry.stored.sidecar.origin else { return nil }
                 let member = try handler.memberName(origin.custodian) ?? "another member"
                 confirm([
-                    "Only \(member) can end its record of \(entry.title), and Cairn does not "
-                        + "notify it: please do. Until then it is listed as reported stopped"
-                        + (entry.isPrescription ? ", and can still be dispensed." : ".")
+                    "Only \(member) can end its record of \(entry.title). Until then it is listed "
+                        + "as reported stopped. Your report goes to the doctors there, unless the "
+                        + "patient has objected. If it is urgent, call them too."
                 ])
+                let key = JSONObject.identifier(StopReport.system, "\(entry.stored.row.record)")
                 return asserting(
                     JSONObject([
                         "meta": try meta([], from: entry), "status": "stopped",
+                        "identifier": [key],
                         "statusReason": JSONObject.texts(values["reason"]),
                         "medicationCodeableConcept": entry.json["medicationCodeableConcept"]
                             .map { JSONObject(copying: $0) } ?? .text(entry.title),

@@ -1,4 +1,5 @@
 import AccessPolicy
+import ConsoleKit
 import FHIR
 import FHIRAPI
 import FeatureKit
@@ -64,6 +65,12 @@ extension OperationHandler {
         var used: Set<String?> = []
         var medicines: Set<String?> = []
         let nowMs = Int64(clamping: reader.records.clock())
+        var dispensed = [StoredVersion]()
+        try await reader.scan(try reader.list("MedicationDispense", of: person)) {
+            dispensed.append($0)
+            return true
+        }
+        let dispenses = try Dispense.byPrescription(dispensed)
         for type in Set(sections.flatMap(\.types)).sorted() {
             try await reader.scan(try reader.list(type, of: person)) { stored in
                 let record = try Record(stored)
@@ -71,11 +78,12 @@ extension OperationHandler {
                     allergies.add(record.row, record.resource, from: stored.sidecar)
                 }
                 guard !SummarySection.isVoid(record.resource) else { return true }
+                var substitute = [VersionRow]()
                 if type.hasPrefix("Medication") {
-                    guard
-                        SummarySection.lists(
-                            medicine: record.resource, nowMs: nowMs, beside: medicines)
-                    else { return true }
+                    let entry = try MedicationEntry(
+                        stored, nowMs: nowMs, dispenses: dispenses[record.row.reference] ?? [])
+                    guard SummarySection.lists(entry, beside: medicines) else { return true }
+                    if let given = entry.substitute { substitute = [given.stored.row] }
                     medicines.insert(record.row.reference)
                 }
                 if type == "DeviceUseStatement" {
@@ -86,7 +94,7 @@ extension OperationHandler {
                     if section.isLatestOnly {
                         latest[index].add(record, subject: nil)
                     } else {
-                        rows[index].append(record.row)
+                        rows[index] += [record.row] + substitute
                     }
                 }
                 return true

@@ -28,6 +28,9 @@ enum SummaryNarrative {
             var status = ["clinicalStatus", "verificationStatus", "status"].compactMap {
                 words(resource[$0])
             }
+            if resource.resourceType == "MedicationDispense" {
+                status = ["dispensed instead of the medicine above"]
+            }
             if item.isDisputed { status.append("conflicts with another statement") }
             var cells = [
                 name(of: resource, resolve) ?? resource.resourceType ?? "",

@@ -75,8 +75,8 @@ struct SummarySection: Sendable {
     }
 
     /// Whether a medicine is current, says that there is none, or reports a listed one as stopped.
-    static func lists(medicine: JSONView, nowMs: Int64, beside listed: Set<String?>) -> Bool {
-        let state = MedicationState(medicine, nowMs: nowMs)
+    static func lists(_ entry: MedicationEntry, beside listed: Set<String?>) -> Bool {
+        let (medicine, state) = (entry.json, entry.state)
         return state.isCurrent || state == .absence
             || medicine.has("status", in: ["stopped"])
                 && medicine.references("derivedFrom").contains { listed.contains($0.literal) }

@@ -1,4 +1,5 @@
 import AccessPolicy
+import ConsoleKit
 import Contracts
 import FHIR
 import Formulary
@@ -78,7 +79,10 @@ extension Issuer {
         for found in overrides {
             guard let disclosure = try disclosure(of: found, with: source, to: member),
                 try await records.implicated(in: found.row).allSatisfy({
-                    guard let quoted = $0, quoted.data.subject == found.data.subject else {
+                    guard let quoted = $0, quoted.data.subject == found.data.subject,
+                        quoted.data.share == nil,
+                        quoted.data.sensitivity.isPermitted(by: found.data.sensitivity)
+                    else {
                         return false
                     }
                     return try self.disclosure(of: quoted, with: source, to: member) != nil
@@ -96,14 +100,22 @@ extension Issuer {
     private func disclosure(of found: FoundRecord, with source: Source, to member: Identifier)
         throws -> Disclosure?
     {
+        try disclosure(of: found, about: source.found, to: .pharmacist, at: member)
+    }
+
+    /// `nil` if the record may not go to people who know of a medicine: the patient objects, or it
+    /// is more sensitive than that and has no consent.
+    func disclosure(
+        of found: FoundRecord, about medicine: FoundRecord, to role: Role, at member: Identifier
+    ) throws -> Disclosure? {
         var disclosure = Disclosure(
-            [found.row.record], to: .role(Role.pharmacist.rawValue), at: member, for: .treat,
-            on: .agreement, topic: source.found.row.record)
+            [found.row.record], to: .role(role.rawValue), at: member, for: .treat,
+            on: .agreement, topic: medicine.row.record)
         guard let obstacle = try disclosures.obstacle(to: found, in: disclosure) else {
             return disclosure
         }
         disclosure.ground = .required
-        let isCovered = found.data.sensitivity.isPermitted(by: source.found.data.sensitivity)
+        let isCovered = found.data.sensitivity.isPermitted(by: medicine.data.sensitivity)
         return obstacle == .needsConsent && isCovered ? disclosure : nil
     }
 
@@ -112,11 +124,8 @@ extension Issuer {
     func unreviewedAllergy(_ source: Source, _ overrides: [FoundRecord], for member: Identifier)
         async throws -> Identifier?
     {
-        guard member != access.member, let patient = source.patient?.record else { return nil }
-        let linked = try linkSources.flatMap { try $0.linked(to: patient) }.map(\.record)
-        let subjects = try ([patient] + linked).compactMap {
-            try records.index.found(record: $0)?.data.subject
-        }
+        guard member != access.member else { return nil }
+        let subjects = try subjects(of: source.found)
         let query = IndexQuery(
             type: "AllergyIntolerance", clauses: [.subject(anyOf: subjects)], limit: .max)
         let signed = source.stored.row
@@ -135,6 +144,20 @@ extension Issuer {
             }
         }
         return nil
+    }
+
+    func isReportedStopped(_ source: Source) throws -> Bool {
+        try !StopReport.all(about: [source.found.row.record], in: records).isEmpty
+    }
+
+    /// The subject of a record, and those of the Patients that are linked to its Patient.
+    func subjects(of found: FoundRecord) throws -> [Identifier] {
+        guard let subject = found.data.subject else { return [] }
+        let linked = try linkSources.filter(\.mayHaveLinks).flatMap { source in
+            try records.index.records(ofSubject: subject, type: "Patient")
+                .flatMap { try source.linked(to: $0.record) }
+        }
+        return try [subject] + linked.compactMap { try records.index.subject(of: $0.record) }
     }
 
     func isPractitioner(_ person: Identifier) throws -> Bool {

@@ -1,4 +1,5 @@
 import AccessPolicy
+import ConsoleKit
 import Contracts
 import FHIR
 import Formulary
@@ -6,6 +7,7 @@ import HTTPKit
 import LedgerCore
 import NodeSupport
 import RecordStore
+import Sharing
 
 /// What a pharmacist must know before handing something over.
 struct DispenseCheck: Sendable {
@@ -20,7 +22,9 @@ struct DispenseCheck: Sendable {
 /// The safety check on the pharmacy's side.
 extension PrescriptionHandler {
     /// A share takes a block and a round trip. The first lookup waits up to five seconds for it.
-    private static let (polls, pollInterval) = (100, Duration.milliseconds(50))
+    private static let shareWait = Duration.seconds(5)
+    /// A replica gets its copies without a signal.
+    private static let recheckMs = 500
 
     /// Checks the prescribed medicine or its substitute against what the pharmacist may read.
     func check(_ redeemed: Pharmacy.Redeemed, _ token: PrescriptionToken, _ supply: Supply? = nil)
@@ -39,11 +43,13 @@ extension PrescriptionHandler {
                     withoutRecords: medicine, born: answer.birthDate)
             }
         if answer.hasUnreviewedAllergy == true { report.alerts.insert(Self.lateAllergy, at: 0) }
-        let shared = answer.overrides ?? []
-        for _ in 0..<Self.polls {
-            if try present(shared).count == shared.count { break }
-            try await Task.sleep(for: Self.pollInterval)
+        if try answer.isReportedStopped == true
+            || !readable(StopReport.all(about: [token.record], in: records)).isEmpty
+        {
+            report.alerts.insert(Self.reportedStop, at: 0)
         }
+        let shared = answer.overrides ?? []
+        try await awaitCopies(shared)
         let overrides = try await open(readable(present(shared))).map { AlertOverride($0.json) }
         if overrides.count < answer.overrideCount ?? 0 {
             report.notChecked.insert(Self.unreadOverride, at: 0)
@@ -52,6 +58,16 @@ extension PrescriptionHandler {
             report: report, overrides: overrides,
             open: OpenAlerts(report, overridden: isSubstitute ? [] : overrides),
             patient: patient?.row)
+    }
+
+    private func awaitCopies(_ ids: [String]) async throws {
+        let (arrivals, start) = (services[ShareExchange.self].arrivedCopies, ContinuousClock.now)
+        while start.duration(to: .now) < Self.shareWait {
+            let seen = arrivals.height
+            if try present(ids).count == ids.count { return }
+            _ = await arrivals.wait(above: seen, atMostMs: Self.recheckMs)
+            try Task.checkCancellation()
+        }
     }
 
     /// What is checked: a substitute, or a pack that supplies the strength, or else the order.
@@ -64,6 +80,11 @@ extension PrescriptionHandler {
         let codings = supply.isSubstitute ? nil : view.concept?["coding"]
         return try JSONObject(["text": supply.title, "coding": codings]).parsed()
     }
+
+    private static let reportedStop = SafetyAlert(
+        kind: .stopped, severity: .severe,
+        text: "Reported stopped: a clinician has stopped this medicine, but the prescriber has not "
+            + "ended the prescription. Ask the prescriber.")
 
     private static let lateAllergy = SafetyAlert(
         kind: .allergy, severity: .severe,
