@@ -1,5 +1,4 @@
 import AccessPolicy
-import ConsoleKit
 import Contracts
 import FHIR
 import Formulary

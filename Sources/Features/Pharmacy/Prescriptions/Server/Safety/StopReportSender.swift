@@ -1,5 +1,4 @@
 import AccessPolicy
-import ConsoleKit
 import Contracts
 import FeatureKit
 import LedgerCore
@@ -25,15 +24,13 @@ struct StopReportSender: PrimaryWorker {
     func run(_ environment: WorkerEnvironment) async {
         let heads = issuer.records.committer.engine.heads
         var sent = Set<VersionRow>()
+        var backOff: Duration?
         while !Task.isCancelled {
             let seen = heads.height
-            try? await Task.sleep(for: Self.pause)
-            guard !Task.isCancelled, environment.servesRecords() else { continue }
-            if let backOff = await failures.attempt("send", { try await send(except: &sent) }) {
-                try? await Task.sleep(for: backOff)
-            } else {
-                _ = await heads.wait(above: seen, atMostMs: Self.idleMs)
-            }
+            do { try await Task.sleep(for: backOff ?? Self.pause) } catch { return }
+            guard environment.servesRecords() else { continue }
+            backOff = await failures.attempt("send") { try await send(except: &sent) }
+            if backOff == nil { _ = await heads.wait(above: seen, atMostMs: Self.idleMs) }
         }
     }
 

@@ -32,7 +32,8 @@ package enum StopReport {
                     guard case .token(system, let code) = entry.value,
                         let record = Identifier(hex: code),
                         let medicine = try records.index.found(record: record),
-                        MedicationList.types.contains(medicine.row.type), !medicine.row.deleted
+                        ["MedicationRequest", "MedicationStatement"].contains(medicine.row.type),
+                        !medicine.row.deleted
                     else { continue }
                     return (report, medicine)
                 }
