@@ -13,7 +13,7 @@ extension Subscriptions {
     /// Between two looks at what is new.
     private static let pauseMs = 250
     /// The same without a subscription or an event. Time alone brings escalations to mail.
-    private static let (idleMs, idleWithMailMs) = (60_000, 5_000)
+    private static let (idleMs, idleWithMailMs) = (30_000, 5_000)
     /// After a failure, and after many.
     private static let retryMs: UInt64 = 100
     private static let retryMsMax = Duration.minutes(1).ms
