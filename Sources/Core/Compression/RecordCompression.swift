@@ -11,9 +11,9 @@ package enum RecordCompression {
     package static func compress(_ content: [UInt8]) -> [UInt8]? {
         guard content.count > 1 else { return nil }
         let frame = output(atMost: content.count - 1) { contexts, buffer in
-            ZSTD_compress_usingDict(
+            ZSTD_compress_usingCDict(
                 contexts.compressing, buffer.baseAddress, content.count - 1, content, content.count,
-                dictionary, dictionary.count, level)
+                contexts.digested)
         }
         return frame.isEmpty ? nil : frame
     }
@@ -34,6 +34,8 @@ package enum RecordCompression {
     private struct Contexts {
         let compressing = ZSTD_createCCtx()
         let decompressing = ZSTD_createDCtx()
+        /// Indexing the dictionary takes longer than compressing a record.
+        let digested = ZSTD_createCDict(dictionary, dictionary.count, level)
     }
 
     private final class Shared: Sendable {

@@ -43,6 +43,15 @@ import Testing
             firstChunk: first, isFinal: final)
     }
 
+    @Test(arguments: [0, 5, 16, 32, 64]) func derivationIsHKDF(saltBytes: Int) {
+        var random = SeededGenerator(announcing: #function)
+        let key = SymmetricKey(data: random.bytes(32))
+        let (salt, info) = (random.bytes(saltBytes), random.bytes(2 * saltBytes))
+        let expected = HKDF<SHA256>.deriveKey(
+            inputKeyMaterial: key, salt: salt, info: info, outputByteCount: 32)
+        #expect(StorageKeys.derive(key, salt: salt, info: info) == expected)
+    }
+
     /// Slots that were sealed before the halves were taken apart open as ever.
     @Test func theHalvesOfADerivationGiveTheWhole() {
         let key = SymmetricKey(size: .bits256)

@@ -64,25 +64,44 @@ package final class StorageKeys: Sendable {
 
     /// HKDF-SHA-256 to 32 bytes.
     static func derive(_ key: SymmetricKey, salt: [UInt8], info: [UInt8]) -> SymmetricKey {
-        HKDF<SHA256>.deriveKey(
-            inputKeyMaterial: key, salt: salt, info: info, outputByteCount: Digest.size)
+        let extracted = key.withUnsafeBytes { key in salt.withUnsafeBytes { hmac(key, key: $0) } }
+        return extracted.withUnsafeBytes { expand($0, info: info) }
+    }
+
+    /// The key for `info`: the one block that 32 bytes take (RFC 5869, section 2.3).
+    fileprivate static func expand(_ key: UnsafeRawBufferPointer, info: [UInt8]) -> SymmetricKey {
+        SymmetricKey(data: (info + [1]).withUnsafeBytes { hmac($0, key: key) })
+    }
+
+    /// HMAC-SHA-256 (RFC 2104). A read takes five, and swift-crypto's generic `HMAC` spends most of
+    /// its time allocating.
+    private static func hmac(
+        _ message: UnsafeRawBufferPointer, key: UnsafeRawBufferPointer
+    ) -> SHA256Digest {
+        precondition(key.count <= SHA256.blockByteCount, "keys and salts fit into one block")
+        func hash(pad: UInt64, _ tail: UnsafeRawBufferPointer) -> SHA256Digest {
+            var (block, hasher) = (SIMD8<UInt64>.zero, SHA256())
+            withUnsafeMutableBytes(of: &block) { $0.copyMemory(from: key) }
+            block ^= pad * 0x0101_0101_0101_0101
+            withUnsafeBytes(of: &block) { hasher.update(bufferPointer: $0) }
+            hasher.update(bufferPointer: tail)
+            return hasher.finalize()
+        }
+        return hash(pad: 0x36, message).withUnsafeBytes { hash(pad: 0x5c, $0) }
     }
 }
 
 /// Derives the same keys as `StorageKeys.derive` without salt, running HKDF-Extract only once.
 package struct KeyRoot: Sendable {
-    private let mac: HMAC<SHA256>
+    private let extracted: SymmetricKey
 
     init(_ key: SymmetricKey) {
-        let extracted = HKDF<SHA256>.extract(inputKeyMaterial: key, salt: [UInt8]())
-        mac = HMAC(key: SymmetricKey(data: extracted))
+        extracted = SymmetricKey(data: HKDF<SHA256>.extract(inputKeyMaterial: key, salt: [UInt8]()))
     }
 
-    /// The key for `info`: the one block that 32 bytes take (RFC 5869, section 2.3).
+    /// The key for `info`.
     package func expand(info: [UInt8]) -> SymmetricKey {
-        var mac = mac
-        mac.update(data: info + [1])
-        return SymmetricKey(data: mac.finalize())
+        extracted.withUnsafeBytes { StorageKeys.expand($0, info: info) }
     }
 }
 
