@@ -84,7 +84,7 @@ extension ReplicaGroup {
                 let now = standing.withLock { $0 }
                 if let link = now.link, !now.mustRestart {
                     let answer = try await follower.pull(from: link, published: now.published)
-                    standing.withLock { ($0.pulled, $0.hasPullFailed) = (.now, false) }
+                    standing.change { ($0.pulled, $0.hasPullFailed) = (.now, false) }
                     noteFollowed()
                     if let sealed = answer.keys {
                         try parts.withLock { $0 }?.secrets.importRotated(
@@ -107,8 +107,9 @@ extension ReplicaGroup {
     /// fetches the primary's receipts.
     private func purge() async throws {
         var receiptsNs: Int64 = 0
+        var seen = standing.withLock { $0 }
         while true {
-            try await Task.sleep(for: ReplicaGroup.tendingPause)
+            try await waitForChanges(since: &seen)
             guard let link = standing.withLock({ $0.link }) else { continue }
             let height = standing.withLock { $0.published }
             let now = follower.progress.withLock { progress in
@@ -144,8 +145,19 @@ extension ReplicaGroup {
         }
     }
 
+    /// Pauses, then waits for the next pull or block. The timeout lets failed work be retried.
+    private func waitForChanges(since seen: inout Standing) async throws {
+        try await Task.sleep(for: ReplicaGroup.tendingPause)
+        await standing.wait(atMost: ChangeFeed.poll * 2) { [seen] in
+            ($0.pulled, $0.published) == (seen.pulled, seen.published)
+        }
+        try Task.checkCancellation()
+        seen = standing.withLock { $0 }
+    }
+
     func indexCopies() async {
-        while (try? await Task.sleep(for: ReplicaGroup.tendingPause)) != nil {
+        var seen = standing.withLock { $0 }
+        while (try? await waitForChanges(since: &seen)) != nil {
             guard let shares = parts.withLock({ $0?.shares }) else { continue }
             do { try await follower.copies.catchUp(shares) } catch { note(problem: error) }
         }

@@ -245,6 +245,7 @@ extension ReplicaGroup: BackgroundWorker {
                 break
             }
             try? await Task.sleep(for: ReplicaGroup.pause)
+            await standing.wait { $0.others.isEmpty }
         }
         if role == .replica { await runAsReplica() }
         if role == .primary {
