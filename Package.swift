@@ -291,8 +291,10 @@ let core: [Target] = [
     target(
         .core, "Identity",
         ["CPKCS11", "CivilTime", "LedgerCore", asn1, cryptoExtras, httpTypes, jwt, x509]),
+    target(.core, "VaultJournal", ["LedgerCore"], settings: alwaysOptimised),
     target(
-        .core, "Vault", ["CISAL", "CivilTime", "Compression", "KeyValue", "LedgerCore", "Threads"],
+        .core, "Vault",
+        ["CISAL", "CivilTime", "Compression", "KeyValue", "Ordering", "Threads", "VaultJournal"],
         settings: alwaysOptimised),
     target(.core, "S3Backend", ["FHIRXML", "Vault", httpClient, nioHTTP1]),
     target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", "CivilTime", grdb, sqlite]),

@@ -24,7 +24,10 @@ enum Imports {
         "FHIRSearch": ["FHIR", "FHIRPath", "SearchIndex"],
         "KeyValue": ["CRocksDB"],
         "Compression": ["CZstd"],
-        "Vault": ["Threads", "LedgerCore", "KeyValue", "Compression", "CISAL"],
+        "Vault": [
+            "Threads", "LedgerCore", "KeyValue", "Compression", "CISAL", "Ordering", "VaultJournal",
+        ],
+        "VaultJournal": ["LedgerCore"],
         "S3Backend": ["FHIR", "FHIRXML", "LedgerCore", "Vault"],
         "VaultSharing": ["LedgerCore", "KeyValue", "Vault", "CGFShare"],
         "Identity": ["LedgerCore", "CPKCS11"],

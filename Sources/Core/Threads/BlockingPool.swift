@@ -32,16 +32,33 @@ package enum BlockingPool {
         _ count: Int, _ job: @escaping @Sendable (Int) -> Value
     ) async -> [Value] {
         await withCheckedContinuation { continuation in
-            let results = Mutex<[Int: Value]>([:])
-            for index in 0..<count {
-                start {
-                    let value = job(index)
-                    let all = results.withLock { results in
-                        results[index] = value
-                        return (0..<count).compactMap { results[$0] }
-                    }
-                    if all.count == count { continuation.resume(returning: all) }
+            start(count, job) { continuation.resume(returning: $0) }
+        }
+    }
+
+    /// Like `map`, but the thread that finishes last goes on with the results, which saves a hop.
+    package static func map<Value: Sendable>(
+        _ count: Int, _ job: @escaping @Sendable (Int) -> Value,
+        then finish: @escaping @Sendable ([Value]) throws -> Void
+    ) async throws {
+        try await withCheckedThrowingContinuation { continuation in
+            start(count, job) { values in continuation.resume(with: Result { try finish(values) }) }
+        }
+    }
+
+    private static func start<Value: Sendable>(
+        _ count: Int, _ job: @escaping @Sendable (Int) -> Value,
+        then finish: @escaping @Sendable ([Value]) -> Void
+    ) {
+        let results = Mutex<[Int: Value]>([:])
+        for index in 0..<count {
+            start {
+                let value = job(index)
+                let all = results.withLock { results -> [Value]? in
+                    results[index] = value
+                    return results.count < count ? nil : (0..<count).compactMap { results[$0] }
                 }
+                if let all { finish(all) }
             }
         }
     }

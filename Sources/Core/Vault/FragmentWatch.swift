@@ -13,7 +13,7 @@ final class FragmentWatch: Sendable {
     private struct Watched: Sendable {
         let record: PackRecord
         /// The fragments on the vault's own disk.
-        let files: [String]
+        let files: [OwnFragment]
         let data: OwnFragments?
         /// How many checks found `files` unchanged, and when the last one ran.
         var looks = (count: 0, last: ContinuousClock.now)
@@ -45,8 +45,9 @@ final class FragmentWatch: Sendable {
 
     private let inUse: StoreInUse
     private let state = Mutex(State())
-    private let mending = PackTurns()
+    private let mending = KeyedLock<Identifier>()
     private let mendWaitSeconds: Int
+    private let queued = Wakeup()
 
     /// - Parameter mendWaitSeconds: how long a read waits for a repair.
     init(_ inUse: StoreInUse, mendWaitSeconds: Int) {
@@ -60,6 +61,7 @@ final class FragmentWatch: Sendable {
     func run() async {
         while !Task.isCancelled {
             if await checkNext() { continue }
+            if state.withLock({ $0.lacking.isEmpty }) { await queued.wait() }
             await StorageThreads.pause(milliseconds: Limits.watchPauseMilliseconds)
         }
     }
@@ -117,6 +119,7 @@ final class FragmentWatch: Sendable {
             }
             state.lacking.insert(pack)
         }
+        queued.signal()
     }
 
     /// Like `look`, but repairs in the background instead of waiting.
@@ -138,6 +141,7 @@ final class FragmentWatch: Sendable {
         guard state.withLock({ $0.lacking.count < Limits.lackingPacks }) else { return }
         _ = remember(record)
         state.withLock { _ = $0.lacking.insert(record.pack) }
+        queued.signal()
     }
 
     /// Stops watching a pack; none of its fragments is made again after this. Returns `false`, and
@@ -188,6 +192,7 @@ final class FragmentWatch: Sendable {
         state.withLock { state in
             if state.waiting.count < Limits.waitingChecks {
                 state.waiting.append(pack)
+                queued.signal()
             } else if !state.lacking.contains(pack) {
                 // The queue is full; the pack's next read tries again.
                 state.packs[pack] = nil
@@ -229,7 +234,7 @@ final class FragmentWatch: Sendable {
     private static func look(of watched: Watched) -> Int? {
         var hasher = Hasher()
         for file in watched.files {
-            guard let look = Posix.look(file) else { return nil }
+            guard let look = file.look else { return nil }
             hasher.combine(look)
         }
         return hasher.finalize()

@@ -91,7 +91,7 @@ extension FragmentStore {
     ) async -> [UInt8]? {
         let there = record.fragments.indices.filter { index in
             guard index != lost, localFile(record, index) != nil else { return false }
-            return ownFile(record, index).map(Posix.exists) ?? true
+            return ownFile(record, index)?.exists ?? true
         }.prefix(record.code.dataShards)
         let found = await withTaskGroup(of: (Int, [UInt8]?).self) { group in
             for index in there { group.addTask { (index, await shard(record, index, range)) } }

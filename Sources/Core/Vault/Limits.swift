@@ -43,6 +43,12 @@ package enum Limits {
     /// This many packs below `tinyPackBytes` are merged even if they do not fill a pack.
     package static let tinyPacks = 128
     static let tinyPackBytes = 128 * 1024
+    /// The most that a small version adds to its pack besides its runs.
+    static let tableBytesPerVersion = 160
+    /// How long a shutdown waits for journals to be moved into files; the next start does the rest.
+    static let checkpointSeconds = 20
+    /// Files take more space than a journal, so it is left as it is on a disk with less free.
+    static let checkpointFreeBytes = 64 << 20
     /// Replaced packs that may await deletion. Beyond it, merges and moves pause until the backend
     /// returns or the backup ends.
     static let replacedPacks = 16_384
@@ -93,7 +99,9 @@ package enum Limits {
     static let mendWaitSeconds = 2
     /// The timeout for checking and repairing a pack: 32 MiB at 1 MB/s each way.
     static let mendSeconds = 60
-    /// The polling interval of `FragmentWatch`.
+    /// How long an idle worker sleeps before it looks for work that the clock has made due.
+    static let idleSeconds = 60
+    /// The pause of `FragmentWatch` between batches of checks.
     static let watchPauseMilliseconds = 500
     /// The interval between the cache's checks of free disk space.
     static let spacePauseMilliseconds = 1_000

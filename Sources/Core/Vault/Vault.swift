@@ -35,18 +35,16 @@ package final class Vault: Sendable {
     /// Counts the events that call for a fragment sweep.
     let untidiness: Mutex<Int>
     /// Memory permits for the packs of uploads.
-    let growing = PackMemoryBudget(
-        places: Limits.growingPacks, waitSeconds: Limits.placeWaitSeconds)
-    let storing = PackMemoryBudget(
-        places: Limits.storingPacks, waitSeconds: Limits.placeWaitSeconds)
+    let growing = Permits(packs: Limits.growingPacks)
+    let storing = Permits(packs: Limits.storingPacks)
     /// Packs of which a part was read alone.
     let glanced = Mutex<Set<Identifier>>([])
     /// One fetch from fragments at a time for each pack.
-    let fetching = PackTurns()
+    let fetching = KeyedLock<Identifier>()
     /// Held while packs are marked for deletion, so that they are not moved meanwhile.
     let noting = Mutex(())
     /// Serialises pack rewrites by merges and erasures.
-    let rewriting = PackTurns()
+    let rewriting = KeyedLock<Identifier>()
     /// The single lock key used with `rewriting`.
     static let anyPack = Identifier.random()
     /// Recently read packs, tracked only if there is a cold tier.
@@ -57,6 +55,9 @@ package final class Vault: Sendable {
     /// Packs that were merged into others, since the start.
     let merged = Atomic(0)
     private let group = Mutex<GroupCommit<[SealingVersion]>?>(nil)
+    let journalState = Mutex(JournalState())
+    /// Signalled when a scrub is requested or the backends change.
+    let scrubWakeup = Wakeup()
 
     /// Opens a vault, made if its directory is absent, and recovers from a crash: half-written
     /// fragments are removed, a torn catalogue tail is cut off, the lookup store catches up.
@@ -111,6 +112,7 @@ package final class Vault: Sendable {
     package func close() {
         if !needsSweep, spreading.withLock({ $0.isEmpty }) { try? keystore.markClosed() }
         catalogue.close()
+        if endJournals() { try? Posix.remove(markerPath) }
         keystore.close()
     }
 
@@ -154,6 +156,7 @@ package final class Vault: Sendable {
     private func spareSpace() async {
         while !Task.isCancelled {
             _ = try? await BlockingPool.run { [cache] in cache.giveWay() }
+            if cache.isEmpty { await cache.added.wait() }
             await StorageThreads.pause(milliseconds: Limits.spacePauseMilliseconds)
         }
     }

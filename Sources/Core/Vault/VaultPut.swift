@@ -68,14 +68,16 @@ extension Vault {
     /// Commits one group: packs, then fragments and slots side by side, then the catalogue.
     func commit(_ versions: [SealingVersion], isUrgent: Bool = false) async throws {
         try checkFreeSpace(isUrgent: isUrgent)
+        let journals = try !isUrgent && journals(versions)
+        if journals, try await commitOnOwnDisk(versions) { return }
         let slots = versions.map(\.slot)
         async let slotsKept: Void = BlockingPool.run { [keystore] in try keystore.put(slots) }
         var stored: [PackRecord] = []
         do {
             try await sealPacks(versions) { pack in
-                let record = try await spread(pack, isUrgent: isUrgent)
+                let record = try await spread(pack, isUrgent: isUrgent, journals: journals)
                 stored.append(record)
-                await keepCopy(pack, as: record)
+                if !journals || !fragments.isNear(record) { await keepCopy(pack, as: record) }
             }
             try await slotsKept
             try await record(stored)
@@ -92,8 +94,10 @@ extension Vault {
     /// - Parameters:
     ///   - tier: the target tier; by default that of new packs.
     ///   - isUrgent: whether k durable fragments suffice; the others follow.
+    ///   - journals: whether directories on other disks append to their journals.
     func spread(
-        _ pack: Pack, into tier: FragmentStore? = nil, isUrgent: Bool = false
+        _ pack: Pack, into tier: FragmentStore? = nil, isUrgent: Bool = false,
+        journals: Bool = false
     ) async throws -> PackRecord {
         spreading.withLock { $0[pack.id] = true }
         do {
@@ -101,7 +105,7 @@ extension Vault {
             let now = fragments
             var store = tier?.isCold == true ? now.cold ?? now : now
             if isUrgent { store.margin = 0 }
-            let stored = try await store.put(pack)
+            let stored = try await store.put(pack, journals: journals)
             spreading.withLock { $0[pack.id] = stored.isWhole }
             return stored.record
         } catch {
@@ -114,12 +118,14 @@ extension Vault {
 
     /// Appends packs to the catalogue and queues their missing fragments for repair.
     func record(_ records: [PackRecord]) async throws {
-        try await BlockingPool.run { [catalogue, keystore] in
-            let count = try catalogue.append(records)
-            // The records are durable, so a failure here must not undo them.
-            try? keystore.remember(catalogueRecords: count)
-        }
+        try await BlockingPool.run { [self] in try appendToCatalogue(records) }
         for record in records { tend(record) }
+    }
+
+    func appendToCatalogue(_ records: [PackRecord]) throws {
+        let count = try catalogue.append(records)
+        // The records are durable, so a failure here must not undo them.
+        try? keystore.remember(catalogueRecords: count)
     }
 
     /// Ends a pack's write and queues its missing fragments for repair.

@@ -58,7 +58,7 @@ extension Vault {
         guard let last = located.locations.last, let sidecar = last.sidecar else { return [] }
         return try await withPack(last.pack) { source in
             // A download begins here, and can still be refused if the rest of the pack is lost.
-            if case .fragments(let own) = source, !own.files.allSatisfy(Posix.exists) {
+            if case .fragments(let own) = source, !own.files.allSatisfy(\.exists) {
                 throw VaultError.damaged(place: "pack \(last.pack)", reason: "incomplete")
             }
             return try Seal.openSidecar(

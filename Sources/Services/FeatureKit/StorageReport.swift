@@ -73,9 +73,11 @@ package struct StorageReport: Sendable {
     }
 
     private static func count(_ path: String) -> (fragments: Int, bytes: UInt64)? {
-        guard let folders = names(path) else { return nil }
-        var count = 0
-        var bytes: UInt64 = 0
+        guard let journalled = try? DirectoryProvider(name: path, path: path).journalled(),
+            let folders = names(path)
+        else { return nil }
+        var count = journalled.count
+        var bytes = UInt64(journalled.values.reduce(0, +))
         for folder in folders where folder.utf8.count == 2 {
             for file in names("\(path)/\(folder)") ?? [] where count < filesMax {
                 guard let size = size("\(path)/\(folder)/\(file)") else { continue }

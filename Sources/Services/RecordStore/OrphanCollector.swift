@@ -99,7 +99,7 @@ package final class OrphanCollector: Sendable {
                 continue
             }
             do {
-                isMore = try await round()
+                isMore = try await round() || vault.hasReplaced
                 if sweep != nil, appliedMs() != nil {
                     let removed = try await sweep?.step() ?? 0
                     state.withLock { $0.tally.fragments += removed }

@@ -1,6 +1,7 @@
 import Foundation
 import Identity
 import LedgerCore
+import Vault
 
 /// New patients under an intent that their author builds and stamps, with a window of its choice.
 struct OwnIntent: Sendable {
@@ -103,10 +104,17 @@ struct SealedFiles {
 
     init(_ data: String) throws {
         var names: Set<String> = []
+        for name in try FileManager.default.contentsOfDirectory(atPath: data + "/providers") {
+            let backend = DirectoryProvider(name: name, path: "\(data)/providers/\(name)")
+            names.formUnion(
+                try backend.journalled().keys.map { "providers/\(name)/\(FragmentPath.path($0))" })
+        }
         for folder in ["providers", "cache"] {
             for name in try FileManager.default.subpathsOfDirectory(atPath: "\(data)/\(folder)") {
                 let depth = folder == "cache" ? 2 : 3
-                guard name.split(separator: "/").count == depth, !name.contains("tmp/") else {
+                guard name.split(separator: "/").count == depth, !name.contains("tmp/"),
+                    !name.contains("journal/")
+                else {
                     continue
                 }
                 names.insert("\(folder)/\(name)")

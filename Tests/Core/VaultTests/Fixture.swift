@@ -2,6 +2,7 @@ import Crypto
 import FoundationEssentials
 import Glibc
 import LedgerCore
+import Synchronization
 import TestSupport
 import Testing
 
@@ -38,8 +39,11 @@ struct Fixture {
         return fixture
     }
 
-    func open() throws -> Vault {
-        try Vault(configuration, storageRootKey: root, signer: signer)
+    /// - Parameter journals: off for tests that damage or count the files of small packs.
+    func open(journals: Bool = false) throws -> Vault {
+        let vault = try Vault(configuration, storageRootKey: root, signer: signer)
+        vault.journalState.withLock { $0.isOn = journals }
+        return vault
     }
 
     func inspector() throws -> VaultInspector {
@@ -58,15 +62,17 @@ struct Fixture {
     }
 
     /// Paths of all files below, relative to the directory.
+    ///
+    /// Not by `subpathsOfDirectory`: that trusts a folder's link count, so it skips an old
+    /// subfolder when a concurrent put adds a new one.
     func files(_ path: String) throws -> [String] {
-        try FileManager.default.subpathsOfDirectory(atPath: "\(directory)/\(path)")
-            .map { "\(path)/\($0)" }
-            .filter {
-                var isFolder = false
-                return FileManager.default.fileExists(
-                    atPath: "\(directory)/\($0)", isDirectory: &isFolder) && !isFolder
-            }
-            .sorted()
+        try Posix.names(in: "\(directory)/\(path)").flatMap { name -> [String] in
+            var isFolder = false
+            let exists = FileManager.default.fileExists(
+                atPath: "\(directory)/\(path)/\(name)", isDirectory: &isFolder)
+            guard exists else { return [] }
+            return isFolder ? try files("\(path)/\(name)") : ["\(path)/\(name)"]
+        }.sorted()
     }
 
     /// Waits until so many fragments are there: an upload writes each pack while more comes.

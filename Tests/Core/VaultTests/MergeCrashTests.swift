@@ -96,11 +96,11 @@ struct MergeCrashTests {
     }
 
     /// Reads, writes and erasures go on beside merges.
-    @Test func everythingGoesOnBesideMerges() async throws {
+    @Test(arguments: [false, true]) func everythingGoesOnBesideMerges(journals: Bool) async throws {
         var random = SeededGenerator(announcing: #function)
         let fixture = Fixture()
         defer { fixture.remove() }
-        let vault = try fixture.open()
+        let vault = try fixture.open(journals: journals)
         let compartment = try vault.own()
         let versions = try (0..<20).map { _ in try random.version(compartment, size: 2_000) }
         for version in versions { _ = try await vault.put([version]) }

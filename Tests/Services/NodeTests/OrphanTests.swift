@@ -49,8 +49,9 @@ struct OrphanTests {
     }
 
     private func fragments(_ node: TestNode) throws -> Int {
-        try FileManager.default.subpathsOfDirectory(atPath: node.directory.path + "/providers")
-            .count { $0.split(separator: "/").count == 3 && !$0.contains("tmp") }
+        let counts = StorageReport(node.node, counting: true).providers.compactMap(\.counted)
+        try #require(counts.count == 6)
+        return counts.reduce(0) { $0 + $1.fragments }
     }
 
     private func write(_ node: TestNode) async throws {

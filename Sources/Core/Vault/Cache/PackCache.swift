@@ -51,6 +51,9 @@ final class PackCache: Sendable {
     /// Held while copies are renamed or deleted.
     private let room = Mutex(Room())
     private let uses = Mutex(Uses())
+    let added = Wakeup()
+
+    var isEmpty: Bool { room.withLock { $0.keptBytes <= 0 } }
 
     init(directory: String, sizeMaxBytes: Int, sparedBytes: Int = 0) throws {
         self.directory = directory
@@ -135,6 +138,7 @@ final class PackCache: Sendable {
             let before = Posix.status(path(pack)).map { Self.taken($0.sizeBytes) } ?? 0
             if isWritten, (try? Posix.rename(draft, to: path(pack))) != nil {
                 room.keptBytes += size - before
+                added.signal()
             } else {
                 unlink(draft)
             }

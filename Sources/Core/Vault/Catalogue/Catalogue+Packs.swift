@@ -43,6 +43,7 @@ extension Catalogue {
         small.withLock {
             $0.note(record.pack, weight: record.weight, at: (position.file, position.offset))
         }
+        arrangeWakeup.signal()
     }
 
     /// Scans the catalogue for small packs and fills in weights that older releases did not store.

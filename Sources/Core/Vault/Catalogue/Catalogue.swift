@@ -16,6 +16,8 @@ package final class Catalogue: Sendable {
     let hasReplaced = Atomic(true)
     /// Whether a rebuild of the lookup store lost track of replaced packs that await deletion.
     let lacksReplaced: Bool
+    /// Signalled when there may be packs to merge or move.
+    let arrangeWakeup = Wakeup()
 
     /// Opens `DIR/catalogue` and replays it into the lookup store, `DIR/index/locations`. A missing
     /// or damaged lookup store is rebuilt. One that is ahead of the catalogue means that

@@ -6,7 +6,7 @@ import LedgerCore
 ///
 /// Head of 80 bytes: magic `CAIRNCT`, format 1 (8 bytes together), number of the first record (8),
 /// digest of the record before it (32), SHA-256 over `cairn/v1/catalogue-file` and these 48 (32).
-/// Then frames. Nothing else lies in the folder.
+/// Then frames. Nothing else lies in the folder, but for `Vault.journalMarker`.
 struct CatalogueFile {
     static let headBytes = 80
     private static let magic = Array("CAIRNCT".utf8) + [1]
@@ -26,7 +26,7 @@ struct CatalogueFile {
     /// The numbers that the folder's files are named by, in order. Throws `damaged` on other names.
     static func numbers(in directory: String) throws(VaultError) -> [UInt64] {
         var numbers: [UInt64] = []
-        for name in try Posix.names(in: directory) {
+        for name in try Posix.names(in: directory) where name != Vault.journalMarker {
             guard let bytes = Hex.decode(name), bytes.count == 8 else {
                 throw .damaged(place: "\(directory)/\(name)", reason: "not a catalogue file")
             }

@@ -6,9 +6,9 @@ import Glibc
 package enum Posix {
     /// The error for `errno` after `operation` failed at `place`. A full device, a quota and a file
     /// size limit are all `full`.
-    static func failure(_ operation: String, _ place: String) -> VaultError {
-        let number = errno
-        return [ENOSPC, EDQUOT, EFBIG].contains(number)
+    static func failure(_ operation: String, _ place: String, _ number: Int32 = errno) -> VaultError
+    {
+        [ENOSPC, EDQUOT, EFBIG].contains(number)
             ? .full(place: place)
             : .inputOutput(operation: operation, place: place, errorNumber: number)
     }

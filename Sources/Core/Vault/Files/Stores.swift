@@ -1,4 +1,5 @@
 package import KeyValue
+import Threads
 
 /// Runs a body against a key-value store and turns its errors into the vault's.
 package func vaultErrors<Value>(_ body: () throws -> Value) throws -> Value {
@@ -8,6 +9,24 @@ package func vaultErrors<Value>(_ body: () throws -> Value) throws -> Value {
         default:
             throw VaultError.damaged(place: error.path, reason: "\(error.code): \(error.detail)")
         }
+    }
+}
+
+extension AbandonableCalls {
+    /// Calls to one disk; `place` names it in errors.
+    convenience init(place: String) {
+        self.init(
+            runningMax: Limits.callsAtOnce, abandonedMax: Limits.abandonedCalls,
+            refusal: VaultError.away(place: place, reason: "earlier I/O calls are still blocked"))
+    }
+}
+
+extension Permits {
+    /// Bounds the number of packs in memory.
+    convenience init(packs: Int) {
+        self.init(
+            places: packs, waitSeconds: Limits.placeWaitSeconds,
+            busy: VaultError.busy("timed out waiting for memory for another pack"))
     }
 }
 

@@ -34,6 +34,8 @@ struct PackArranger: Sendable {
                     // A busy disk makes steps and pauses longer.
                     let took = (ContinuousClock.now - start).wholeMilliseconds
                     pause = min(took * Limits.restFactor, Limits.arrangeRetryMilliseconds)
+                } else if arranger.hasLooked {
+                    await vault.catalogue.arrangeWakeup.wait()
                 }
             } catch { pause = Limits.arrangeRetryMilliseconds }
             await StorageThreads.pause(milliseconds: pause)

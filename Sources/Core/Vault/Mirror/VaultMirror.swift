@@ -31,12 +31,14 @@ final class MirrorSlot: Sendable {
 }
 
 extension Vault {
-    /// Attaches a mirror for as long as the vault is open.
+    /// Attaches a mirror for as long as the vault is open. Journals are not used from then on:
+    /// replicas would have to scan them for every new version.
     package func attach(_ mirror: any VaultMirror) {
         for slot in [keystore.generationFile.slot, catalogue.slot, fragments.standings.slot] {
             slot.held.withLock { $0 = mirror }
         }
         keystore.store.intercept(by: mirror)
+        endJournals()
     }
 
     /// Ends what the former primary left unfinished, as a start after a crash does. Blocking.

@@ -1,5 +1,6 @@
 import LedgerCore
 import Synchronization
+import Threads
 
 /// A pack whose collection has begun: no version in it has keys any more.
 package struct DoomedPack: Sendable {

@@ -30,7 +30,7 @@ final class HostedPlace: Sendable {
     private let used: UsedBytes
     private let calls = AbandonableCalls(place: "hosted fragments")
     /// Serialises changes to a fragment, because accounting compares its size before and after.
-    private let turns = PackTurns()
+    private let turns = KeyedLock<Identifier>()
 
     /// Opens it, made if absent, and adds up what lies there.
     init(path: String, _ used: UsedBytes) throws {

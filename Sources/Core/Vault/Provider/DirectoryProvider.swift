@@ -2,8 +2,9 @@ import Glibc
 import LedgerCore
 import Synchronization
 import Threads
+import VaultJournal
 
-/// A backend that is a directory: `PATH/ab/cdef…`, one file a fragment.
+/// A backend that is a directory: `PATH/ab/cdef…`, one file a fragment, and a journal.
 ///
 /// `put` syncs the file, renames it, and syncs the folder; a crash before leaves at most a file
 /// under `PATH/tmp`, which `prepare` removes. System calls run on threads of the vault's pool.
@@ -14,12 +15,17 @@ package struct DirectoryProvider: StorageBackend {
     package let path: String
     package let jurisdiction: String?
     package var place: String { path }
-    private let calls: AbandonableCalls
-    private let disk = Disk()
+    let calls: AbandonableCalls
+    private var disk: Disk
 
-    /// The folder's device number: 0 before the first lookup, `.max` while it is unknown.
     private final class Disk: Sendable {
+        /// The folder's device number: 0 before the first lookup, `.max` while it is unknown.
         let number = Atomic<UInt64>(0)
+        let journal: FragmentJournal
+
+        init(journal folder: String) {
+            journal = FragmentJournal(folder: folder) { try Posix.names(in: $0) }
+        }
     }
 
     package init(name: String, path: String, jurisdiction: String? = nil) {
@@ -27,6 +33,16 @@ package struct DirectoryProvider: StorageBackend {
         self.path = path
         self.jurisdiction = jurisdiction
         calls = AbandonableCalls(place: "storage backend \(name)")
+        disk = Disk(journal: "\(path)/\(Self.journalFolder)")
+    }
+
+    var journal: FragmentJournal { disk.journal }
+
+    /// This backend with the open journal of the one that had its folder before a reload.
+    func succeeding(_ others: [any StorageBackend]) -> DirectoryProvider {
+        var next = self
+        for case let other as Self in others where other.path == path { next.disk = other.disk }
+        return next
     }
 
     private var temporary: String { "\(path)/tmp" }
@@ -35,7 +51,7 @@ package struct DirectoryProvider: StorageBackend {
 
     func file(_ name: String) -> String { "\(path)/\(FragmentPath.path(name))" }
 
-    /// Makes the directory and removes what a crash left half written.
+    /// Makes the directory, removes what a crash left half written, and empties the journal.
     package func prepare() throws {
         disk.number.store(.max, ordering: .relaxed)
         try Posix.makeDirectories(temporary)
@@ -43,6 +59,7 @@ package struct DirectoryProvider: StorageBackend {
         for leftover in try Posix.names(in: temporary) {
             try Posix.remove("\(temporary)/\(leftover)")
         }
+        try checkpoint()
     }
 
     private func findDisk() {
@@ -57,7 +74,13 @@ package struct DirectoryProvider: StorageBackend {
     }
 
     package func put(_ name: String, _ bytes: ArraySlice<UInt8>) async throws {
-        try await calls.run { try write(name, bytes) }
+        try await calls.run { try replace(name, bytes) }
+    }
+
+    /// Writes a fragment's file, which takes precedence over an entry in the journal.
+    func replace(_ name: String, _ bytes: ArraySlice<UInt8>) throws {
+        try write(name, bytes)
+        try? removeJournalled(name)
     }
 
     func write(_ name: String, _ bytes: ArraySlice<UInt8>) throws(VaultError) {
@@ -80,6 +103,9 @@ package struct DirectoryProvider: StorageBackend {
 
     package func get(_ name: String, _ range: Range<Int>?) async throws -> [UInt8]? {
         try await calls.run {
+            if !Posix.exists(file(name)), let bytes = try journalled(name) {
+                return range.map { Array(bytes[$0.clamped(to: bytes.indices)]) } ?? bytes
+            }
             guard let range else {
                 return try Posix.read(file(name), sizeMax: Limits.fragmentBytes)
             }
@@ -91,14 +117,21 @@ package struct DirectoryProvider: StorageBackend {
 
     package func head(_ name: String) async throws -> Int? {
         try await calls.run {
-            try Posix.openIfPresent(file(name), O_RDONLY)?.size()
+            if !Posix.exists(file(name)), let bytes = try journalled(name) { return bytes.count }
+            return try Posix.openIfPresent(file(name), O_RDONLY)?.size()
         }
     }
 
     package func localFile(_ name: String) -> String? { file(name) }
 
     package func delete(_ name: String) async throws {
-        try await calls.run { try Posix.remove(file(name)) }
+        try await calls.run { try remove(name) }
+    }
+
+    func remove(_ name: String) throws {
+        // In this order, because a checkpoint may be moving it.
+        try removeJournalled(name)
+        try Posix.remove(file(name))
     }
 
     /// A page is a folder of the fan-out. Throws where the directory is away.
@@ -112,13 +145,14 @@ package struct DirectoryProvider: StorageBackend {
                 place: "storage backend \(name)", reason: "\(path) does not exist")
         }
         var page = ProviderPage()
-        let all = try Posix.names(in: path).filter { $0 != "tmp" }
-        let folders = all.filter(FragmentPath.isFolder)
+        let small = try journalled().keys
+        let all = try Posix.names(in: path).filter { $0 != "tmp" && $0 != Self.journalFolder }
+        let folders = Set(all.filter(FragmentPath.isFolder) + small.map { String($0.prefix(2)) })
         if cursor == nil {
             page.strays = all.filter { !folders.contains($0) }.map { "\(path)/\($0)" }
             page.strays += try Posix.names(in: temporary).map { "\(temporary)/\($0)" }
         }
-        let rest = folders.drop { cursor != nil && $0 <= cursor ?? "" }
+        let rest = folders.sorted().drop { cursor != nil && $0 <= cursor ?? "" }
         guard let folder = rest.first else { return page }
         for file in try Posix.names(in: "\(path)/\(folder)") {
             if let name = FragmentPath.name("\(folder)/\(file)") {
@@ -127,6 +161,7 @@ package struct DirectoryProvider: StorageBackend {
                 page.strays.append("\(path)/\(folder)/\(file)")
             }
         }
+        page.names = Set(page.names + small.filter { $0.hasPrefix(folder) }).sorted()
         if rest.count > 1 { page.next = folder }
         return page
     }

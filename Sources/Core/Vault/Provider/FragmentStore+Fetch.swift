@@ -39,7 +39,7 @@ extension FragmentStore {
         }
         // On the vault's own disk it is cheap to check that the unread fragments exist too.
         let absent = record.fragments.indices.filter { index in
-            race.good[index] == nil && ownFile(record, index).map { !Posix.exists($0) } ?? false
+            race.good[index] == nil && ownFile(record, index)?.exists == false
         }
         return Fetched(pack: pack, bad: bad.union(absent).sorted())
     }

@@ -23,7 +23,7 @@ extension FragmentStore {
     /// With fewer, it deletes what it can and throws `full` if a backend was full, otherwise
     /// `providersUnavailable` (also if a jurisdiction change on the ledger left too few eligible).
     /// Ignores cancellation, because other writers may share the pack.
-    func put(_ pack: Pack) async throws -> Stored {
+    func put(_ pack: Pack, journals: Bool = false) async throws -> Stored {
         let places = places(of: pack.id)
         guard places.count == code.count else {
             throw VaultError.providersUnavailable(
@@ -35,32 +35,37 @@ extension FragmentStore {
             if let written = await writeOwn(shards, to: places) {
                 written
             } else {
-                try await withCancellationShield { await write(shards, to: places) }
+                try await withCancellationShield { await write(shards, to: places, journals) }
             }
         let record = PackRecord(
             pack, code: code,
             fragments: zip(digests, places).map { .init(provider: $1.name, digest: $0) })
-        let needed = code.dataShards + margin
-        guard code.count - failures.count < needed else {
+        guard let error = shortfall(failures, of: record) else {
             return Stored(record: record, isWhole: failures.isEmpty)
         }
         await remove(record)
-        for case VaultError.full(let place) in failures.values {
-            throw VaultError.full(place: place)
-        }
-        throw VaultError.providersUnavailable(
+        throw error
+    }
+
+    /// The error of a put with these failures; `nil` if enough fragments are durable.
+    func shortfall(_ failures: [Int: any Error], of record: PackRecord) -> VaultError? {
+        let needed = code.dataShards + margin
+        guard code.count - failures.count < needed else { return nil }
+        for case VaultError.full(let place) in failures.values { return .full(place: place) }
+        return .providersUnavailable(
             durable: code.count - failures.count, needed: needed,
             failures: failures.sorted { $0.key < $1.key }.map {
-                "storage backend \(places[$0].name): \($1)"
+                "storage backend \(record.fragments[$0].provider): \($1)"
             })
     }
 
     /// Builds and writes each fragment in its own task.
-    private func write(_ shards: [Fragment.Shard], to places: [any StorageBackend]) async -> Written
-    {
+    private func write(
+        _ shards: [Fragment.Shard], to places: [any StorageBackend], _ journals: Bool
+    ) async -> Written {
         await withTaskGroup(of: Event.self) { group in
             for (shard, place) in zip(shards, places) {
-                group.addTask { await write(Fragment(shard), to: place) }
+                group.addTask { await write(Fragment(shard), to: place, journals) }
             }
             group.addTask { await Self.tick() }
             var patience = PutPatience(count: shards.count, needed: code.dataShards + margin)
@@ -92,11 +97,18 @@ extension FragmentStore {
         }
     }
 
-    private func write(_ fragment: Fragment, to provider: any StorageBackend) async -> Event {
+    private func write(
+        _ fragment: Fragment, to provider: any StorageBackend, _ journals: Bool
+    ) async -> Event {
         let name = Fragment.name(fragment.digest)
         var problem: (any Error)?
         do {
-            try await asked(provider, name) { try await provider.put(name, fragment.bytes) }
+            try await asked(provider, name) {
+                guard journals, let folder = provider as? DirectoryProvider else {
+                    return try await provider.put(name, fragment.bytes)
+                }
+                try await folder.calls.run { try folder.append(fragment) }
+            }
         } catch { problem = error }
         return .written(fragment.header.index, fragment.digest, problem)
     }

@@ -152,8 +152,13 @@ struct FragmentStore: Sendable {
 
     /// Like `localFile`, but only on the vault's own disk, which is fast unless the whole node
     /// hangs. A network mount may hang for hours and block every read.
-    func ownFile(_ record: PackRecord, _ index: Int) -> String? {
-        provider(record.fragments[index]).map(isOwn) == true ? localFile(record, index) : nil
+    func ownFile(_ record: PackRecord, _ index: Int) -> OwnFragment? {
+        guard let provider = provider(record.fragments[index]), isOwn(provider),
+            let file = provider.localFile(record.name(index))
+        else { return nil }
+        return OwnFragment(
+            file: file, digest: record.fragments[index].digest,
+            journal: (provider as? DirectoryProvider)?.journal)
     }
 
     func isOwn(_ provider: any StorageBackend) -> Bool { disk.map(provider.isOn) ?? true }

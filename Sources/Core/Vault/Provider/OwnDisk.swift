@@ -1,20 +1,38 @@
 import Glibc
 import LedgerCore
 import Threads
+import VaultJournal
+
+/// A fragment on the vault's own disk, which may move from the journal into a file at any time.
+struct OwnFragment: Sendable {
+    let file: String
+    let digest: Digest
+    let journal: FragmentJournal?
+
+    var place: (path: String, offset: Int) {
+        journal?.place(of: digest).map { ($0.path, $0.range.lowerBound) } ?? (file, 0)
+    }
+
+    var exists: Bool { Posix.exists(place.path) }
+
+    /// See `Posix.look`. A segment changes with every write, so only its presence counts.
+    var look: Int? { journal?.place(of: digest) == nil ? Posix.look(file) : exists ? 0 : nil }
+}
 
 /// The data fragments of a pack, where all lie on the vault's own disk. They are the pack, cut in
 /// order, so they are read in place and the cache keeps no copy.
 package struct OwnFragments: Sendable {
-    let files: [String]
+    let files: [OwnFragment]
     let shardSize: Int
 
     /// Bytes of the pack, unchecked: decryption tells whether they are the right ones. Blocking.
     func read(_ range: Range<Int>) throws(VaultError) -> [UInt8] {
         var bytes: [UInt8] = []
-        for (index, path) in files.enumerated() {
+        for (index, file) in files.enumerated() {
             let part = range.clamped(to: index * shardSize..<(index + 1) * shardSize)
             if part.isEmpty { continue }
-            let offset = Fragment.headerBytes + part.lowerBound - index * shardSize
+            let (path, start) = file.place
+            let offset = start + Fragment.headerBytes + part.lowerBound - index * shardSize
             let piece = try Posix.openFile(path, O_RDONLY | O_NONBLOCK)
                 .read(at: offset, count: part.count)
             if bytes.isEmpty { bytes = piece } else { bytes += piece }
@@ -34,17 +52,27 @@ extension FragmentStore {
         return OwnFragments(files: files, shardSize: record.code.shardSize(of: record.size))
     }
 
+    /// The backends of a pack; `nil` unless all are directories on that disk.
+    func ownFolders(_ places: [any StorageBackend]) -> [DirectoryProvider]? {
+        let folders = places.compactMap { isOwn($0) ? $0 as? DirectoryProvider : nil }
+        return folders.count == code.count ? folders : nil
+    }
+
+    /// Runs a write, records its outcome in the health tracker, and returns its error.
+    func attempt(at folder: DirectoryProvider, _ write: () throws -> Void) -> (any Error)? {
+        var failure: (any Error)?
+        do { try write() } catch { failure = error }
+        standings.note(failure.map { .failed($0) } ?? .good, of: folder.name, fragment: "")
+        return failure
+    }
+
     /// Writes fragments side by side, a thread each; `nil` unless all places are on that disk.
     func writeOwn(_ shards: [Fragment.Shard], to places: [any StorageBackend]) async -> Written? {
-        let folders = places.compactMap { isOwn($0) ? $0 as? DirectoryProvider : nil }
-        guard folders.count == shards.count else { return nil }
+        guard let folders = ownFolders(places) else { return nil }
         let results = await BlockingPool.map(shards.count) { index -> (Digest, (any Error)?) in
             let (fragment, folder) = (Fragment(shards[index]), folders[index])
             let name = Fragment.name(fragment.digest)
-            var failure: (any Error)?
-            do { try folder.write(name, fragment.bytes) } catch { failure = error }
-            standings.note(failure.map { .failed($0) } ?? .good, of: folder.name, fragment: name)
-            return (fragment.digest, failure)
+            return (fragment.digest, attempt(at: folder) { try folder.write(name, fragment.bytes) })
         }
         let failures = results.indices.compactMap { index in results[index].1.map { (index, $0) } }
         return (results.map(\.0), Dictionary(uniqueKeysWithValues: failures))
@@ -52,10 +80,11 @@ extension FragmentStore {
 
     /// Removes a pack's fragments in one step. Returns whether all lay on that disk and are gone.
     func removeOwn(_ record: PackRecord) async -> Bool {
-        let files = record.fragments.indices.compactMap { index in
-            provider(record.fragments[index]) is DirectoryProvider ? ownFile(record, index) : nil
+        guard record.code == code, let folders = ownFolders(record.fragments.compactMap(provider))
+        else { return false }
+        let isGone: Void? = try? await BlockingPool.run {
+            for (index, folder) in folders.enumerated() { try folder.remove(record.name(index)) }
         }
-        guard files.count == record.fragments.count else { return false }
-        return (try? await BlockingPool.run { try files.forEach(Posix.remove) }) != nil
+        return isGone != nil
     }
 }

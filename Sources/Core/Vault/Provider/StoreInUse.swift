@@ -43,6 +43,10 @@ extension Vault {
         let before = fragments
         // Read first, because the scrubber forgets removed backends.
         let scrubs = ScrubState.read(configuration.directory)
+        var configuration = configuration
+        configuration.providers = configuration.providers.map {
+            ($0 as? DirectoryProvider)?.succeeding(before.providers) ?? $0
+        }
         let next = try FragmentStore(configuration, standings: before.standings)
         // Prepare only new backends: those in use have temporary files of ongoing writes.
         Vault.prepare(
@@ -54,22 +58,39 @@ extension Vault {
         next.standings.follow(next.providers)
         catalogue.locations.cold.names = next.tier?.providers ?? []
         inUse.replace(with: next) { Set(spreading.withLock { Array($0.keys) }) }
+        // Unlocks the journals of removed backends, which may return.
+        for case let old as DirectoryProvider in before.providers
+        where !next.providers.contains(where: { $0.place == old.path }) {
+            BlockingPool.start { try? old.checkpoint() }
+        }
         // On failure, the next start records them.
         try? followProviders(scrubs)
+        scrubWakeup.signal()
+        catalogue.arrangeWakeup.signal()
     }
 
     /// Prepares backends concurrently, ignoring failures and waiting at most
     /// `Limits.prepareSeconds`: a failed or hung backend may recover later. Blocking.
     static func prepare(_ providers: [any StorageBackend]) {
+        _ = run(on: providers, seconds: Limits.prepareSeconds) { try $0.prepare() }
+    }
+
+    /// Runs a job for all backends at once. Returns whether each succeeded in time. Blocking.
+    static func run(
+        on providers: [any StorageBackend], seconds: Int,
+        _ job: @escaping @Sendable (any StorageBackend) throws -> Void
+    ) -> Bool {
         let ended = DispatchSemaphore(value: 0)
+        let hasFailed = Mutex(false)
         for provider in providers {
             BlockingPool.start {
-                try? provider.prepare()
+                do { try job(provider) } catch { hasFailed.withLock { $0 = true } }
                 ended.signal()
             }
         }
-        let end = DispatchTime.now() + .seconds(Limits.prepareSeconds)
-        for _ in providers where ended.wait(timeout: end) == .timedOut { return }
+        let end = DispatchTime.now() + .seconds(seconds)
+        for _ in providers where ended.wait(timeout: end) == .timedOut { return false }
+        return !hasFailed.withLock { $0 }
     }
 
     /// Whether packs in flight may have fragments on backends of an earlier configuration.

@@ -75,6 +75,7 @@ package final class Scrubber: Sendable {
         }
         // If saving fails, the request is lost only in a crash.
         try? keep()
+        vault.scrubWakeup.signal()
         return beganMs
     }
 
@@ -94,7 +95,9 @@ package final class Scrubber: Sendable {
             do {
                 let isMore = try await StorageThreads.run { try await step() }
                 shared.withLock { $0.failure = nil }
-                if isMore { pause = 0 }
+                let isDraining = !vault.fragments.draining.isSubset(of: state.drained)
+                if !isMore, !isDraining { await vault.scrubWakeup.wait() }
+                if isMore || !isDraining { pause = 0 }
             } catch {
                 if Task.isCancelled { break }
                 shared.withLock { $0.failure = "\(error)" }

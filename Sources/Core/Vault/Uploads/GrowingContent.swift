@@ -18,7 +18,7 @@ struct GrowingContent: Sendable {
     private var pending: [UInt8] = []
     private var builder: PackBuilder?
     /// Held while the pack under way has more than one chunk.
-    private var place: PackMemoryBudget.Place?
+    private var place: Permits.Place?
 
     /// - Parameter segment: how many segments are stored already; each holds a whole pack.
     init(locator: Identifier, keys: VersionKeys, segment: UInt32 = 0) {
@@ -125,7 +125,7 @@ struct GrowingContent: Sendable {
 extension Vault {
     /// Writes an upload's pack, holding its memory permit until done.
     fileprivate func store(
-        _ pack: Pack, isInner: Bool, holding place: PackMemoryBudget.Place?
+        _ pack: Pack, isInner: Bool, holding place: Permits.Place?
     ) async throws -> PackRecord {
         // Only large packs need a permit, so small files do not wait for large ones.
         let isLarge = pack.bytes.count > 4 * Limits.chunkBytes

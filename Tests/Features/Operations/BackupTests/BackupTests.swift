@@ -87,12 +87,11 @@ struct BackupTests {
         #expect(before["backup"] != nil && before.count > 8)
         let second = try await write(node, "Second")
         let path = node.directory.path
-        let fragments = try #require(
-            try FileManager.default.contentsOfDirectory(atPath: path + "/providers/3")
-                .first { $0.utf8.count == 2 })
+        let fragments = "00"
+        try FileSystem.makeDirectory("\(path)/providers/3/\(fragments)", mode: 0o700)
         for unreadable in [
             "chain/~", "catalogue/~", "providers/3/\(fragments)/~", "peer", "timestamps",
-            "evidence",
+            "evidence", "providers/3/journal/\(String(repeating: "0", count: 32))",
         ] {
             let place = "\(path)/\(unreadable)"
             try knot(place)

@@ -126,15 +126,31 @@ struct FileList {
         _ path: String, mayLack: Bool = false, isFixed: (_ isLast: Bool) -> Bool
     ) throws {
         let names = try names(in: path, mayLack: mayLack) {
-            !$0.hasSuffix(FileSystem.draftSuffix)
+            !$0.hasSuffix(FileSystem.draftSuffix) && $0 != Vault.journalMarker
         }
         for name in names { try add("\(path)/\(name)", isFixed: isFixed(name == names.last)) }
     }
 
-    /// Adds a provider's fragments, each named by its digest.
+    /// Adds a provider's fragments, each named by its digest. Those in its journal become files.
     private mutating func addProvider(_ path: String, mayLack: Bool) throws {
-        for folder in try names(in: path, mayLack: mayLack, where: { $0.utf8.count == 2 }) {
-            for name in try FileSystem.names(in: "\(source.path)/\(path)/\(folder)") {
+        let backend = DirectoryProvider(name: path, path: "\(source.path)/\(path)")
+        var journalled: Set<String> = []
+        do {
+            for name in try backend.journalled().keys.sorted() {
+                guard let fragment = try backend.journalled(name) else { continue }
+                try add(fragment, as: "\(path)/\(FragmentPath.path(name))")
+                journalled.insert(name)
+            }
+        } catch let error as VaultError {
+            throw NodeError(
+                .damaged, "cannot read the journal of \(backend.path): \(error)",
+                hint: "check that its disk is mounted and that this user may read it")
+        }
+        let journal = DirectoryProvider.journalFolder
+        let folders = try names(in: path, mayLack: mayLack) { $0.utf8.count == 2 || $0 == journal }
+        for folder in folders where folder != journal {
+            for name in try FileSystem.names(in: "\(source.path)/\(path)/\(folder)")
+            where !journalled.contains(folder + name) {
                 try add("\(path)/\(folder)/\(name)", isFixed: true, mayLack: true)
             }
         }

@@ -1,12 +1,12 @@
 import Synchronization
 
-/// A semaphore, with a timeout, that bounds the number of packs in memory.
-final class PackMemoryBudget: Sendable {
+/// A semaphore with a timeout.
+package final class Permits: Sendable {
     /// A permit, released on deinitialisation.
-    final class Place: Sendable {
-        private let room: PackMemoryBudget
+    package final class Place: Sendable {
+        private let room: Permits
 
-        fileprivate init(_ room: PackMemoryBudget) { self.room = room }
+        fileprivate init(_ room: Permits) { self.room = room }
 
         deinit { room.leave() }
     }
@@ -24,14 +24,16 @@ final class PackMemoryBudget: Sendable {
 
     private let state: Mutex<State>
     private let waitSeconds: Int
+    private let busy: any Error
 
-    init(places: Int, waitSeconds: Int) {
+    package init(places: Int, waitSeconds: Int, busy: any Error) {
+        self.busy = busy
         state = Mutex(State(free: places))
         self.waitSeconds = waitSeconds
     }
 
     /// Acquires a permit in FIFO order. Throws `busy` on a timeout.
-    func enter() async throws -> Place {
+    package func enter() async throws -> Place {
         let ticket: Int? = state.withLock { state in
             if state.free > 0 {
                 state.free -= 1
@@ -50,9 +52,7 @@ final class PackMemoryBudget: Sendable {
             group.cancelAll()
             return admitted
         }
-        guard admitted else {
-            throw VaultError.busy("timed out waiting for memory for another pack")
-        }
+        guard admitted else { throw busy }
         return Place(self)
     }
 

@@ -1,9 +1,8 @@
 import Synchronization
-import Threads
 
 /// Runs blocking calls to one disk so that a cancelled task need not wait for them. A hung disk
 /// holds a bounded number of threads, and no callers.
-final class AbandonableCalls: Sendable {
+package final class AbandonableCalls: Sendable {
     private struct Calls: Sendable {
         /// Calls that hold a thread.
         var running = 0
@@ -13,19 +12,20 @@ final class AbandonableCalls: Sendable {
         var abandoned = 0
     }
 
-    private let place: String
+    private let runningMax: Int
+    private let abandonedMax: Int
+    private let refusal: any Error
     private let calls = Mutex(Calls())
 
-    /// `place`: for errors.
-    init(place: String) { self.place = place }
+    package init(runningMax: Int, abandonedMax: Int, refusal: any Error) {
+        (self.runningMax, self.abandonedMax, self.refusal) = (runningMax, abandonedMax, refusal)
+    }
 
-    /// Runs a call on the blocking pool. Throws `away` if too many abandoned calls still run.
-    func run<Value: Sendable>(
+    /// Runs a call on the blocking pool. Throws `refusal` if too many abandoned calls still run.
+    package func run<Value: Sendable>(
         _ call: @escaping @Sendable () throws -> Value
     ) async throws -> Value {
-        guard calls.withLock({ $0.abandoned }) < Limits.abandonedCalls else {
-            throw VaultError.away(place: place, reason: "earlier I/O calls are still blocked")
-        }
+        guard calls.withLock({ $0.abandoned }) < abandonedMax else { throw refusal }
         let answer = Answer<Value>()
         return try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { continuation in
@@ -41,10 +41,10 @@ final class AbandonableCalls: Sendable {
         }
     }
 
-    /// Starts a call once fewer than `Limits.callsAtOnce` are running.
+    /// Starts a call once fewer than `runningMax` are running.
     private func start(_ call: @escaping @Sendable () -> Void) {
         let isFree = calls.withLock { calls in
-            guard calls.running < Limits.callsAtOnce else {
+            guard calls.running < runningMax else {
                 calls.waiting.append(call)
                 return false
             }
