@@ -87,8 +87,8 @@ extension IntakeService {
         await turns.take(item.locks)
     }
 
-    /// The same for one lock.
-    package func turn(on lock: String) async -> KeyedMutex.Turn { await turns.take([lock]) }
+    /// The same for some locks.
+    package func turn(on locks: [String]) async -> KeyedMutex.Turn { await turns.take(locks) }
 
     /// Whether an input with this `ImportItem.key` waits in the queue.
     package func isWaiting(key: String, _ format: ImportFormat, as reader: RecordReader)

@@ -29,9 +29,12 @@ import Testing
             records = node.records
             #expect(try await scanner.stow(Array(ct.files.prefix(listed))).status == 200)
             study = try node.records.studies(uid: uid, in: .whole)[0].row
-            hold = await node.services[IntakeService.self].turn(on: "refile \(study.record)")
-            for file in ct.files.dropFirst(listed) + [ct.file(ct.slices)] {
-                #expect(try await scanner.stow([file]).status == 200)
+            hold = await node.services[IntakeService.self].turn(on: ["refile \(study.record)"])
+            // Each comes twice at once, and is stored once.
+            for file in ct.files.dropFirst(listed) {
+                async let again = scanner.stow([file])
+                let replies = try await [scanner.stow([file]), again]
+                #expect(replies.map(\.status) == [200, 200])
             }
         }
 

@@ -19,7 +19,7 @@ extension DICOMImporter: Refiler {
     private typealias Named = (json: JSONView, file: InstanceFile)
 
     func refile(_ refiling: inout Refiling) async throws {
-        let turn = await turns.take([try Study(refiling.stored).uid])
+        let turn = await turns.take(Self.locks(study: try Study(refiling.stored).uid))
         defer { turn.end() }
         let former = refiling.files
         while true {

@@ -10,9 +10,11 @@ import SearchIndex
 /// Files one instance with its patient: for `cairn load`, the queue, and a study's first instance.
 struct DICOMImporter: Importer {
     let records: Records
-    /// STOW-RS requests change one study one at a time.
+    /// Orders the STOW-RS requests for one study, by its `locks`.
     let turns = KeyedMutex()
 
+    /// More than the connections over which a sender stores one study.
+    private static let lockStripes = 16
     /// A note usually names one study, and all change in one transaction.
     private static let rejectedStudiesMax = 16
 
@@ -20,8 +22,12 @@ struct DICOMImporter: Importer {
         name: "dicom", title: "DICOM instance", mediaType: InstanceFile.mediaType, isText: false,
         bytesMax: DICOMLimits.instanceBytesMax)
 
-    /// The intake's lock on a study.
-    static func lock(study uid: String) -> String { "study \(uid)" }
+    /// A study's locks. An addendum takes only those of its instances, so that several can share a
+    /// commit. Any other change takes all.
+    static func locks(study uid: String, instances: [String]? = nil) -> [String] {
+        let stripes = instances?.map { abs($0.hashValue % lockStripes) } ?? Array(0..<lockStripes)
+        return Set(stripes).map { "study \(uid) \($0)" }
+    }
 
     func recognises(_ head: [UInt8]) -> Bool {
         DICOMFile.hasPrefix(head) || Self.isBareDataSet(head)
@@ -49,7 +55,7 @@ struct DICOMImporter: Importer {
         }
         // Release 0.5.0 stored notes without applying them, so those must not count as repeats.
         item.key = instance.digest + (instance.rejection == nil ? "" : " rejection")
-        item.locks = [Self.lock(study: instance.study)]
+        item.locks = Self.locks(study: instance.study)
         if let note = instance.rejection {
             item.provides = note.instances.keys.map { "rejection \($0)" }
             item.warnings = ["The instances that it names are rejected \(note.reason), and hidden."]

@@ -19,18 +19,17 @@ extension InstanceStore {
 
     /// Stores new instances of a study's known series as a `StudyAddendum`.
     ///
-    /// - Returns: `false`, with nothing written, if they change more than its list of instances.
+    /// - Returns: `false` if they change more than its list of instances, or if it was moved or
+    ///   deleted meanwhile. They are then still to be stored.
     func append(_ batch: [IncomingInstance]) async throws -> Bool {
         let (records, merger) = (reader.records, reader.access.services[StudyMerger.self])
         guard let first = batch.first,
             let found = try records.studies(uid: first.study, in: reader.scope).first,
             try takesAddenda(found)
         else { return false }
-        // No version check orders an addendum against an imported rejection note, or a move.
-        let turns = [
-            await intake.turn(on: DICOMImporter.lock(study: first.study)),
-            await records.turns.take([found.row.reference]),
-        ]
+        // No version check orders an addendum against a correction or a rejection note.
+        let locks = DICOMImporter.locks(study: first.study, instances: batch.map(\.uid))
+        let turns = [await importer.turns.take(locks), await intake.turn(on: locks)]
         defer { turns.forEach { $0.end() } }
         guard let now = try records.index.found(record: found.row.record), !now.row.deleted
         else { return false }
@@ -48,7 +47,8 @@ extension InstanceStore {
         else { return false }
         defer { merger.schedule(now.row.record) }
         try await commit(addendum: batch, to: study)
-        return true
+        let after = try records.index.found(record: now.row.record)
+        return after?.row.deleted == false && after?.data.subject == now.data.subject
     }
 
     /// Whether the node can merge on its own, and no erasure may come before that.

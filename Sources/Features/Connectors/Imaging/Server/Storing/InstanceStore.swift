@@ -65,10 +65,10 @@ struct InstanceStore: Sendable {
     /// otherwise the first.
     private func storeSome(_ instances: [IncomingInstance]) async throws -> [Outcome] {
         let (first, batch) = (instances[0], Array(instances.prefix { $0.rejection == nil }))
-        var rejected = RejectedInstances(nil)
-        let turn = await importer.turns.take([first.study])
-        defer { turn.end() }
         if try await append(batch) { return batch.map { _ in .stored } }
+        var rejected = RejectedInstances(nil)
+        let turn = await importer.turns.take(DICOMImporter.locks(study: first.study))
+        defer { turn.end() }
         for attempt in 1... {
             guard !batch.isEmpty, let study = try await reader.ownStudy(uid: first.study),
                 study.hasPatient(of: first),
