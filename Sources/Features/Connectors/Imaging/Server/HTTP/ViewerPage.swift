@@ -30,7 +30,13 @@ extension ImagingFeature: PageContributor {
             for row in try reader.newest(
                 ofPatient: patient.row.record, type: Study.type, atMost: listedMax)
             {
-                let study = try Study(try await reader.opened(row))
+                guard let found = try reader.records.index.found(record: row.record) else {
+                    continue
+                }
+                let study =
+                    if found.row == row { try await reader.records.study(found, by: reader) } else {
+                        try Study(try await reader.opened(row))
+                    }
                 guard study.isServed else { continue }
                 let path = study.viewerPath(patient: patient.row.fhirID)
                 items.append(WorkItem(study.title, path: path, detail: study.summary))
