@@ -71,7 +71,7 @@ package final class Indexer: Sendable {
             if version.patient != former { left.insert(former) }
         }
         try index.apply(batch)
-        // An erasure that resumes after a crash needs rows that no replay brings back.
+        // A replica loses keys whenever its primary erases, and then no replay brings rows back.
         if mayErase { index.flush() }
         changes.note(batch, leaving: left)
         for ward in wards { changes.noteGuardian(of: ward) }

@@ -5,6 +5,7 @@ package import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
+import SearchIndex
 import Vault
 import VaultSharing
 
@@ -129,6 +130,7 @@ extension Eraser {
         // All of them, also those that came under another share: that one brings them anew.
         let copies = try vault.keystore.copies { gone.contains($0.record) }
         guard let id = Digest(Identifier.random().bytes + Identifier.random().bytes) else { return }
+        try index.ask { try $0.flush() }
         _ = try vault.destroyKeys(of: copies.map(\.locator), for: id, plan: [])
         let patients = try patients(of: copies, under: table.share(share))
         try index.erase(gone.sorted())

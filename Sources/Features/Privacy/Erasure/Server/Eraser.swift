@@ -6,6 +6,7 @@ package import LedgerRuntime
 package import NodeSupport
 import Ordering
 package import RecordStore
+import SearchIndex
 import Synchronization
 package import Vault
 
@@ -291,6 +292,8 @@ package final class Eraser: Sendable {
         _ id: Digest, of versions: [ErasurePlan.Version]
     ) throws -> ErasureWork {
         let plan = try ErasurePlan(id, of: versions, identity, nowMs: clock())
+        // The later steps need index rows that no replay brings back once the keys are gone.
+        try index.ask { try $0.flush() }
         return try vault.destroyKeys(of: plan.locators, for: id, plan: plan.bytes) { step in
             switch step {
             case .prepared: CrashPoint.afterPreparing.pass()
