@@ -20,6 +20,7 @@ extension FHIRHandler {
 
     func update() async throws -> Response {
         let (type, selector) = try call.writeTarget()
+        try await services.awaitAddenda(to: type)
         try call.requireNoIfNoneMatch()
         try ContentNegotiation.requireJSONBody(call)
         let (request, ifMatch) = (try writeRequest(), call.header(.ifMatch))
@@ -37,6 +38,7 @@ extension FHIRHandler {
 
     func patch() async throws -> Response {
         let (type, selector) = try call.writeTarget()
+        try await services.awaitAddenda(to: type)
         try call.requireNoIfNoneMatch()
         let mediaType = call.header(.contentType).flatMap { MediaRange.list($0).first }?.type
         let request = try writeRequest()
@@ -51,6 +53,7 @@ extension FHIRHandler {
     func delete() async throws -> Response {
         try call.body.requireNone()
         let (type, selector) = try call.writeTarget()
+        try await services.awaitAddenda(to: type)
         let outcome = try await records.delete(
             type: type, selector, ifMatch: call.header(.ifMatch), try writeRequest())
         return try await answer(outcome)
