@@ -71,6 +71,12 @@ extension LedgerEngine {
             return transactions.map { _ in .failure(error) }
         }
         let checked = await StampChecker.check(transactions, state: state, recent: onBehalf.recent)
+        // Half of a joint commit would be accepted alone.
+        if transactions.count == 2, JointCommit.isPair(transactions[0], transactions[1]) {
+            for case .failure(let error) in checked {
+                return transactions.map { _ in .failure(StampRefusal.error(error)) }
+            }
+        }
         return await withCheckedContinuation { continuation in
             let gathering = Gathering(transactions.count, continuation)
             var valid = [(VerifiedTransaction, Waiter)]()
