@@ -215,11 +215,13 @@ async function load() {
   const read = async (query) => (await ask(`/patients/${patient}/timeline${query}`)).json();
   try {
     data = await read("?part=newest");
+    // The node reads the rest while the browser draws the newest.
+    const all = data.hasOlder && read("");
     show();
     performance.mark("interactive");
     if (location.hash) follow();
-    if (data.hasOlder) {
-      data = await read("");
+    if (all) {
+      data = await all;
       show();
     }
     performance.mark("complete");
