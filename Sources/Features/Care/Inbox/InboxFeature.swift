@@ -14,6 +14,8 @@ import Synchronization
 
 /// Inboxes, live streams, FHIR Subscriptions and mail.
 package enum InboxFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [EmergencyPatients.self]
+
     package static func open(_ context: NodeContext) async throws {
         let services = context.services
         services.add(LedgerEventCache(context.records.reader, services))
