@@ -140,12 +140,13 @@ def senders_have_their_settings() -> None:
     assert "MSA|AA" in send("127.0.0.2", "ADT^A28", other)
     assert "MSA|AA" in send("127.0.0.2", "ADT^A45", other, "MRG|1||||V1", visit)
     assert "MSA|AA" in send("127.0.0.2", "ADT^A50", other, "MRG|2||||V1", visit.replace("|V1", "|V2"))
-    assert "MSA|AA" in send("127.0.0.2", "ADT^A40", pid, "MRG|2")
-    assert "MSA|AA" in send("127.0.0.5", "ORM^O01", pid, "ORC|NW|P1", "OBR|1|P1||K")
-    assert "MSA|AA" in send("127.0.0.5", "ORU^R01", pid, *result)
+    # Once the two patients are merged, a move between them is no longer sent.
     archive.gets("ADT^A28", "Nowak")
     archive.gets("ADT^A45", "PID|1||2^", "MRG|1^^^HIS")
     archive.gets("ADT^A50", "||||V1", "|V2")
+    assert "MSA|AA" in send("127.0.0.2", "ADT^A40", pid, "MRG|2")
+    assert "MSA|AA" in send("127.0.0.5", "ORM^O01", pid, "ORC|NW|P1", "OBR|1|P1||K")
+    assert "MSA|AA" in send("127.0.0.5", "ORU^R01", pid, *result)
     archive.gets("ADT^A40", "PID|1||1^", "MRG|2^^^HIS")
     archive.gets("ORU^R01", "|4.1|")
 

@@ -187,8 +187,9 @@ import Testing
             let path = "/corrections/DiagnosticReport/r/move?q=moss"
             let form = try await doctor.get(path).text
             #expect(form.contains(#"value="ben""#) && !form.contains(#"value="ada""#))
+            #expect(form.contains("doctor of this critical result"))
             let moved = try await doctor.post(
-                path, ["patient": "ben", "version": "1", "reason": "Swapped tubes"])
+                path, ["patient": "ben", "version": "1", "reason": "Swapped tubes", "told": "yes"])
             #expect(
                 moved.headers["location"] == "/patients/ben#DiagnosticReport/r", "\(moved.text)")
 

@@ -23,7 +23,8 @@ private let mayMount = Mounting.isPermitted
         for number in UInt8(0)..<100 { batch.put([number], Self.old + [number]) }
         try store.write(batch, durable: true)
         if isFlushed { try store.flush() }
-        #expect(try holding().count == 1)
+        // RocksDB removes a flushed log in the background, so it may still be there.
+        #expect(try holding().contains { $0.hasSuffix(isFlushed ? ".sst" : ".log") })
         var next = WriteBatch()
         for number in UInt8(0)..<50 { next.delete([number]) }
         for number in UInt8(50)..<100 { next.put([number], [number]) }
