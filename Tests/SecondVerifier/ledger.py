@@ -338,6 +338,8 @@ class Ledger:
         newest = max(write.commitment.scheme for write in writes)
         demand(newest <= transaction.intent.contract_version, "commitment")
         writers = AUTHORS | OFFICERS if self.versions.officers_write() else AUTHORS
+        if self.versions.nodes_write():
+            writers = writers | {"privacy-officer"}
         held = any(one.member == member and writers & set(one.roles) for one in signers)
         demand(held, "role")
         attached = transaction.attachment.writes

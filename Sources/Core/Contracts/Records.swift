@@ -58,8 +58,14 @@ enum Records {
     }
 
     /// Whether an officer or administrator signed and `records` 3 is active, whatever the command's
-    /// version. Their node limits what they may write.
+    /// version. Their node limits what they may write. Privacy officers, whose labels are new
+    /// versions, count from `records` 4.
     private static func isOfficer(_ authority: Authority, _ state: StateOverlay) throws -> Bool {
+        if SignaturePolicy.role(.privacyOfficer).isMet(by: authority.signers, at: authority.member),
+            try NodeRecords.areActive(state)
+        {
+            return true
+        }
         let officers = SignaturePolicy.or([
             .role(.insurerOfficer), .role(.supplyChainOfficer), .role(.administrator),
         ])

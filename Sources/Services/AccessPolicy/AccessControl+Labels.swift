@@ -3,7 +3,7 @@ package import Identity
 package import LedgerCore
 import LedgerRuntime
 import NodeSupport
-import RecordStore
+package import RecordStore
 import SearchIndex
 
 /// A record whose label changed.
@@ -37,6 +37,14 @@ extension AccessControl {
     package func relabel(
         type: String, id: String, as classes: Choice<Sensitivity>, by caller: Caller
     ) async throws -> [Relabelled] {
+        try await relabel(type: type, id: id, from: nil, to: classes, by: caller)
+    }
+
+    /// The same, or a `conflict` if the record's label is no longer `former`.
+    package func relabel(
+        type: String, id: String, from former: Choice<Sensitivity>?,
+        to classes: Choice<Sensitivity>, by caller: Caller
+    ) async throws -> [Relabelled] {
         let found = try labelled(type, id)
         guard !found.row.deleted, type != "Binary" else {
             throw NodeError(
@@ -45,7 +53,7 @@ extension AccessControl {
         }
         return try await Relabelling(
             access: self, patient: found.data.subject, caller: caller,
-            said: (found.row.record, classes)
+            said: (found.row.record, classes), former: former
         ).run()
     }
 
@@ -103,7 +111,7 @@ extension AccessControl {
     }
 
     /// A record of this member.
-    private func labelled(_ type: String, _ id: String) throws -> FoundRecord {
+    package func labelled(_ type: String, _ id: String) throws -> FoundRecord {
         guard let found = try records.index.found(type: type, fhirID: id), found.data.share == nil
         else { throw try records.state.missing(type, id) }
         return found

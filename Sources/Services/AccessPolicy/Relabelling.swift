@@ -20,6 +20,8 @@ struct Relabelling {
     var said: (record: Identifier, classes: Choice<Sensitivity>)?
     /// Whether a privacy officer asked for it. Otherwise labels only rise.
     var mayLower = true
+    /// The label from which `said` was worked out, if it was. Another one is a conflict.
+    var former: Choice<Sensitivity>?
 
     /// What a record is derived from.
     private struct Source {
@@ -60,6 +62,14 @@ struct Relabelling {
                 }
                 return changed
             } catch let refusal as LedgerRefusal {
+                guard
+                    try caller.roles.contains(where: Role.recordAuthors.contains)
+                        || NodeRecords.areActive(access.state.overlay)
+                else {
+                    throw NodeError(
+                        .forbidden, "the ledger does not let privacy officers write labels yet",
+                        hint: "an administrator runs `cairn network activate`")
+                }
                 try records.retry(refusal, attempt: &attempt)
             }
         }
@@ -86,6 +96,9 @@ struct Relabelling {
             let label = SensitivityLabel(of: try stored.parsed(), by: records.sensitivity)
             var classes = Choice(names: label.codes)
             if let said, said.record == one.row.record {
+                if let former, ![former, said.classes].contains(one.data.sensitivity) {
+                    throw LedgerProblem.error("version-conflict")
+                }
                 let isSaid =
                     !label.isFixed || classes != said.classes
                     || one.data.judgedIn != one.row.version

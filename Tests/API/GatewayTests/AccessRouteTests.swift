@@ -183,7 +183,7 @@ import Testing
     @Test func anOfficerSaysHowSensitiveARecordIs() async throws {
         let server = try SharedServer.server
         let officer = WalletKey.generate()
-        let person = try await server.enrol(officer, roles: [.privacyOfficer, .nurse])
+        let person = try await server.enrol(officer, roles: [.privacyOfficer])
         let patient = try await self.patient(server, of: person)
         let made = try await server.send(
             "POST", "/fhir/Condition",

@@ -44,5 +44,13 @@ import Testing
         #expect(try write(home.administrator) == [nil])
         #expect(
             try stage.ledger.state(.parameters, as: WireParameters.self)?.roles == roles.sorted())
+
+        let officer = try Person(904, roles: ["privacy-officer"])
+        #expect(try enrol(officer) == nil && write(officer) == [.policyNotMet])
+        let later = stage.next + 4
+        let next = VersionCommands.version("records", 4)
+        try stage.accept(stage.versions(VersionCommands.activate([next], at: later)))
+        try stage.wait(for: later)
+        #expect(try write(officer, auditor) == [nil, .policyNotMet])
     }
 }
