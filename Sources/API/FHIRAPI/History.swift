@@ -14,9 +14,7 @@ extension FHIRHandler {
         let query = try HistoryQuery(parameters.rest)
         let type = try call.resourceType()
         let id = try call.resourceID()
-        let page = try await reader.history(
-            type: type, id: id, count: query.count, before: try query.before(),
-            sinceMs: query.sinceMs)
+        let page = try await reader.history(type: type, id: id, query)
         let links = SearchLinks(
             base: "\(call.fhirBase)/\(type)/\(id)/_history", query: call.query ?? "")
         return Response.json(

@@ -133,4 +133,8 @@ enum EntrySuffix {
     static let unit = ":unit"
     /// The entries of the resource that a Bundle begins with.
     static let first = ":first"
+    /// Says that a reference names an embedded resource.
+    static let embedded = ":embedded"
+    /// The text of a reference to one version, just before the entry of its target.
+    static let version = ":version"
 }

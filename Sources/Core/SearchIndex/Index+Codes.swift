@@ -2,6 +2,22 @@ import GRDB
 package import LedgerCore
 
 extension Index {
+    /// The different tokens that resources of a type have for a parameter, whoever may see them.
+    package func distinctTokens(
+        of parameter: String, type: String
+    ) throws -> [(system: String?, code: String)] {
+        try read { db in
+            guard let parameter = try names.number(.parameter, parameter, db),
+                let type = try names.number(.type, type, db)
+            else { return [] }
+            return try Row.fetchAll(
+                db,
+                sql: "SELECT DISTINCT system, code FROM tokens WHERE type = ? AND parameter = ?",
+                arguments: [type, parameter]
+            ).map { (try names.text(.system, $0[0], db), $0[1]) }
+        }
+    }
+
     /// A parameter's system-less codes in the byte range `low..<high`, sorted, each with its
     /// record. May be called from an `IndexScope`.
     package func codes(

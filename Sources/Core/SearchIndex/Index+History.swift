@@ -15,6 +15,8 @@ package struct IndexHistoryQuery: Sendable {
     package var limit: Int
     /// From the page before.
     package var cursor: String?
+    /// Only versions that were the newest at some moment of this period, in ms since 1970.
+    package var currentMs = Int64.min...Int64.max
 
     package init(type: String?, sinceMs: Int64?, limit: Int, cursor: String?) {
         self.type = type
@@ -80,7 +82,7 @@ extension Index {
     /// The versions to look at, in order; `nil` where there are none. Those of a few resources are
     /// collected and sorted. Otherwise all versions are walked by time, whatever their type.
     private func candidates(_ query: IndexHistoryQuery, _ db: Database) throws -> RowCursor? {
-        var key = [Int64.max, .max, .max]
+        var key = [query.currentMs.upperBound, .max, .max]
         if let cursor = query.cursor {
             let bytes = try cursors.bytes(opening: cursor)
             guard bytes.count == 24 else { throw IndexError.cursorUnusable }
@@ -98,6 +100,11 @@ extension Index {
                 arguments: [type, planning.manyRows])
             if count ?? 0 < planning.manyRows { few = "r.type = \(type)" }
         }
+        let superseded = """
+            SELECT 1 FROM versions n WHERE n.resource = v.resource AND n.version > v.version
+                AND n.last_updated <= \(query.currentMs.lowerBound)
+            """
+        let isCurrent = query.currentMs.lowerBound == .min ? "1" : "NOT EXISTS (\(superseded))"
         let tables =
             few == nil
             ? "versions v INDEXED BY versions_by_time CROSS JOIN resources r"
@@ -107,7 +114,7 @@ extension Index {
             sql: """
                 SELECT \(IndexVersionRow.columns) FROM \(tables) ON r.id = v.resource
                 WHERE v.last_updated >= ? AND (v.last_updated, v.resource, v.version) < (?, ?, ?)
-                    AND \(few ?? "1")
+                    AND \(few ?? "1") AND \(isCurrent)
                 ORDER BY v.last_updated DESC, v.resource DESC, v.version DESC
                 """, arguments: arguments)
     }

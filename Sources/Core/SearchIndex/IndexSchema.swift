@@ -29,7 +29,7 @@ enum IndexSchema {
     }
 
     /// The extraction version of search entries. Increase it when the extraction changes.
-    static let reading: Int64 = 5
+    static let reading: Int64 = 6
 
     /// Refolds stored strings after a change of `IndexText.fold`. Memory is bounded by SQLite's
     /// caches.

@@ -8,12 +8,20 @@ package import RecordStore
 import SearchIndex
 
 extension RecordReader {
+    /// A page of the versions of one resource, newest first.
+    package func history(type: String, id: String, _ asked: HistoryQuery) async throws
+        -> HistoryPage
+    {
+        try await records.history(type: type, id: id, asked, as: self)
+    }
+
     /// A page of the versions of all resources of a type, or of all types, newest first. It is
     /// decided and audited as a search is, and each earlier version as when it is read.
     package func history(type: String?, _ asked: HistoryQuery) async throws -> HistoryPage {
         let finding = doing(.search)
         var query = IndexHistoryQuery(
             type: type, sinceMs: asked.sinceMs, limit: asked.count, cursor: asked.cursor)
+        query.currentMs = asked.currentMs
         if isPatientOrGuardian { query.subjects = try ownSubjects() }
         // Features keep records of types of their own, such as EPCIS events.
         let scope = IndexScope { [visible = finding.scope] row in

@@ -1,9 +1,10 @@
+import Contracts
 import FHIR
 import FHIRSearch
 import Identity
 import LedgerCore
 import NodeSupport
-import RecordStore
+package import RecordStore
 import SearchIndex
 
 /// `_include` and `_revinclude`. Each step finds only what the caller may see, and goes on from
@@ -12,37 +13,36 @@ extension RecordReader {
     /// References in one query of the index.
     private static let referencesMax = 1_000
 
-    /// The resources included with a page's matches, without duplicates or matches. Not audited.
+    /// The resources included with a page's matches, without duplicates or matches. A reference to
+    /// one version gives that version's row. The caller audits them.
     func included(
         _ includes: [SearchInclude], with matches: [FoundRecord]
     ) async throws -> [FoundRecord] {
         guard !includes.isEmpty else { return [] }
         // To follow a reference is to read; to find what refers to something is to search.
         let scopes = (forward: doing(.reading).scope, reverse: doing(.search).scope)
-        var known = Set(matches.map(\.row.record))
+        var known = Set(matches.map(\.row))
         var (all, newest, steps) = ([FoundRecord](), matches, includes)
         for depth in 0... {
             guard !newest.isEmpty, !steps.isEmpty else { break }
             guard depth <= SearchInclude.depthMax else {
                 throw Self.tooMuch("resources more than \(SearchInclude.depthMax) references away")
             }
-            let origins = try newest.map { found in
-                Origin(
-                    row: found.row,
-                    entries: try records.index.ask { try $0.entries(found.row.record) })
-            }
-            newest = []
+            let links = Set(steps.filter { !$0.isReverse }.flatMap(\.links))
+            let origins = try await origins(newest, of: links)
+            newest = try await versions(namedBy: origins).filter { known.insert($0.row).inserted }
             let lookups =
-                try targets(steps, of: origins).map { ($0, scopes.forward) }
+                try targets(of: origins).map { ($0, scopes.forward) }
                 + referrers(steps, to: origins).map { ($0, scopes.reverse) }
             for case (var query, let scope) in lookups {
                 query.limit = SearchInclude.resourcesMax + matches.count + 1
                 newest += try records.index.rows(query, in: scope).filter {
-                    known.insert($0.row.record).inserted
+                    known.insert($0.row).inserted
                 }
-                guard all.count + newest.count <= SearchInclude.resourcesMax else {
-                    throw Self.tooMuch("more than \(SearchInclude.resourcesMax) resources")
-                }
+                if all.count + newest.count > SearchInclude.resourcesMax { break }
+            }
+            guard all.count + newest.count <= SearchInclude.resourcesMax else {
+                throw Self.tooMuch("more than \(SearchInclude.resourcesMax) resources")
             }
             all += newest
             steps = steps.filter(\.isIterative)
@@ -60,15 +60,72 @@ extension RecordReader {
             issues: [Issue(.tooCostly, message)])
     }
 
-    private func targets(_ includes: [SearchInclude], of origins: [Origin]) -> [IndexQuery] {
-        let byType = Dictionary(grouping: origins, by: \.row.type)
+    private func origins(
+        _ found: [FoundRecord], of links: Set<SearchInclude.Link>
+    ) async throws -> [Origin] {
+        let index = records.index
+        let isUpgrading = index.reindexing.state.upgrade != nil
+        let bySource = Dictionary(grouping: links, by: \.source)
+        var origins: [Origin] = []
+        for row in found.map(\.row) {
+            let links = bySource[row.type] ?? []
+            var entries = try index.ask { try $0.entries(row.record) }
+            // The index has the newest version's targets, but not which of their versions it means.
+            if !links.isEmpty, row.type != "Binary",
+                try isUpgrading || links.contains(where: { $0.namesVersions(in: entries) })
+                    || index.current(record: row.record) != row
+            {
+                entries = try await records.open([row], isDecided: true, room: room).flatMap {
+                    SearchIndexer.entries(of: try $0.parsed(), parameters: index.parameters)
+                }
+            }
+            origins.append(Origin(row: row, entries: entries, links: links))
+        }
+        return origins
+    }
+
+    /// The readable targets of references to single versions.
+    private func versions(namedBy origins: [Origin]) async throws -> [FoundRecord] {
+        var named = Set<[String]>()
+        for origin in origins {
+            for link in origin.links {
+                for case (let type?, let id, let version?) in link.references(in: origin.entries)
+                where link.leads(to: type) { named.insert([type, id, version]) }
+            }
+        }
+        guard named.count <= SearchInclude.resourcesMax else {
+            throw Self.tooMuch("more than \(SearchInclude.resourcesMax) resources")
+        }
+        var found: [FoundRecord?] = []
+        for name in named.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            found.append(try await referenced(type: name[0], id: name[1], version: name[2]))
+        }
+        return found.compactMap(\.self)
+    }
+
+    /// The target of a reference to one version; `nil` alike where it is unknown or hidden.
+    package func referenced(type: String, id: String, version: String) async throws -> FoundRecord?
+    {
+        guard let found = try records.index.found(type: type, fhirID: id),
+            try doing(.reading).judge(found, .read).decision.isPermitted,
+            let number = UInt32(version),
+            let row = try records.index.version(record: found.row.record, number), !row.deleted
+        else { return nil }
+        guard row != found.row else { return found }
+        guard let stored = try await records.open([row], isDecided: true, room: room).first,
+            try isShown(stored, of: found, by: .reading)
+        else { return nil }
+        return FoundRecord(row: row, data: found.data)
+    }
+
+    private func targets(of origins: [Origin]) -> [IndexQuery] {
         var queries: [IndexQuery] = []
         var ids: [String: Set<String>] = [:]
         var urls: [String: Set<String>] = [:]
-        for link in Set(includes.filter { !$0.isReverse }.flatMap(\.links)) {
-            for origin in byType[link.source] ?? [] {
-                let targets = origin.targets(of: link.entryName)
-                for case (let type?, let id) in targets where link.leads(to: type) {
+        for origin in origins {
+            for link in origin.links {
+                let targets = link.references(in: origin.entries)
+                for case (let type?, let id, nil) in targets where link.leads(to: type) {
                     ids[type, default: []].insert(id)
                 }
                 guard link.hasCanonicals else { continue }
@@ -128,16 +185,8 @@ extension RecordReader {
 private struct Origin {
     let row: VersionRow
     let entries: [SearchEntry]
-
-    func targets(of parameter: String) -> [(type: String?, id: String)] {
-        entries.compactMap { entry in
-            guard entry.parameter == parameter, case .reference(let type, let id) = entry.value
-            else {
-                return nil
-            }
-            return (type, id)
-        }
-    }
+    /// The forward includes that start at its type.
+    let links: [SearchInclude.Link]
 
     /// The references by which other resources may name it.
     func names(withCanonical: Bool) -> [ReferenceMatch] {

@@ -130,6 +130,13 @@ extension RecordReader {
             where search.type != "Patient" && personParameters.contains(criterion.code) {
                 if reader.linkSource != nil { query.clauses[place] = try widened(criterion.clause) }
             }
+            for (place, criterion) in search.criteria.enumerated().reversed()
+            where criterion.code == "_filter" {
+                let isWidened = search.type != "Patient" && reader.linkSource != nil
+                let filter = isWidened ? try widened(filter: criterion.clause) : criterion.clause
+                let parts = if case .all(let parts) = filter { parts } else { [filter] }
+                query.clauses.replaceSubrange(place...place, with: parts)
+            }
             if isOwn { query.clauses.append(.subject(anyOf: try own())) }
             return query
         }
@@ -160,6 +167,19 @@ extension RecordReader {
                 return .any([clause, .reference(parameter: link.parameter, anyOf: more)])
             case .any(let clauses): return .any(try clauses.map { try widened($0) })
             default: return clause
+            }
+        }
+
+        private mutating func widened(filter clause: IndexClause) throws -> IndexClause {
+            switch clause {
+            case .reference(let parameter, _) where personParameters.contains(parameter):
+                try widened(clause)
+            case .chain(let link, _) where personParameters.contains(link.parameter):
+                try widened(clause)
+            case .not(let inner): .not(try widened(filter: inner))
+            case .any(let parts): .any(try parts.map { try widened(filter: $0) })
+            case .all(let parts): .all(try parts.map { try widened(filter: $0) })
+            default: clause
             }
         }
 

@@ -1,5 +1,6 @@
 import AccessAudit
 import Contracts
+import FHIR
 package import FHIRSearch
 import Identity
 import LedgerCore
@@ -58,15 +59,26 @@ extension RecordReader {
                 plan.people = try patient.map { [try combined($0.record)] } ?? []
             }
         }
-        let withheld = try await withheld(from: plan)
-        let matches = Set(shown.map(\.row.record))
+        let withheld = warningOfUpgrade(plans, after: try await withheld(from: plan))
+        let matches = Set(shown.map(\.row))
         var result = SearchPage(
-            versions: versions.filter { matches.contains($0.row.record) }, total: page.total,
+            versions: versions.filter { matches.contains($0.row) }, total: page.total,
             nextCursor: page.nextCursor, withheld: withheld,
             sealedDocuments: sealed, unread: unread)
-        result.included = versions.filter { !matches.contains($0.row.record) }
+        result.included = versions.filter { !matches.contains($0.row) }
         (result.summary, result.elements) = (query.summary, query.elements)
         return result
+    }
+
+    /// Adds a warning where a chain runs on entries that an earlier release wrote.
+    private func warningOfUpgrade(_ queries: [IndexQuery], after other: NodeError?) -> NodeError? {
+        guard queries.contains(where: { $0.clauses.contains(where: \.followsReferences) }),
+            records.index.reindexing.state.upgrade != nil
+        else { return other }
+        let text = "until reindexing ends, chains may miss contained resources and Bundle entries"
+        return NodeError(
+            .unavailable, other?.message ?? text, hint: other?.hint,
+            issues: (other?.issues ?? []) + [Issue(.transient, severity: .warning, text)])
     }
 
     /// The queries with the codes of the value sets and hierarchies that they name.
@@ -197,6 +209,12 @@ extension IndexClause {
         case .chain(let link, let inner): inner.names.map { .chain(link, $0) }
         case .reverseChain(let link, let inner): inner.names.map { .reverseChain(link, $0) }
         case .any(let clauses): clauses.flatMap(\.names)
+        case .all(let clauses):
+            clauses.indices.flatMap { place in
+                clauses[place].names.map { name in
+                    .all(clauses.indices.map { $0 == place ? name : clauses[$0] })
+                }
+            }
         default: []
         }
     }

@@ -46,7 +46,34 @@ import Testing
         #expect(pages.map { $0?.count } == [4, 1], "\(batch.text)")
     }
 
-    @Test(arguments: ["_since=yesterday", "_count=x", "_count=0", "_cursor=2", "name=x"])
+    @Test func atFindsTheVersionsThatWereCurrent() async throws {
+        let server = try SharedServer.server
+        var times: [String] = []
+        for _ in 0..<3 {
+            try await server.put("Organization/o")
+            let meta = try await server.send("GET", "/fhir/Organization/o").json["meta"]
+            times.append(try #require((meta as? [String: Any])?["lastUpdated"] as? String))
+        }
+        for (period, numbers) in [
+            (times[1], [2]), ("2001", []), ("2999-01", [3]), ("ge" + times[1], [3, 2]),
+            ("lt" + times[1], [1]), ("ge2001&_at=le" + times[1], [2, 1]),
+            ("le\(times[1])&_since=\(times[1])", [2]),
+        ] as [(String, [Int])] {
+            for path in ["Organization/o/", "Organization/", ""] {
+                let found = try await versions("\(path)_history?_count=1&_at=\(period)")
+                #expect(
+                    found.filter { $0.hasPrefix("Org") } == numbers.map { "Organization/o \($0)" },
+                    "\(path) \(period)")
+            }
+            #expect(
+                try await server.total("Organization/o/_history?_at=" + period) == numbers.count)
+        }
+    }
+
+    @Test(arguments: [
+        "_at=ne2020", "_at=2020&_at=2021", "_since=yesterday", "_count=x", "_count=0", "_cursor=2",
+        "name=x",
+    ])
     func whatAHistoryDoesNotKnowIsRefused(query: String) async throws {
         let answer = try await SharedServer.server.send("GET", "/fhir/Patient/_history?\(query)")
         #expect(answer.status == 400 && answer.isOutcome)

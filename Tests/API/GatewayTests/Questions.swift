@@ -142,6 +142,7 @@ struct Question: Sendable {
         ("/Patient/child/*", "_summary=count"), ("/Patient/parent/Observation", "_count=1"),
         ("/Patient/parent/*", "_total=accurate"), ("/Practitioner/somebody/CareTeam", "_count=1"),
         ("", "_type=Condition,Observation&patient=child"), ("", "_id=parent,clinic"),
+        ("", "_filter=_id+eq+parent+or+_id+eq+clinic"),
         ("", "_content=quentin"), ("", "_id=clinic&_revinclude=Patient:organization"),
     ].flatMap { (path: String, query: String) in
         var form = Question("POST", "/fhir\(path.replacing("/*", with: ""))/_search", body: query)

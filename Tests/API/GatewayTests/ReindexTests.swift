@@ -11,12 +11,12 @@ import Testing
 
 /// Reindexing after an upgrade, and for custom SearchParameters.
 @Suite struct ReindexTests {
-    /// The hospital that release 0.4.0 wrote (`Tests/Fixtures/README.md`).
-    private func releasedNode() throws -> KeptNode {
+    /// The hospital that a release wrote (`Tests/Fixtures/README.md`).
+    private func releasedNode(_ version: String = "0.4.0") throws -> KeptNode {
         let kept = KeptNode()
         try FileManager.default.createDirectory(at: kept.url, withIntermediateDirectories: true)
         let archive = URL(filePath: #filePath)
-            .appending(path: "../../../Fixtures/v0.4.0/release.tar.xz").standardized
+            .appending(path: "../../../Fixtures/v\(version)/release.tar.xz").standardized
         let arguments = [
             "tar", "xJf", archive.path, "-C", kept.url.path, "--strip-components=2",
             "release/hospital",
@@ -30,6 +30,24 @@ import Testing
             try await server.invoke(search + "&_summary=count")["total"]?.numberText.flatMap {
                 Int($0)
             })
+    }
+
+    @Test func searchesGoOnWhileContainedResourcesAreIndexed() async throws {
+        let kept = try releasedNode("0.5.0")
+        let chain = "Observation?patient.gender=female&_count=0"
+        try kept.move("providers", to: "unmounted")
+        try await kept.serve { server in
+            let final = try await total("Observation?status=final", server)
+            #expect(final > 0)
+            #expect(try await server.invoke(chain).source.contains("until reindexing ends"))
+            #expect(try await server.send("DELETE", "/fhir/Flag?patient.name=x").status == 503)
+        }
+        try kept.move("unmounted", to: "providers")
+        try await kept.serve { server in
+            try await server.awaitReindexing()
+            #expect(try await server.invoke(chain).entryResources.isEmpty)
+        }
+        #expect(try await kept.verifyIndex() == [])
     }
 
     @Test func anUpgradeWaitsForUnreadableRecordsAndResumes() async throws {

@@ -45,25 +45,6 @@ import Testing
         #expect(try BundleReader(bundle("batch", put, same)).entries.count == 2)
     }
 
-    /// Its identifier may be the same URN: that is no reference.
-    @Test func aConditionNamesNoOtherEntry() throws {
-        func entry(_ condition: String) -> String {
-            #"{"resource":{"resourceType":"Condition"},"request":{"method":"POST","#
-                + #""url":"Condition","ifNoneExist":"\#(condition)"}}"#
-        }
-        for condition in ["identifier=urn:uuid:1", "patient=urn:uuid:2", "code=a"] {
-            let reader = try BundleReader(bundle("transaction", post, entry(condition)))
-            #expect(reader.entries.count == 2)
-        }
-        for condition in ["patient=urn:uuid:1", "code=a&subject:Patient=urn%3Auuid%3A1"] {
-            #expect {
-                try BundleReader(bundle("transaction", post, entry(condition)))
-            } throws: {
-                ($0 as? FHIR.Issue)?.expression == "Bundle.entry[1].request.ifNoneExist"
-            }
-        }
-    }
-
     @Test(arguments: [
         #"{"resource":{"resourceType":"Patient"},"request":{"method":"POST","url":"Patient","ifNoneExist":"Group?identifier=a"}}"#,
         #"{}"#, #"{"request":{"url":"Patient"}}"#,

@@ -65,6 +65,10 @@ extension APIOperation {
                 Parameter(
                     name: "_since", summary: "Only versions written at or after this instant.",
                     schema: APISchema.dateTime),
+                Parameter(
+                    name: "_at",
+                    summary: "Only versions that were current at this date or instant.",
+                    schema: APISchema.string),
             ])
     }
 

@@ -50,8 +50,8 @@ package struct BundleReader: Sendable {
         }
     }
 
-    /// Refuses a transaction with an invalid entry, a repeated fullUrl, two changes to one record,
-    /// or a condition that refers to another entry.
+    /// Refuses a transaction with an invalid entry, a repeated fullUrl or two changes to one
+    /// record.
     private func checkTransaction() throws(Issue) {
         var fullUrls: Set<String> = []
         var records: Set<String> = []
@@ -68,27 +68,6 @@ package struct BundleReader: Sendable {
                 throw Issue(
                     .duplicate, at: path + ".request.url", "Two entries change the same record")
             }
-        }
-        for entry in entries where Self.names(fullUrls, in: entry.request) {
-            let element = entry.request?.ifNoneExist == nil ? "url" : "ifNoneExist"
-            throw Issue(
-                .notSupported, at: "Bundle.entry[\(entry.index)].request.\(element)",
-                "A condition must match stored resources, not an entry of the bundle")
-        }
-    }
-
-    /// Whether the condition of a create or update refers to an entry's URN. No stored resource
-    /// could match it, so every retry would create a duplicate.
-    private static func names(_ fullUrls: Set<String>, in request: BundleRequest?) -> Bool {
-        guard let request else { return false }
-        var condition = request.ifNoneExist
-        if case .conditionalUpdate(_, let query) = request.interaction { condition = query }
-        guard let condition, let pairs = try? QueryString.pairs(condition) else { return false }
-        return pairs.contains { name, value in
-            let code = String(name.prefix { $0 != ":" })
-            let parameter = SearchTables.shared.parameter(code, of: request.interaction.type)
-            return parameter?.kind == .reference && value.hasPrefix("urn:")
-                && fullUrls.contains(value)
         }
     }
 }

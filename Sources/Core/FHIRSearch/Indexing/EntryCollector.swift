@@ -22,6 +22,14 @@ extension ValueForm {
 /// Turns the values of parameters into entries (https://hl7.org/fhir/R4/search.html#ptypes).
 struct EntryCollector {
     var entries: [SearchEntry] = []
+    /// What is being indexed; `nil` for the components of a composite.
+    var resource: JSONView?
+    /// Made when a reference first needs it.
+    var embedding: Embedding?
+    /// Each parameter and embedded target that has its entries.
+    var embedded: Set<String> = []
+    /// In an embedded resource, the entries by which chains go on to stored resources.
+    var outward: [SearchEntry]?
 
     mutating func add(
         _ view: JSONView, _ form: ValueForm, for parameter: SearchParameter, in resource: JSONView
@@ -189,32 +197,24 @@ struct EntryCollector {
             }
         }
         guard let text = view["reference"]?.string ?? view.string else { return }
+        let isEmbedded = addEmbedded(text, form, name)
         let reference = ReferenceTarget(text)
         guard form.target == nil || reference.typeName == form.target else { return }
+        let target: SearchValue
         switch reference {
-        case .relative(let type, let id, _): add(name, .reference(type: type, id: id))
-        case .absolute, .urn: add(name, .reference(type: nil, id: text))
-        case .conditional, .contained, .malformed: break
+        case .relative(let type, let id, let version):
+            target = .reference(type: type, id: id)
+            if version != nil { add(name + EntrySuffix.version, .text(text)) }
+        case .absolute, .urn: target = .reference(type: nil, id: text)
+        case .conditional, .contained, .malformed: return
         }
+        add(name, target)
+        if !isEmbedded { outward?.append(SearchEntry(name, target)) }
     }
 
     private static func type(of reference: String) -> String? {
         ReferenceTarget(reference).typeName
     }
-
-    /// Indexes a document or message Bundle by its first resource.
-    private mutating func addFirst(_ resource: JSONView, _ type: String, _ name: String) {
-        guard Self.firstResources[name] == type else { return }
-        let id = resource["id"]?.string
-        if let id { add(name, .reference(type: type, id: id)) }
-        let entries =
-            SearchIndexer.entries(of: resource).filter { !$0.parameter.hasPrefix("_") }
-            + [SearchEntry("_id", .token(system: nil, code: id ?? ""))]
-        add(name + EntrySuffix.first, .group(entries))
-    }
-
-    /// The Bundle parameters that refer to its first entry, and that entry's type.
-    static let firstResources = ["composition": "Composition", "message": "MessageHeader"]
 }
 
 /// The time that a date, period or timing covers.

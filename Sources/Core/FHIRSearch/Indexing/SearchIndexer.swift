@@ -11,8 +11,16 @@ package enum SearchIndexer {
     package static func entries(
         of resource: JSONView, parameters: SearchParameters = .standard
     ) -> [SearchEntry] {
-        guard let type = resource["resourceType"]?.string else { return [] }
         var collector = EntryCollector()
+        collect(resource, parameters, into: &collector)
+        return collector.entries
+    }
+
+    static func collect(
+        _ resource: JSONView, _ parameters: SearchParameters, into collector: inout EntryCollector
+    ) {
+        guard let type = resource["resourceType"]?.string else { return }
+        collector.resource = resource
         collector.entries.reserveCapacity(32)
         var node: FHIRPathNode?
         for parameter in parameters.parameters(of: type) {
@@ -35,7 +43,7 @@ package enum SearchIndexer {
             }
             collector.entries.removeLast(max(0, collector.entries.count - start - entriesMax))
         }
-        return collector.entries + FullText.entries(of: resource)
+        collector.entries += FullText.entries(of: resource)
     }
 
     /// The entries plus `_id` and `_lastUpdated`, for `IndexClause.holds`. The index itself has

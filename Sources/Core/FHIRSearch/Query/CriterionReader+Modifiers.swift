@@ -66,8 +66,8 @@ extension CriterionReader {
         if ["_id", "_lastUpdated"].contains(parameter.code) {
             return isMissing ? .any([]) : .all([])
         }
-        // A text-only concept or an identifier-only reference is not missing.
-        let suffixes = ["", EntrySuffix.text, EntrySuffix.identifier]
+        // A text-only concept, an identifier-only reference or a contained target is not missing.
+        let suffixes = ["", EntrySuffix.text, EntrySuffix.identifier, EntrySuffix.embedded]
         let clauses = parameter.entryNames.flatMap { name in
             suffixes.map { IndexClause.missing(parameter: name + $0, isMissing) }
         }

@@ -1,6 +1,13 @@
 import FHIR
 import SearchIndex
 
+/// What the parameter at the end of a chain is compared with.
+struct Operand {
+    let text: String
+    /// Set within `_filter`, where the text is one value without a prefix.
+    var comparison: FilterOperator?
+}
+
 /// Parses criterion names: parameters, modifiers and chains.
 struct CriterionReader: Sendable {
     /// Most clauses of one search. A chain through references to any type multiplies them.
@@ -20,6 +27,10 @@ struct CriterionReader: Sendable {
         type: String, name: String, value: String
     ) throws(SearchError) -> SearchCriterion {
         guard !value.isEmpty else { throw SearchError(.malformedValue, name, "empty") }
+        if name == FilterParser.name {
+            return SearchCriterion(
+                code: name, modifier: nil, clause: try filter(value, of: type), pair: (name, value))
+        }
         let code = String(name.prefix { $0 != ":" && $0 != "." })
         let isReference = known.parameter(code, of: type)?.kind == .reference
         let rest = String(name.dropFirst(code.count + 1))
@@ -27,7 +38,8 @@ struct CriterionReader: Sendable {
         let value = isReference && isPlain ? own(value) : value
         return SearchCriterion(
             code: code, modifier: isPlain ? nil : rest,
-            clause: try clause(type, name[...], value, name: name, depth: 0), pair: (name, value))
+            clause: try clause(type, name[...], Operand(text: value), name: name, depth: 0),
+            pair: (name, value))
     }
 
     /// Looks up a parameter; throws if it is unknown or not yet indexed.
@@ -60,10 +72,10 @@ struct CriterionReader: Sendable {
     /// - Parameters:
     ///   - path: what is left of the criterion's `name`.
     ///   - depth: the references that were followed to get to `type`.
-    private mutating func clause(
-        _ type: String, _ path: Substring, _ value: String, name: String, depth: Int
+    mutating func clause(
+        _ type: String, _ path: Substring, _ value: Operand, name: String, depth: Int
     ) throws(SearchError) -> IndexClause {
-        clauses += depth == 0 ? 1 : 1 + value.utf8.count / 64
+        clauses += depth == 0 ? 1 : 1 + value.text.utf8.count / 64
         guard clauses <= Self.clausesMax else {
             throw SearchError(
                 .tooMany, name, "the chain reaches too many types; name one at each step")
@@ -81,14 +93,23 @@ struct CriterionReader: Sendable {
         if path == "_text" || path == "_content" {
             guard known.isComplete else { throw .notIndexed(name) }
             let names = [FullText.narrative] + (path == "_text" ? [] : [FullText.content])
-            return try TextQuery.clause(value, in: names, name: name)
+            if let other = value.comparison, other != .eq, other != .co {
+                throw SearchError(.unsupportedModifier, name, "the operators are eq and co")
+            }
+            return try TextQuery.clause(value.text, in: names, name: name)
         }
         let head = path.prefix { $0 != "." }
         let code = head.prefix { $0 != ":" }
         let modifier = code.count < head.count ? String(head.dropFirst(code.count + 1)) : nil
         let parameter = try parameter(String(code), of: type, name: name)
         guard head.count < path.count else {
-            return try clause(parameter, of: type, modifier: modifier, value, name: name)
+            guard let comparison = value.comparison else {
+                return try clause(parameter, of: type, modifier: modifier, value.text, name: name)
+            }
+            guard modifier == nil else {
+                throw SearchError(.unsupportedModifier, name, "use an operator, not a modifier")
+            }
+            return try clause(parameter, of: type, comparison, value.text, name: name)
         }
         guard parameter.kind == .reference else {
             throw SearchError(.unknownParameter, name, "\(code) is not a reference of \(type)")
@@ -99,7 +120,7 @@ struct CriterionReader: Sendable {
 
     /// Matches if any target does, over all target types that have the next parameter.
     private mutating func chain(
-        _ parameter: SearchParameter, to type: String?, _ rest: Substring, _ value: String,
+        _ parameter: SearchParameter, to type: String?, _ rest: Substring, _ value: Operand,
         name: String, depth: Int
     ) throws(SearchError) -> IndexClause {
         let all =
@@ -108,7 +129,6 @@ struct CriterionReader: Sendable {
             throw SearchError(
                 .unsupportedModifier, name, "\(parameter.code) has no such target type")
         }
-        let earlierLink = firstLink
         var alternatives: [IndexClause] = []
         var failure: SearchError?
         for target in type.map({ [$0] }) ?? all {
@@ -120,11 +140,11 @@ struct CriterionReader: Sendable {
                 continue
             }
             if EntryCollector.firstResources[parameter.entryNames[0]] == target {
-                guard firstLink == earlierLink, !inner.followsReferences else {
-                    throw SearchError(
-                        .tooMany, name, "a chain into a Bundle ends at its first entry")
+                guard !rest.contains("_has:"), !rest.hasSuffix("_list") else {
+                    throw SearchError(.tooMany, name, "a chain into a Bundle cannot be reversed")
                 }
-                return .group(parameter: parameter.entryNames[0] + EntrySuffix.first, inner)
+                let first = parameter.entryNames[0] + EntrySuffix.first
+                return .anyOf([.group(parameter: first, inner)] + inner.chains(leaving: first))
             }
             alternatives += parameter.links(to: target).map { .chain($0, inner) }
         }
@@ -135,7 +155,7 @@ struct CriterionReader: Sendable {
 
     /// `_has:Source:reference:rest`.
     private mutating func reverse(
-        _ type: String, _ path: Substring, _ value: String, name: String, depth: Int
+        _ type: String, _ path: Substring, _ value: Operand, name: String, depth: Int
     ) throws(SearchError) -> IndexClause {
         let parts = path.split(separator: ":", maxSplits: 3, omittingEmptySubsequences: false)
         guard parts.count == 4, FHIRDefinitions.shared.isResourceType(String(parts[1])) else {

@@ -34,7 +34,7 @@ package struct SearchCriterion: Sendable {
     var source: String { pair.map { $0.name + "=" + Self.escape($0.value) } ?? "" }
 
     /// Keeps `a=1&b=2` apart from an `a` of `1&b=2`, and a plus from a blank when it is read again.
-    private static func escape(_ value: String) -> String {
+    package static func escape(_ value: String) -> String {
         var escaped: [UInt8] = []
         for byte in value.utf8 {
             switch byte {

@@ -1,4 +1,5 @@
 import FHIR
+package import SearchIndex
 
 /// One `_include` or `_revinclude`.
 package struct SearchInclude: Sendable, Hashable {
@@ -20,6 +21,35 @@ package struct SearchInclude: Sendable, Hashable {
 
         /// Whether it may name a type.
         package func leads(to type: String) -> Bool { targets.isEmpty || targets.contains(type) }
+
+        /// Whether a resource with these entries refers to single versions.
+        package func namesVersions(in entries: [SearchEntry]) -> Bool {
+            let name = entryName + EntrySuffix.version
+            return entries.contains { $0.parameter == name }
+        }
+
+        /// What a resource refers to; a canonical URL has no type.
+        ///
+        /// - Parameter entries: where it `namesVersions`, straight from `SearchIndexer`, because
+        ///   the index drops repeated entries.
+        package func references(
+            in entries: [SearchEntry]
+        ) -> [(type: String?, id: String, version: String?)] {
+            var references: [(type: String?, id: String, version: String?)] = []
+            var version: String?
+            let versionName = entryName + EntrySuffix.version
+            for entry in entries {
+                if entry.parameter == versionName, case .text(let text) = entry.value {
+                    version = text.split(separator: "/").last.map(String.init)
+                } else if entry.parameter == entryName,
+                    case .reference(let type, let id) = entry.value
+                {
+                    references.append((type, id, version))
+                    version = nil
+                }
+            }
+            return references
+        }
     }
 
     /// Whether this is a `_revinclude`.

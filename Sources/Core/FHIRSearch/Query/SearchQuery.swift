@@ -117,8 +117,8 @@ package struct SearchQuery: Sendable {
         }
     }
 
-    /// Refuses criteria that look beyond the resource itself: conditions and scopes are also tested
-    /// on resources that are not stored.
+    /// Refuses criteria that look beyond the resource itself: scopes are tested on one resource
+    /// at a time.
     package func requireSelfContained() throws(SearchError) {
         guard let name = reader.firstLink else { return }
         throw SearchError(

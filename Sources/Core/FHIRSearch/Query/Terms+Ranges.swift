@@ -1,3 +1,4 @@
+import CivilTime
 import FHIR
 import FHIRPath
 import Foundation
@@ -5,7 +6,7 @@ import SearchIndex
 
 /// Values with a prefix: dates, numbers and quantities.
 extension Terms {
-    private static let prefixes: [String: DateMatch.Comparison] = [
+    static let prefixes: [String: DateMatch.Comparison] = [
         "eq": .equal, "ne": .notEqual, "gt": .greater, "lt": .less, "ge": .greaterOrEqual,
         "le": .lessOrEqual, "sa": .startsAfter, "eb": .endsBefore, "ap": .approximately,
     ]
@@ -39,9 +40,22 @@ extension Terms {
             guard let span = FHIRTime.span(Array(rest.utf8)[...]) else {
                 throw malformed("not a date; expected YYYY-MM-DD")
             }
+            let reachMs =
+                comparison == .approximately
+                ? Self.reachMs(around: span.lowMs...span.highMs, hasTime: span.hasTime) : 0
             return DateMatch(
-                comparison, lowMs: span.lowMs, highMs: span.highMs, isWallClock: !span.hasTime)
+                comparison, lowMs: span.lowMs - reachMs, highMs: span.highMs + reachMs,
+                isWallClock: !span.hasTime)
         }
+    }
+
+    /// How far `ap` reaches: a tenth of the time between the date and now, as FHIR recommends, and
+    /// at least a day, or an hour around a time. Now is the whole day, so that pages agree.
+    private static func reachMs(around span: ClosedRange<Int64>, hasTime: Bool) -> Int64 {
+        let dayMs = Duration.days(1).signedMs
+        let todayMs = Int64(Date().timeIntervalSince1970 * 1_000) / dayMs * dayMs
+        let gapMs = max(todayMs - span.upperBound, span.lowerBound - todayMs - dayMs)
+        return max(gapMs / 10, hasTime ? Duration.hours(1).signedMs : dayMs)
     }
 
     func numbers() throws(SearchError) -> [DateMatch] {

@@ -37,6 +37,9 @@ struct ClauseSeek {
 
     /// SQLite joins at most 500 selects.
     private static let unionMax = 400
+    /// SQLite binds at most 32,766 variables. Chains through embedded resources repeat their
+    /// values.
+    private static let argumentsMax = 32_000
 
     /// `nil` for clauses without an index seek, such as negations.
     ///
@@ -66,6 +69,7 @@ struct ClauseSeek {
             let seeks = parts.compactMap { ClauseSeek($0, type: type, steps: &steps) }
             guard seeks.count == parts.count else { return nil }
             self.init(selects: seeks.flatMap(\.selects), tables: seeks.flatMap(\.tables))
+            guard arguments.count <= ClauseSeek.argumentsMax else { return nil }
             work = seeks.flatMap { $0.work ?? $0.selects }
             isExact = seeks.allSatisfy(\.isExact)
             looksAtAll = seeks.contains(where: \.looksAtAll)
@@ -101,7 +105,12 @@ struct ClauseSeek {
             self.init("tokens", type, parameter, conditions)
         case .string(let texts):
             self.init("strings", type, parameter, texts.map(Condition.init))
-            isExact = !texts.contains { if case .word = $0.match { true } else { false } }
+            isExact = texts.allSatisfy {
+                switch $0.match {
+                case .word, .suffix: false
+                default: true
+                }
+            }
             looksAtAll =
                 !isExact || texts.contains { if case .contains = $0.match { true } else { false } }
         case .date(let dates):
@@ -235,11 +244,14 @@ extension ClauseSeek.Condition {
     fileprivate init(_ text: CompiledClause.Text) {
         let bytes = String(decoding: text.bytes, as: UTF8.self)
         switch text.match {
-        case .contains, .word:
+        case .contains, .word, .suffix:
             self.init(sql: "instr(folded, ?) > 0", arguments: [bytes])
         case .exact:
             self.init(sql: "folded = ? AND value = ?", arguments: [IndexText.fold(bytes), bytes])
         case .prefix: self.init("folded", prefix: text.bytes)
+        case .equal: self.init(sql: "folded = ?", arguments: [bytes])
+        case .before: self.init(sql: "folded < ?", arguments: [bytes])
+        case .after: self.init(sql: "folded > ?", arguments: [bytes])
         }
     }
 }

@@ -80,18 +80,26 @@ enum CompiledClause {
         case .record(let records): self = .record(Set(records))
         case .subject(let subjects): self = .subject(Set(subjects))
         case .lastUpdated(let matches): self = .lastUpdated(matches)
-        case .chain(let step, let inner): self = try link(step, inner, isReverse: false)
+        case .chain(let step, let inner):
+            var parts = [try link(step, inner, isReverse: false)]
+            if try names.number(.parameter, step.embeddedName, db) != nil {
+                parts.append(try compile(step.embedded(inner)))
+            }
+            self = .anyOf(parts)
         case .reverseChain(let step, let inner): self = try link(step, inner, isReverse: true)
         case .not(let inner): self = try compile(inner).negated
-        case .any(let clauses):
-            let parts = try clauses.map(compile).filter { !$0.isNever }
-            self = parts.count == 1 ? parts[0] : .any(parts)
+        case .any(let clauses): self = .anyOf(try clauses.map(compile))
         case .all(let clauses):
             let parts = try clauses.map(compile).flatMap(\.conjuncts)
             self =
                 parts.contains(where: \.isNever)
                 ? .any([]) : parts.count == 1 ? parts[0] : .all(parts)
         }
+    }
+
+    private static func anyOf(_ clauses: [CompiledClause]) -> CompiledClause {
+        let parts = clauses.filter { !$0.isNever }
+        return parts.count == 1 ? parts[0] : .any(parts)
     }
 
     private var negated: CompiledClause { isNever ? .all([]) : .not(self) }
@@ -191,7 +199,8 @@ extension CompiledClause.Text {
         self.match = match
         switch match {
         case .exact(let text): bytes = Array(text.utf8)
-        case .prefix(let text), .contains(let text), .word(let text):
+        case .prefix(let text), .contains(let text), .word(let text), .equal(let text),
+            .suffix(let text), .before(let text), .after(let text):
             bytes = Array(IndexText.fold(text).utf8)
         }
     }
@@ -199,8 +208,14 @@ extension CompiledClause.Text {
     func matches(_ value: UnsafeRawBufferPointer) -> Bool {
         if case .exact = match { return value.elementsEqual(bytes) }
         let folded = Array(IndexText.fold(String(decoding: value, as: UTF8.self)).utf8)
-        if case .prefix = match { return folded.starts(with: bytes) }
-        let atWord = if case .word = match { true } else { false }
-        return folded.withUnsafeBytes { IndexText.finds(bytes, in: $0, atWord: atWord) }
+        return switch match {
+        case .exact, .equal: folded == bytes
+        case .prefix: folded.starts(with: bytes)
+        case .suffix: folded.suffix(bytes.count).elementsEqual(bytes)
+        case .before: folded.lexicographicallyPrecedes(bytes)
+        case .after: bytes.lexicographicallyPrecedes(folded)
+        case .contains: folded.withUnsafeBytes { IndexText.finds(bytes, in: $0, atWord: false) }
+        case .word: folded.withUnsafeBytes { IndexText.finds(bytes, in: $0, atWord: true) }
+        }
     }
 }

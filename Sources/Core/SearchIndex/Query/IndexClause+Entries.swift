@@ -2,7 +2,7 @@ extension IndexClause {
     /// Whether an unindexed resource matches the clause. Its id and time are the entries `_id` (a
     /// token) and `_lastUpdated`; it has no record and no subject.
     ///
-    /// - Parameter follow: decides a `chain` or `reverseChain`.
+    /// - Parameter follow: decides a `chain` or `reverseChain` to other resources.
     package func holds(
         for entries: [SearchEntry], follow: (IndexClause) -> Bool = { _ in false }
     ) -> Bool {
@@ -39,7 +39,11 @@ extension IndexClause {
         case .lastUpdated(let matches):
             IndexClause.date(parameter: "_lastUpdated", anyOf: matches).holds(for: entries)
         case .record, .subject: false
-        case .chain, .reverseChain: follow(self)
+        case .chain(let link, let inner):
+            follow(self)
+                || any(link.embeddedName) { _ in true }
+                    && link.embedded(inner).holds(for: entries, follow: follow)
+        case .reverseChain: follow(self)
         case .not(let inner): !inner.holds(for: entries, follow: follow)
         case .any(let clauses): clauses.contains { $0.holds(for: entries, follow: follow) }
         case .all(let clauses): clauses.allSatisfy { $0.holds(for: entries, follow: follow) }

@@ -18,7 +18,7 @@ package enum IndexClause: Sendable, Hashable {
     case text(parameter: String, anyOf: [String])
     /// The entries of one `SearchValue.group` match the clause.
     indirect case group(parameter: String, IndexClause)
-    /// A resource that this one refers to is in the scope and matches the clause.
+    /// A resource that this one refers to is embedded or in the scope, and matches the clause.
     indirect case chain(IndexLink, IndexClause)
     /// A resource that refers to this one is in the scope and matches the clause.
     indirect case reverseChain(IndexLink, IndexClause)
@@ -101,6 +101,12 @@ package enum StringMatch: Sendable, Hashable {
     case contains(String)
     /// The same, but only where a word begins.
     case word(String)
+    /// The whole value, without case and diacritics, as are the following.
+    case equal(String)
+    case suffix(String)
+    /// In the order of Unicode's code points.
+    case before(String)
+    case after(String)
 
     /// Whether a value matches.
     package func matches(_ value: String) -> Bool {

@@ -16,6 +16,8 @@ struct BundlePlan {
         var target: Planner.Target
         /// `Records.Patched.settled`.
         var settled: Set<String> = []
+        /// The position of the earlier write that satisfies its condition.
+        var satisfier: Int?
 
         /// Whether it creates a record under an id that the server chose.
         var isNew: Bool { entry.request?.method == .post && target.satisfiedBy == nil }
@@ -29,33 +31,13 @@ struct BundlePlan {
         var planner = try records.planner(request.together())
         let resolver = ReferenceResolver(
             index: records.index, request, isTransaction: true)
-        let deleted = try BundlePlan.deleted(by: bundle, planner)
-        var steps: [Step] = []
-        var taken: [Digest: Planner.Target] = [:]
+        let steps = try await BundlePlan.steps(of: bundle, resolver, planner, records)
         var changed = Set<String>()
-        for entry in bundle.entries {
-            let next = try await BundlePlan.step(entry, steps.count, deleted, planner, records)
-            guard var step = next else { continue }
-            if let found = step.target.satisfiedBy, deleted.contains(found.reference) {
-                step.target.satisfiedBy = nil
-            }
-            if let claim = step.target.held.first, step.target.satisfiedBy == nil {
-                // Two entries with the same condition: the first one satisfies a second create.
-                if let first = taken[claim.id] {
-                    guard step.target.conditional else { throw BundlePlan.overlap(entry) }
-                    step.target.satisfiedBy = BundlePlan.row(of: first)
-                } else if let resource = entry.resource,
-                    planner.matches(resource, step.target, criteria: claim.criteria)
-                {
-                    taken[claim.id] = step.target
-                }
-            }
+        for step in steps {
             if step.target.satisfiedBy == nil, !changed.insert(step.target.reference).inserted {
-                throw BundlePlan.overlap(entry)
+                throw BundlePlan.overlap(step.entry)
             }
-            resolver.add(step.entry, step.target)
-            position[entry.index] = steps.count
-            steps.append(step)
+            position[step.entry.index] = step.target.position
         }
         planner.created = Set(steps.filter(\.isNew).map(\.target.reference))
         planner.together = changed
@@ -68,12 +50,14 @@ struct BundlePlan {
                 } else {
                     try BundlePlan.write(step, planner, resolver)
                 }
+            if let earlier = step.satisfier { write.satisfiedBy = writes[earlier].row }
             try await records.finish(&write, planner)
             let again = write.claims.filter { claim in
                 claim.kind == .condition && !conditions.insert(claim.id).inserted
             }.map(\.id)
-            if !again.isEmpty, write.satisfiedBy == nil,
-                !again.contains(where: { taken[$0]?.record == write.record })
+            if !again.isEmpty, write.satisfiedBy == nil, let claim = step.target.held.first,
+                try !resolver.entries(meeting: claim.criteria, of: step.target.type)
+                    .contains(where: { $0.target.record == write.record })
             {
                 throw NodeError.repeatedCondition(creator: "an entry before \(step.entry.index)")
             }
@@ -84,38 +68,108 @@ struct BundlePlan {
         writes.inherit()
     }
 
-    /// `Type/id` of what a transaction deletes. Deletions come first
-    /// (http://hl7.org/fhir/R4/http.html#trules), so a deleted resource matches no condition.
-    private static func deleted(by bundle: BundleReader, _ planner: Planner) throws -> Set<String> {
-        Set(
-            try bundle.entries.compactMap { entry -> String? in
-                switch entry.request?.interaction {
-                case .delete(let type, let id): "\(type)/\(id)"
-                case .conditionalDelete(let type, let query):
-                    try planner.match(type: type, criteria: query)?.reference
-                default: nil
+    /// How many conditions may depend on each other in a row. Each round reads the entries again.
+    private static let roundsMax = 8
+
+    /// The targets of all entries that write, in the bundle's order. Those with a condition are
+    /// chosen last, each after the entries that it refers to.
+    private static func steps(
+        of bundle: BundleReader, _ resolver: ReferenceResolver, _ planner: Planner,
+        _ records: Records
+    ) async throws -> [Step] {
+        var steps: [Step] = []
+        var waiting: [(entry: BundleEntry, position: Int, awaited: [String])] = []
+        let writing = bundle.entries.filter { $0.request?.interaction.writes == true }
+        let fullURLs = Set(writing.compactMap(\.fullUrl))
+        for entry in writing {
+            let position = steps.count + waiting.count
+            if let request = entry.request, let condition = request.condition {
+                let awaited = try resolver.fullURLs(
+                    in: condition[...], of: request.interaction.type, where: fullURLs.contains)
+                if request.method != .delete {
+                    waiting.append((entry, position, awaited))
+                    continue
                 }
-            })
+                guard awaited.isEmpty else {
+                    throw unresolved(entry, "another entry, but deletions come first")
+                }
+            }
+            guard let step = try await step(entry, position, [], planner, records) else { continue }
+            resolver.add(step.entry, step.target)
+            steps.append(step)
+        }
+        // Deletions come first (http://hl7.org/fhir/R4/http.html#trules), so they match no
+        // condition.
+        let deleted = Set(
+            steps.filter { $0.entry.request?.method == .delete }.map(\.target.reference))
+        for _ in 0..<roundsMax where !waiting.isEmpty {
+            let open = Set(waiting.compactMap(\.entry.fullUrl))
+            for (entry, position, awaited) in waiting where open.isDisjoint(with: awaited) {
+                var condition: String?
+                if !awaited.isEmpty, let request = entry.request, let sent = request.condition {
+                    condition = try resolver.resolved(condition: sent, of: request.interaction.type)
+                }
+                let next = try await step(
+                    entry, position, deleted, planner, records, condition: condition)
+                guard var step = next else { continue }
+                try match(&step, among: resolver, deleted)
+                resolver.add(step.entry, step.target)
+                steps.append(step)
+            }
+            waiting.removeAll { open.isDisjoint(with: $0.awaited) }
+            resolver.pending.refresh()
+        }
+        if let entry = waiting.first?.entry {
+            throw unresolved(entry, "itself, or to more than \(roundsMax - 1) others in a row")
+        }
+        return steps.sorted { $0.target.position < $1.target.position }
+    }
+
+    /// Tests a condition that no stored resource meets on the transaction's other entries.
+    private static func match(
+        _ step: inout Step, among resolver: ReferenceResolver, _ deleted: Set<String>
+    ) throws {
+        if let found = step.target.satisfiedBy, deleted.contains(found.reference) {
+            step.target.satisfiedBy = nil
+        }
+        guard let claim = step.target.held.first, step.target.satisfiedBy == nil else { return }
+        var found = try resolver.entries(meeting: claim.criteria, of: step.target.type)
+        guard step.target.conditional || found.isEmpty else { throw overlap(step.entry) }
+        // The ledger applies writes in order, so only an earlier one can stand for this entry.
+        found.removeAll { $0.target.position > step.target.position }
+        if found.count(where: { !$0.isReplaced }) == 1 { found.removeAll(where: \.isReplaced) }
+        guard found.count < 2 else { throw NodeError.severalMatches(step.target.type) }
+        step.target.satisfiedBy = found.first.map { row(of: $0.target) }
+        step.satisfier = found.first?.target.position
+    }
+
+    private static func unresolved(_ entry: BundleEntry, _ what: String) -> NodeError {
+        NodeError(
+            .badRequest, "the condition of entry \(entry.index) refers to \(what)",
+            hint: "use a chain instead, such as patient.identifier=system|value")
     }
 
     private static func overlap(_ entry: BundleEntry) -> NodeError {
         NodeError(
-            .badRequest, "entry \(entry.index) changes the same resource as an earlier entry",
+            .badRequest, "entry \(entry.index) changes the same resource as another entry",
             hint: "a transaction may change each resource once, by its id or by a condition")
     }
 
     /// Chooses an entry's target; `nil` if it writes nothing.
+    ///
+    /// - Parameter condition: replaces the entry's own.
     private static func step(
         _ entry: BundleEntry, _ position: Int, _ deleted: Set<String>, _ planner: Planner,
-        _ records: Records
+        _ records: Records, condition: String? = nil
     ) async throws -> Step? {
         guard let request = entry.request else { return nil }
         let (type, ifMatch) = (request.interaction.type, request.ifMatch)
         let target: Planner.Target?
-        switch (request.method, request.interaction.selector, entry.resource) {
+        let selector = condition.map(ResourceSelector.criteria) ?? request.interaction.selector
+        switch (request.method, selector, entry.resource) {
         case (.post, _, let resource):
             target = try planner.createTarget(
-                type: type, ifNoneExist: request.ifNoneExist, resource: resource,
+                type: type, ifNoneExist: condition ?? request.ifNoneExist, resource: resource,
                 position: position)
         case (.put, .id(let id)?, _):
             target = try planner.updateTarget(
@@ -174,6 +228,14 @@ struct BundlePlan {
             ? try resolver.replacements(
                 in: resource, fullURL: step.entry.fullUrl, settled: step.settled) : []
         return planner.write(step.target, resource: resource, references: references)
+    }
+}
+
+extension BundleRequest {
+    /// The criteria of a conditional create, update, patch or delete.
+    fileprivate var condition: String? {
+        if case .criteria(let criteria) = interaction.selector { return criteria }
+        return method == .post ? ifNoneExist : nil
     }
 }
 

@@ -59,3 +59,10 @@ extension Planner {
         }
     }
 }
+
+extension Records {
+    /// Refuses a change that its `If-Match` does not mean for this version.
+    package func check(ifMatch: String?, _ row: VersionRow) throws {
+        try ifMatch.map(IfMatch.init)?.check(row, type: row.type)
+    }
+}

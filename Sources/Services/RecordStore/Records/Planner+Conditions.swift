@@ -76,10 +76,12 @@ extension Planner {
     func match(type: String, criteria: String) throws -> VersionRow? {
         try requireRecordType(type)
         try request.reader?.requireSearchScope(type)
+        let query = try condition(type: type, criteria)
         let rows = try index.matches(
-            try condition(type: type, criteria), atMost: 2,
+            query, atMost: 2,
             in: request.reader?.scope ?? RecordIndex.everything, prefersInUse: false)
         try request.reader?.noteNamed(rows)
+        try index.noteChains(of: query, to: rows, request.reader)
         guard rows.count < 2 else { throw NodeError.severalMatches(type) }
         return rows.first
     }
@@ -127,7 +129,7 @@ extension Planner {
         var parameters = try index.parsing { _ in try QueryString.pairs(text) }
         if let resource { reread(&parameters, as: text, type: type, resource) }
         if let id { parameters.append(("_id", id)) }
-        let query = try index.condition(type: type, parameters, base: request.base)
+        let query = try index.writeCondition(type: type, parameters, base: request.base)
         guard !query.criteria.isEmpty else {
             throw NodeError(
                 .badRequest, "the condition has no search criteria",

@@ -62,6 +62,7 @@ package struct Planner {
                 && !index.matches(ofHolder, atMost: 1, in: scope).isEmpty
             {
                 try request.reader?.requireKnown(row)
+                try index.noteChains(of: query, to: [row], request.reader)
                 target.satisfiedBy = row
                 break
             }
@@ -78,10 +79,11 @@ package struct Planner {
         guard target.satisfiedBy == nil else { return target }
         let matches = try index.matches(query, atMost: 2, in: scope)
         for match in matches { try request.reader?.requireKnown(match) }
+        try index.noteChains(of: query, to: matches, request.reader)
         guard matches.count < 2 else { throw NodeError.severalMatches(type) }
         target.satisfiedBy = matches.first
         if matches.isEmpty, !passed.isEmpty, let resource,
-            !self.matches(resource, target, criteria: criteria)
+            try !PendingResources(index, request).matches(resource, as: target, query)
         {
             try refuseRepetition(after: passed)
         }
@@ -324,28 +326,15 @@ package struct Planner {
         }
     }
 
-    /// Whether a resource as sent meets the criteria of the conditional create that it comes with.
-    func matches(_ resource: JSONView, _ target: Target, criteria: String) -> Bool {
-        matches(
-            resource, type: target.type, id: target.fhirID, timeMs: target.lastUpdatedMs,
-            criteria: criteria)
-    }
-
+    /// A condition with a chain counts as not met: an update gives up its reservation, and searches
+    /// find the record from then on.
     private func matches(_ resource: JSONView, _ sidecar: Sidecar, criteria: String) -> Bool {
-        matches(
-            resource, type: sidecar.type, id: sidecar.fhirID, timeMs: sidecar.lastUpdatedMs,
-            criteria: criteria)
-    }
-
-    private func matches(
-        _ resource: JSONView, type: String, id: String, timeMs: Int64, criteria: String
-    ) -> Bool {
         // Reservations store canonical criteria, which parse like the original query.
-        guard let query = try? index.condition(type: type, QueryString.pairs(criteria), base: nil)
-        else { return false }
-        return query.matches(
+        let query = try? index.condition(type: sidecar.type, QueryString.pairs(criteria), base: nil)
+        return query?.matches(
             SearchIndexer.entries(
-                of: resource, id: id, timeMs: timeMs, parameters: index.parameters))
+                of: resource, id: sidecar.fhirID, timeMs: sidecar.lastUpdatedMs,
+                parameters: index.parameters)) ?? false
     }
 }
 

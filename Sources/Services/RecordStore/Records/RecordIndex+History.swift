@@ -24,6 +24,32 @@ extension RecordIndex {
 }
 
 extension Records {
+    /// A page of one resource's versions, as far as `reader` may see them; `nil` hides nothing.
+    package func history(
+        type: String, id: String, _ asked: HistoryQuery, as reader: (any WriteAuthorizer)?
+    ) async throws -> HistoryPage {
+        var (before, sinceMs, total) = (try asked.before(), asked.sinceMs, Int?.none)
+        let period = asked.currentMs
+        if period != Int64.min...Int64.max, let row = try index.current(type: type, fhirID: id) {
+            let rows = try index.history(record: row.record)
+                .filter { $0.lastUpdatedMs <= period.upperBound }
+            let first = rows.first { $0.lastUpdatedMs <= period.lowerBound }
+            let oldestMs = max(sinceMs ?? .min, first?.lastUpdatedMs ?? .min)
+            before = min(before ?? .max, (rows.first?.version ?? 0) + 1)
+            (sinceMs, total) = (oldestMs, rows.count { $0.lastUpdatedMs >= oldestMs })
+        }
+        let page =
+            if let reader {
+                try await reader.history(
+                    type: type, id: id, count: asked.count, before: before, sinceMs: sinceMs)
+            } else {
+                try await history(
+                    type: type, id: id, count: asked.count, before: before, sinceMs: sinceMs)
+            }
+        guard let total, page.erasure == nil else { return page }
+        return HistoryPage(versions: page.versions, total: total, nextCursor: page.nextCursor)
+    }
+
     /// A history entry for a version that the caller may read.
     package func historyEntry(
         _ row: VersionRow, isDecided: Bool, room: ResponseMemoryBudget?

@@ -27,6 +27,40 @@ extension RecordIndex {
     }
 
     /// The search of a conditional interaction or reference.
+    func writeCondition(
+        type: String, _ pairs: @autoclosure () throws -> SearchQuery.Pairs, base: ServerBase?
+    ) throws -> SearchQuery {
+        try parsing { known in
+            let query = try SearchQuery(type: type, parameters: pairs(), base: base, known: known)
+            guard query.codeSets.isEmpty else {
+                throw SearchError(
+                    .unsupportedModifier, "",
+                    "a condition cannot use value sets or code hierarchies")
+            }
+            // A match that the index misses would be duplicated.
+            if let chain = query.criteria.first(where: \.clause.followsReferences),
+                reindexing.state.upgrade != nil
+            {
+                throw SearchError(.notIndexed, chain.code, "chains are still being indexed")
+            }
+            return query
+        }
+    }
+
+    /// Audits the records through which a condition's chains led to its matches.
+    func noteChains(
+        of query: SearchQuery, to matches: [VersionRow], _ reader: (any WriteAuthorizer)?
+    ) throws {
+        let clauses = query.criteria.map(\.clause)
+        guard let reader, !matches.isEmpty, clauses.contains(where: \.followsReferences) else {
+            return
+        }
+        let narrow = IndexQuery(
+            type: query.type, clauses: clauses + [.record(anyOf: matches.map(\.record))])
+        try reader.noteNamed(try page([narrow], in: reader.scope).linked.map(\.row))
+    }
+
+    /// A search that can be tested on one resource alone.
     package func condition(
         type: String, _ pairs: @autoclosure () throws -> SearchQuery.Pairs, base: ServerBase?
     ) throws -> SearchQuery {

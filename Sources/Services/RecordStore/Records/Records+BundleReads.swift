@@ -91,7 +91,8 @@ extension Records {
             .read(try await read(type, id, version, request.reader), try entry.subset())
         case .historyInstance(let type, let id, let query):
             .history(
-                try await history(type, id, query, request.reader),
+                try await history(
+                    type: type, id: id, try HistoryQuery(query: query), as: request.reader),
                 path: "\(type)/\(id)/_history", query: query ?? "")
         case .search(let type, let query):
             .searched(try await search(type, query, request), path: type, query: query ?? "")
@@ -124,19 +125,6 @@ extension Records {
         }
         guard let version else { return try await read(type: type, id: id) }
         return try await read(type: type, id: id, version: version)
-    }
-
-    private func history(
-        _ type: String, _ id: String, _ query: String?, _ reader: (any WriteAuthorizer)?
-    ) async throws -> HistoryPage {
-        let asked = try HistoryQuery(query: query)
-        let before = try asked.before()
-        if let reader {
-            return try await reader.history(
-                type: type, id: id, count: asked.count, before: before, sinceMs: asked.sinceMs)
-        }
-        return try await history(
-            type: type, id: id, count: asked.count, before: before, sinceMs: asked.sinceMs)
     }
 
     private func history(

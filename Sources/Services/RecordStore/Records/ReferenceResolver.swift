@@ -20,10 +20,7 @@ final class ReferenceResolver {
     private var hasURLs = false
     /// Conditional references already looked up: a bundle repeats the same few hundreds of times.
     private var found: [String: String] = [:]
-    /// What the transaction writes and deletes.
-    private var written: [(entry: BundleEntry, target: Planner.Target)] = []
-    /// `written` by type, built when a conditional reference needs it.
-    private var changed: [String: Changes] = [:]
+    let pending: PendingResources
 
     /// What an entry's resource will be.
     private struct Target {
@@ -35,61 +32,19 @@ final class ReferenceResolver {
         let sentVersion: String?
     }
 
-    /// A resource as the transaction leaves it.
-    private struct Change {
-        /// `Type/id`.
-        let reference: String
-        /// Its search entries; `nil` if it is deleted.
-        let entries: [SearchEntry]?
-        /// Whether it is a Patient replaced by another.
-        let isReplaced: Bool
-    }
-
-    /// The changes to resources of one type.
-    private struct Changes {
-        private var all: [Change] = []
-        /// `Type/id` of each.
-        private(set) var references: Set<String> = []
-        /// Indices into `all` by token code, since there may be thousands of lookups.
-        private var places: [String: [Int]] = [:]
-
-        mutating func add(_ change: Change) {
-            references.insert(change.reference)
-            for case .token(_, let code) in (change.entries ?? []).map(\.value) {
-                places[code, default: []].append(all.count)
-            }
-            all.append(change)
-        }
-
-        func found(by search: SearchQuery) -> [Change] {
-            candidates(search).filter { change in
-                guard let entries = change.entries else { return false }
-                return search.matches(entries)
-            }
-        }
-
-        /// The changes with a code that the search names; all if it names none.
-        private func candidates(_ search: SearchQuery) -> [Change] {
-            for criterion in search.criteria {
-                guard let codes = criterion.codes else { continue }
-                return Set(codes.flatMap { places[$0] ?? [] }).sorted().map { all[$0] }
-            }
-            return all
-        }
-    }
-
     /// - Parameter request: supplies the server's base URL and the author's access.
     init(index: RecordIndex, _ request: WriteRequest, isTransaction: Bool) {
         self.index = index
         scope = request.reader?.scope ?? .whole
         reader = request.reader
         base = request.base
+        pending = PendingResources(index, request)
         self.isTransaction = isTransaction
     }
 
     /// The resource of `entry` will be `target`.
     func add(_ entry: BundleEntry, _ target: Planner.Target) {
-        if target.satisfiedBy == nil { written.append((entry, target)) }
+        if target.satisfiedBy == nil { pending.add(entry, target) }
         guard let fullURL = entry.fullUrl else {
             if let id = entry.resource?["id"]?.string {
                 unnamed["\(target.type)/\(id)", default: []].insert(target.reference)
@@ -198,7 +153,8 @@ final class ReferenceResolver {
 
     private func lookUp(type: String, query: String, text: String) throws -> String {
         if let known = found[text] { return known }
-        let search = try index.condition(type: type, QueryString.pairs(query), base: base)
+        let query = try resolved(condition: query, of: type)
+        let search = try index.writeCondition(type: type, QueryString.pairs(query), base: base)
         let matches = try matches(search)
         guard matches.count == 1 else {
             throw NodeError(
@@ -216,39 +172,86 @@ final class ReferenceResolver {
     /// The first few resources that a search will find once the transaction is carried out:
     /// conditional references come last in it (http://hl7.org/fhir/R4/http.html#trules).
     private func matches(_ search: SearchQuery) throws -> [String] {
-        let changes = changes(of: search.type)
         var rows = try index.matches(search, atMost: 2, in: scope)
-        let former = changes.references
-        if rows.contains(where: { former.contains($0.reference) }) {
+        let former = try pending.ids(of: search.type, resolved)
+        if rows.contains(where: { former[$0.fhirID] != nil }) {
             rows = try index.matches(search, atMost: 2 + former.count, in: scope)
-                .filter { !former.contains($0.reference) }
+                .filter { former[$0.fhirID] == nil }
         }
         try reader?.noteNamed(rows)
-        let made = changes.found(by: search)
-        let found = rows.map(\.reference) + made.map(\.reference)
+        try index.noteChains(of: search, to: rows, reader)
+        let made = try pending.found(by: search, resolved)
+        let found = rows.map(\.reference) + made.map(\.target.reference)
         guard found.count > 1 else { return found }
         // Among merged duplicates, prefer the surviving Patient.
         let inUse =
             try rows.filter { try !index.isReplaced($0) }.map(\.reference)
-            + made.filter { !$0.isReplaced }.map(\.reference)
+            + made.filter { !$0.isReplaced }.map(\.target.reference)
         return inUse.count == 1 ? inUse : found
     }
 
-    private func changes(of type: String) -> Changes {
-        if let known = changed[type] { return known }
-        var changes = Changes()
-        for (entry, target) in written where target.type == type {
-            let resource = entry.request?.method == .delete ? nil : entry.resource
-            let entries = resource.map {
-                SearchIndexer.entries(
-                    of: $0, id: target.fhirID, timeMs: target.lastUpdatedMs,
-                    parameters: index.parameters)
-            }
-            let isReplaced = resource.map { !ReplacedMark.entries(of: $0).isEmpty } ?? false
-            changes.add(
-                Change(reference: target.reference, entries: entries, isReplaced: isReplaced))
+    /// The entries so far whose resources meet a condition.
+    func entries(meeting criteria: String, of type: String) throws -> [PendingResources.Change] {
+        guard pending.has(type) else { return [] }
+        let search = try index.writeCondition(type: type, QueryString.pairs(criteria), base: nil)
+        return try pending.found(by: search, resolved)
+    }
+
+    /// A resource with its references to the entries so far resolved.
+    private func resolved(_ entry: BundleEntry, _ resource: JSONView) throws -> JSONView {
+        guard resource["resourceType"]?.isString("Bundle") == false else { return resource }
+        let root = entry.fullUrl.flatMap { RESTfulURL($0)?.root } ?? base?.url
+        let edits = try ReferenceFinder.references(in: resource).compactMap { found -> Edit? in
+            guard found.kind == .reference,
+                let text = try self.entry(found, root: root) ?? unnamedEntry(found)
+            else { return nil }
+            return Edit(
+                offset: found.range.lowerBound - resource.range.lowerBound,
+                deleted: found.range.count, inserted: found.replacement(text))
         }
-        changed[type] = changes
-        return changes
+        guard !edits.isEmpty else { return resource }
+        return try JSONDocument(parsing: try Edits.apply(edits, to: Array(resource.rawBytes))).root
+    }
+
+    /// A condition with `Type/id` wherever it refers to one of the entries so far.
+    func resolved(condition: String, of type: String) throws -> String {
+        try condition.split(separator: "&").map { part in
+            let named = try fullURLs(in: part, of: type) { targets[$0] != nil }
+            guard !named.isEmpty, var pair = try QueryString.pairs(String(part)).first else {
+                return String(part)
+            }
+            // Longest first, because one may begin with another.
+            for url in named.sorted(by: { $0.count > $1.count }) {
+                pair.value = pair.value.replacing(url, with: targets[url]?.reference ?? url)
+            }
+            return pair.name + "=" + SearchCriterion.escape(pair.value)
+        }.joined(separator: "&")
+    }
+
+    /// The entries that a condition refers to. An identifier that equals a `fullUrl` refers to
+    /// none.
+    func fullURLs(in condition: Substring, of type: String, where isEntry: (String) -> Bool) throws
+        -> [String]
+    {
+        guard isTransaction else { return [] }
+        return try index.parsing { _ in try QueryString.pairs(String(condition)) }.flatMap {
+            pair -> [String] in
+            let words = pair.value.utf8.split { ", \"()".utf8.contains($0) }
+            guard words.contains(where: { isEntry(String(Substring($0))) }) else { return [] }
+            return try index.writeCondition(type: type, [pair], base: nil).criteria
+                .flatMap(\.clause.urls).filter(isEntry)
+        }
+    }
+}
+
+extension IndexClause {
+    /// The URLs and URNs that it compares references with.
+    fileprivate var urls: [String] {
+        switch self {
+        case .reference(_, let targets): targets.map(\.id).filter { $0.contains(":") }
+        case .chain(_, let inner), .reverseChain(_, let inner), .not(let inner): inner.urls
+        case .any(let clauses), .all(let clauses): clauses.flatMap(\.urls)
+        default: []
+        }
     }
 }

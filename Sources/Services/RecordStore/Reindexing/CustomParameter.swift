@@ -57,7 +57,7 @@ extension ReindexState {
     /// What to index and search with in this state.
     func parameters(inactive: [InactiveParameter] = []) -> SearchParameters {
         var parameters = SearchParameters.standard
-        parameters.isComplete = upgrade == nil
+        parameters.isComplete = hasStandardEntries
         for custom in custom {
             // If an upgrade rejects a stored definition, loading the definitions reports it.
             guard let kind = SearchKind(rawValue: custom.kind),

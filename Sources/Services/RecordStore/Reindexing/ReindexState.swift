@@ -28,6 +28,8 @@ package struct ReindexState: Codable, Equatable, Sendable {
     static let metaKey = "reindex"
     /// The job that upgrades an earlier release's entries.
     static var upgradeName: String { "reading-\(Index.reading)" }
+    /// The first reading with all of R4's parameters, that of release 0.5.0.
+    private static let standardReading: Int64 = 5
 
     /// The state of an index, with a job for its upgrade where it needs one.
     package init(_ index: Index) throws {
@@ -39,17 +41,24 @@ package struct ReindexState: Codable, Equatable, Sendable {
         guard try !index.isCurrent, upgrade == nil else { return }
         // Drop an unfinished upgrade to an earlier reading.
         jobs.removeAll { $0.types == nil }
-        jobs.append(
-            Job(
-                name: ReindexState.upgradeName, types: nil, position: 0,
-                lastPosition: try index.lastPosition))
+        let (stored, last) = (try index.storedReading, try index.lastPosition)
+        // The two advance together, so each record is read once.
+        for reading in (stored < Self.standardReading ? [Self.standardReading] : []) + [
+            Index.reading
+        ] {
+            jobs.append(
+                Job(name: "reading-\(reading)", types: nil, position: 0, lastPosition: last))
+        }
     }
 
     var meta: (key: String, value: [UInt8]) {
         get throws { (ReindexState.metaKey, [UInt8](try JSONEncoder().encode(self))) }
     }
 
-    /// The job that must finish before the standard parameters are fully indexed, if any.
+    /// Whether all records can be found by R4's parameters, as they can during a later upgrade.
+    var hasStandardEntries: Bool { !jobs.contains { $0.name == "reading-\(Self.standardReading)" } }
+
+    /// The job that must finish before all entries are this release's, if any.
     package var upgrade: Job? { jobs.first { $0.name == ReindexState.upgradeName } }
 
     /// The job that must finish before a custom parameter is fully indexed, if any.

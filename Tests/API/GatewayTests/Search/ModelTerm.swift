@@ -112,7 +112,11 @@ extension Dice {
             case "le": return isBelow || !isAbove
             case "sa": return target.lowerBound >= asked.upperBound
             case "eb": return target.upperBound <= asked.lowerBound
-            case "ap": return target.overlaps(asked)
+            case "ap":
+                let today = Int(Date().timeIntervalSince1970) / 86_400 * 86_400
+                let gap = max(today - asked.upperBound, asked.lowerBound - today - 86_400)
+                let reach = max((gap + 9) / 10, date.hasTime ? 3_600 : 86_400)
+                return target.overlaps(asked.lowerBound - reach..<asked.upperBound + reach)
             default: return !isAbove && !isBelow
             }
         }

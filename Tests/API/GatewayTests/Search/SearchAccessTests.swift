@@ -57,6 +57,11 @@ extension ApplicationTests {
                 + "&_revinclude:iterate=Observation:patient",
             ["Patient/hop-ada", "Patient/hop-bo", "Observation/hop-lab", "Observation/hop-vital"]
         ),
+        (
+            "Observation?_filter=(patient re hop-ada and code eq hop) or not(_id ne hop-vital)"
+                + "&_count=0",
+            ["Observation/hop-lab", "Observation/hop-vital"]
+        ),
         ("Patient/hop-ada/*", ["Encounter/hop-visit", "Observation/hop-lab"]),
         ("?_id=hop-visit,hop-vital", ["Encounter/hop-visit", "Observation/hop-vital"]),
     ])
@@ -86,6 +91,7 @@ extension ApplicationTests {
             [
                 "Observation?encounter.class=hop&_include=*": "hop-lab +hop-visit",
                 "Observation?patient.family=hop": "",
+                "Observation?_filter=patient.family eq hop": "",
                 "Observation?patient.organization.name=hop": "",
                 "Observation?code=hop&patient.gender:not=male": "",
                 "?_id=hop-ada,hop-lab": "hop-lab", "Patient/hop-ada/*": "hop-lab hop-visit",
@@ -112,6 +118,7 @@ extension ApplicationTests {
                 "Organization?name=hop&_revinclude=Patient:organization": "hop-clinic +hop-ada",
                 "Organization?_has:Patient:organization:_id=hop-bo": "",
                 "Patient/hop-bo/*": "",
+                "Observation?_filter=patient re hop-bo or code eq hop": "hop-lab",
             ])
     }
 }

@@ -54,7 +54,7 @@ import Testing
     }
 
     @Test(arguments: [
-        "Patient?_filter=name eq leaf", "Patient?_query=everyone", "Patient?_contained=true",
+        "Patient?_filter=name is leaf", "Patient?_query=everyone", "Patient?_contained=true",
         "Patient?birthdate=2023-02-30", "Patient?birthdate:exact=2023", "Patient?name:not=leaf",
         "Patient?gender:missing=perhaps", "Patient?identifier:of-type=a|b",
         "Patient?gender:in=http://example.org/unknown", "Patient?name.family=leaf",
@@ -128,8 +128,7 @@ import Testing
         for (condition, status) in [
             ("family=leaf", 200), ("organization=group&gender:missing=true", 200),
             ("family=leaf,stone", 412),
-            // A condition is also tested on what is not stored yet, so it follows no reference.
-            ("organization.name=group", 400),
+            ("organization.name=group", 200), ("gender:not-in=urn:set", 400),
             // Without a criterion it would match everything.
             ("_elements=id", 400), ("_include=Patient:link", 400), ("_contained=false", 400),
         ] {

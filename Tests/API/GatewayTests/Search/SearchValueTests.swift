@@ -55,7 +55,8 @@ import Testing
             "Observation?code=when&date=gt2013-01-21": "bounds month since",
             "Observation?code=when&date=sa2013-01-21": "bounds",
             "Observation?code=when&date=eb2013-01-21": "events instant",
-            "Observation?code=when&date=ap2013-01-15": "events month until",
+            "Observation?code=when&date=ap2013-01-15": "bounds events instant month since until",
+            "Observation?code=when&_filter=date po 2013-01-15": "events month until",
             "Observation?code=when&date=ge2013-02-01&date=le2013-02-28": "since",
         ])
     }

@@ -59,6 +59,8 @@ struct LinkedPatientTests {
                 ("Observation?patient=m", weights), ("Observation?patient=\(copy)", weights),
                 ("Observation?subject=Patient/m&_count=2&_sort=-date", weights),
                 ("Observation?patient.identifier=urn:local%7Cm&_count=1", weights),
+                ("Observation?_filter=patient+re+m+and+status+pr+true", weights),
+                ("Observation?_filter=not(patient+re+m)", ["strangers"]),
                 ("Patient/m/Observation?_count=4", weights),
                 ("Observation?patient=m&_id=imported", ["imported"]),
                 ("Observation?patient=other", ["strangers"]),

@@ -149,6 +149,7 @@ import Testing
         "Observation?focus=p", "Observation?device=d", "RelatedPerson?name=Roe",
         "RelatedPerson?birthdate=1980-05-17", "Specimen?accession=1", "ImagingStudy?series=1.2",
         "DocumentReference?relationship=DocumentReference/d$replaces", "Device?udi-carrier=1",
+        "MedicationRequest?medication._content=Roe", "MedicationRequest?medication.identifier=1",
         "Patient?birthdate=1980-05-17", "Patient?birthdate=ap1980-05-17",
         "-Patient?birthdate=ne1980-05-17", "Patient?death-date=2020-05-17",
         "Patient?birthdate=ge1980-05-17&birthdate=le1980-05-17",

@@ -1,4 +1,5 @@
 import FHIR
+import FHIRSearch
 import FoundationEssentials
 import LedgerCore
 import LedgerRuntime
@@ -97,7 +98,7 @@ struct IdentityIndex: Sendable {
     }
 
     /// `false` while the Patients that an earlier release indexed are being read again.
-    var isComplete: Bool { records.index.reindexing.state.upgrade == nil }
+    var isComplete: Bool { records.index.parameters.isComplete }
 
     /// `nil` where it is no Patient, or is deleted.
     func patient(_ record: Identifier) throws -> IndexedPatient? {

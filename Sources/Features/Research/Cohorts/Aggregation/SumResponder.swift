@@ -62,7 +62,8 @@ final class SumResponder: MemberCallHandler {
         if opening.height > 0 {
             _ = await engine.heads.wait(above: opening.height - 1, atMostMs: Self.blockWaitMs)
         }
-        guard engine.heads.height >= opening.height, records.index.parameters.isComplete else {
+        guard engine.heads.height >= opening.height, records.index.reindexing.state.upgrade == nil
+        else {
             throw NodeError(.unavailable, "the member's node is catching up")
         }
         let study = try studies.study(opening.study, askedBy: member)

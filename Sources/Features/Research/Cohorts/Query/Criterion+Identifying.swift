@@ -26,6 +26,18 @@ extension Criterion {
     /// Refuses bounds on a date of birth or death that are less than a month apart, also where they
     /// stand in different criteria or exclusions.
     package static func requireCoarseLifeDates(in criteria: [Criterion]) throws {
+        try requireCoarseBounds(in: criteria)
+        // `ap` widens a day, but still names it.
+        try requireCoarseBounds(
+            in: criteria.map { criterion in
+                let exact = criterion.parameters.filter { lifeDates.contains($0.name) }.map {
+                    Parameter(name: $0.name, value: $0.value.replacing("ap", with: ""))
+                }
+                return Criterion(type: criterion.type, parameters: exact)
+            })
+    }
+
+    private static func requireCoarseBounds(in criteria: [Criterion]) throws {
         let leaves = try criteria.flatMap { try $0.compiled().clauses }.flatMap(\.leaves)
         for name in lifeDates {
             var bounds = Set<Int64>()
@@ -58,6 +70,10 @@ extension Criterion {
                 $0.hasSuffix("identifier") || $0.hasSuffix("-id") || $0 == "of-type"
             }
             return isNumber || identifying.contains(parts.first ?? "") ? parts.first : nil
+        // A contained Medication has no id of its own, but its numbers and text are one patient's.
+        case .chain(let link, let inner):
+            return inner.leaves.compactMap { identifyingParameter(in: $0, of: link.type) }
+                .first { $0 != "_id" }
         default: return nil
         }
     }

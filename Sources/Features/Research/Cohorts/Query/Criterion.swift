@@ -129,6 +129,12 @@ package struct Criterion: Hashable, Comparable, Codable, Sendable {
 
     /// With R4's parameters alone, so that a criterion means the same at every member.
     private static func parse(_ type: String, _ pairs: SearchQuery.Pairs) throws -> SearchQuery {
+        // It has no canonical form, by which equal questions get the same noise.
+        guard !pairs.contains(where: { $0.name == "_filter" }) else {
+            throw NodeError(
+                .badRequest, "a criterion cannot use _filter",
+                hint: "use plain parameters, with commas for alternatives, and exclusions")
+        }
         do { return try SearchQuery(type: type, parameters: pairs) } catch {
             guard error.reason == .unknownType else {
                 throw NodeError(.badRequest, error.diagnostics)
