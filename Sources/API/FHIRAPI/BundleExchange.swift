@@ -20,7 +20,8 @@ extension FHIRHandler {
             headers[.cairnTransaction] = outcome.transaction
             if outcome.isReplay { headers[.idempotencyReplayed] = "true" }
             let answer = BundleAnswer(
-                base: base, reader: try reader.together(), preference: preference)
+                base: base, reader: try reader.together(), preference: preference,
+                operations: try await operations(in: body, after: outcome))
             return Response.json(try await answer.json(outcome), isFHIR: true, headers: headers)
         }
     }
@@ -32,12 +33,17 @@ struct BundleAnswer {
     let base: String
     let reader: RecordReader
     let preference: Preference
+    /// Entries that are answered already, by position.
+    var operations: [Int: BundleWriter.Entry] = [:]
 
     func json(_ outcome: Records.BundleOutcome) async throws -> [UInt8] {
         let kind: BundleWriter.Kind =
             outcome.kind == .transaction ? .transactionResponse : .batchResponse
         var writer = BundleWriter(kind, capacityBytes: 256 * (outcome.entries.count + 1))
-        for entry in outcome.entries { writer.append(try await self.entry(entry)) }
+        for (place, outcome) in outcome.entries.enumerated() {
+            let entry = if let known = operations[place] { known } else { try await entry(outcome) }
+            writer.append(entry)
+        }
         return writer.finish()
     }
 
@@ -61,12 +67,7 @@ struct BundleAnswer {
             return BundleWriter.Entry(
                 resource: try HistoryBundle.json(page, base: base, links: links),
                 response: .init(status: "200 OK"))
-        case .failed(let error):
-            let status = ProblemTable.status(error.code)
-            return BundleWriter.Entry(
-                response: .init(
-                    status: "\(status.code) \(status.reasonPhrase)",
-                    outcome: OperationOutcome.json(ProblemTable.issues(error))))
+        case .failed(let error): return BundleWriter.Entry(error)
         }
     }
 

@@ -6,7 +6,9 @@ import LedgerCore
 
 /// The FHIR interface, files and sensitivity labels.
 package enum FHIREndpoints: EndpointProvider {
-    package static let endpoints: [Endpoint] = [
+    package static let endpoints = interactions + FHIRHandler.metaEndpoints
+
+    private static let interactions: [Endpoint] = [
         Endpoint(
             .get, "/api/v1/uploads/{id}", name: "uploadStatus", permission: authors,
             documentation: .uploadStatus

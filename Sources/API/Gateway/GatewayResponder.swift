@@ -152,15 +152,8 @@ package final class GatewayResponder: HTTPResponder {
                 if let session = outcome.session, !route.traits.contains(.stream) {
                     handlers.sessions.use(session, nowMs: clock())
                 }
-                do {
-                    try permit(route, outcome.caller, arguments)
-                    if route.traits.contains(.onRecords) {
-                        _ = try outcome.caller.statedPurpose(request.head)
-                    }
-                } catch {
-                    try await keepRefusal(of: route, outcome.caller, arguments, address)
-                    throw error
-                }
+                try await handlers.admit(
+                    outcome.caller, to: route, arguments, request.head, from: address)
             }
             let incoming = IncomingBody(
                 request.body, head: request.head, of: tenant, signature: outcome?.signature,
@@ -215,53 +208,6 @@ package final class GatewayResponder: HTTPResponder {
             await call.accessContext.waitForStep(since: call.body.arrived)
         }
         return response
-    }
-
-    private func permit(
-        _ route: Endpoint, _ caller: Caller, _ arguments: [String]
-    ) throws {
-        let decision = try Permissions.decide(
-            route.permission, caller, subject: arguments.first, home: handlers.node.identity.member,
-            ownRecords: {
-                let (node, patients) = (handlers.node, arguments.prefix(1))
-                let own = try node.access.own(caller)
-                return try patients.filter {
-                    try node.knownSubject(ofPatient: $0).map(own.keys.contains) ?? false
-                }
-            })
-        switch decision {
-        case .permitted:
-            guard caller.scope == nil || route.traits.contains(.forApplications) else {
-                throw NodeError(
-                    .forbidden,
-                    "an application token only allows access to health records "
-                        + "through FHIR",
-                    hint: "the user must do this directly")
-            }
-            let access = handlers.node.access
-            guard route.traits.contains(.onRecords),
-                let hold = access.hold(on: caller.person)
-            else { return }
-            // A suspended person may still search for patients and use new break-glass access.
-            let isDecided = route.traits.contains(.inEmergencies)
-            guard
-                route.operation == "findPatients" || (isDecided && access.opens(to: caller.person))
-            else { throw hold }
-        case .elsewhere:
-            throw NodeError(
-                .forbidden, "your roles belong to another member and apply only on its nodes",
-                hint: "send the request to a node of your own member")
-        case .needsOwnKey:
-            throw NodeError(
-                .forbidden, "a token is not sufficient for this request",
-                hint: "sign the request with a wallet key (RFC 9421)")
-        case .needsRole(let roles):
-            let names = roles.map { $0.rawValue.replacing("-", with: " ") }.sorted()
-                .joined(separator: ", ")
-            throw NodeError(
-                .forbidden, "your roles do not allow this",
-                hint: "one of these roles is required: \(names); an administrator can grant it")
-        }
     }
 
     /// HTTP/1.1 asks for exactly one Host (RFC 9112 section 3.2). Load balancers that look after a

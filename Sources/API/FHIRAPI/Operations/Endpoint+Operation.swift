@@ -15,14 +15,7 @@ extension Endpoint {
     ) -> [Endpoint] {
         [(HTTPRequest.Method.get, name), (.post, name + "ByPost")].map { method, name in
             fhirOperation(method, pattern, name: name, summary: summary) { handlers, call, body in
-                let input: OperationInput
-                do {
-                    let resource = body.isEmpty ? nil : try JSONDocument(input: body).root
-                    input = try OperationInput(call, parameters: resource)
-                } catch let error as JSONError {
-                    throw NodeError(.badRequest, error.description)
-                }
-                return try await handler(handlers, call, input)
+                try await handler(handlers, call, try OperationInput(call, body: body))
             }
         }
     }
@@ -35,10 +28,17 @@ extension Endpoint {
         Endpoint(
             method, pattern, name: name, permission: .roles(Permissions.readers),
             traits: [.forApplications, .onRecords, .inEmergencies],
-            documentation: operationEntry(summary, takesBody: method == .post)
-        ) { context in
+            documentation: operationEntry(summary, takesBody: method == .post),
+            handler: operationHandler(handler))
+    }
+
+    /// Reads an operation's body, and answers with the resource that `handler` gives.
+    static func operationHandler(
+        _ handler: @escaping @Sendable (Handlers, Call, [UInt8]) async throws -> [UInt8]
+    ) -> Handler {
+        { context in
             let call = context.call
-            if method != .post { try call.body.requireNone() }
+            if call.endpoint.method != .post { try call.body.requireNone() }
             if call.body.isAnnounced { try ContentNegotiation.requireJSONBody(call) }
             let json = try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) {
                 try await handler(context.handlers, call, $0)

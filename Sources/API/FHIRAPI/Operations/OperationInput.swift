@@ -39,6 +39,15 @@ package struct OperationInput: Sendable {
         }
     }
 
+    /// The same with the request's body, which may be empty.
+    init(_ call: Call, body: [UInt8]) throws {
+        do {
+            try self.init(call, parameters: body.isEmpty ? nil : try JSONDocument(input: body).root)
+        } catch let error as JSONError {
+            throw NodeError(.badRequest, error.description)
+        }
+    }
+
     /// Refuses other parameters than these, and repeats of the single ones. A parameter that was
     /// ignored would change the answer unnoticed.
     package func allow(_ single: [String], repeated: [String] = []) throws {

@@ -124,7 +124,7 @@ extension Response {
     }
 }
 
-private final class BodyCollector: ResponseBodyWriter, Sendable {
+final class BodyCollector: ResponseBodyWriter, Sendable {
     let bytes = Mutex<[UInt8]>([])
 
     func write(_ buffer: ByteBuffer) {

@@ -36,7 +36,9 @@ struct EntryReader {
         guard let interaction = Interaction(method: method, path: relative(url)) else {
             throw Issue(
                 .notSupported, at: path + ".request.url",
-                "This server does not support this method on this url")
+                url.prefix { $0 != "?" }.contains("$")
+                    ? "An operation can be an entry of a batch, but not of a transaction"
+                    : "This server does not support this method on this url")
         }
         let parsed = BundleRequest(
             method: method, url: url, interaction: interaction,

@@ -91,12 +91,13 @@ package enum CapabilityStatement {
 
     private static let searching =
         "Searches, by GET or by POST to _search, take the listed parameters with their modifiers "
-        + "and prefixes, chains, _has, _list, _include and _revinclude (also with :iterate, and by "
-        + "references to any type), _sort, _count, _total, _summary and _elements. A parameter "
+        + "and prefixes, chains, _has, _list, _filter, _include and _revinclude (also with "
+        + ":iterate, and by references to any type), _sort, _count, _total, _summary and "
+        + "_elements. Histories take _since, _at and _count. A parameter "
         + "without a value is ignored; an unknown one is refused, except with Prefer: "
         + "handling=lenient. A date without a time means the day as the resource wrote it. Entries "
-        + "of a transaction or batch may be any interaction on a type or an instance, but not an "
-        + "operation."
+        + "of a transaction or batch may be any interaction on a type or an instance; those of a "
+        + "batch also metadata and operations that answer with a resource."
 
     private static let security =
         "Every request needs a bearer token (by SMART App Launch, or from POST /api/v1/tokens) or "
@@ -117,8 +118,8 @@ package enum CapabilityStatement {
             "type": type, "profile": "http://hl7.org/fhir/StructureDefinition/Subscription",
             "supportedProfile": [structure + "backport-subscription"],
             "documentation":
-                "Topic-based subscriptions as in HL7's R5 Backport guide, not stored as records, "
-                + "with $status and $events. Each person sees their own.",
+                "Subscriptions by search criteria, or by topic as in HL7's R5 Backport guide, not "
+                + "stored as records, with $status and $events. Each person sees their own.",
             "interaction": codes(routes.interactions(on: type)),
         ])
         resource.add(contentsOf: conditions(of: type, routes))

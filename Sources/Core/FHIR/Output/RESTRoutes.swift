@@ -69,7 +69,9 @@ package struct RESTRoutes: Sendable {
         switch (owner, name) {
         case ("", "export"): return guides + "bulkdata/OperationDefinition/export"
         case ("", "reindex"): return "urn:cairn:operation:reindex"
-        case ("", "run"): return "http://sql-on-fhir.org/OperationDefinition/$run"
+        case ("", "run"), ("", "viewdefinition-run"):
+            return "http://sql-on-fhir.org/OperationDefinition/$" + name
+        case (_, "extract"): return guides + "sdc/OperationDefinition/QuestionnaireResponse-extract"
         case (_, "export"):
             return guides + "bulkdata/OperationDefinition/\(owner.lowercased())-export"
         case (_, "summary"): return guides + "ips/OperationDefinition/summary"

@@ -67,6 +67,9 @@ package struct SearchCapabilities: Sendable {
                 Parameter(name: "_content", kind: .string, definition: base + "Resource-content"),
             ]
         }
+        if !common.isEmpty {
+            common.append(Parameter(name: "_filter", kind: .special, definition: nil))
+        }
         return common.map(\.json)
     }
 }

@@ -3,7 +3,7 @@ package import HTTPKit
 import HTTPTypes
 import NodeSupport
 
-/// FHIR operations on clinical records: `$everything`, `$summary`, `$lastn` and `$validate`.
+/// FHIR operations on records: `$everything`, `$summary`, `$lastn`, `$document` and `$validate`.
 package enum FHIROperationsFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = [
         Endpoint.fhirOperation(
@@ -18,6 +18,14 @@ package enum FHIROperationsFeature: EndpointProvider {
             "/fhir/Observation/$lastn", name: "lastObservations",
             summary: "A subject's most recent observations of each code."
         ) { try await OperationHandler(RouteContext($0, $1)).lastObservations($2) },
+        Endpoint.fhirOperation(
+            "/fhir/Composition/{id}/$document", name: "compositionDocument",
+            summary: "A Composition with the resources that it refers to, as a document."
+        ) { try await OperationHandler(RouteContext($0, $1)).document($2) },
+        Endpoint.fhirOperation(
+            "/fhir/Composition/$document", name: "namedCompositionDocument",
+            summary: "The document of the Composition that the parameter id names."
+        ) { try await OperationHandler(RouteContext($0, $1)).document($2) },
         [
             (HTTPRequest.Method.post, "/fhir/{type}/$validate", "validate"),
             (.get, "/fhir/{type}/{id}/$validate", "validateInstance"),

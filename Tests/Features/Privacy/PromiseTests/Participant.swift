@@ -150,7 +150,12 @@ struct Participant: Sendable {
         },
         .init(ViewsFeature.self) { $0.paths += [Story.viewPath] },
         .init(FHIROperationsFeature.self) {
+            let letter = try await $0.create(
+                "Composition",
+                #""status":"final","type":{"text":"Letter"},"date":"2024","title":"Letter","#
+                    + #""author":[{"display":"Doctor"}],\#($0.subject)"#)
             $0.paths += [
+                "/fhir/\(letter)/$document", "/fhir/Composition/$document?id=\(letter)",
                 "/fhir/Patient/\($0.ada)/$everything?_count=500",
                 "/fhir/Patient/\($0.ada)/$summary",
                 "/fhir/Observation/$lastn?patient=\($0.ada)&category=laboratory",

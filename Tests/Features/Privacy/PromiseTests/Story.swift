@@ -99,6 +99,7 @@ final class Story {
             "/fhir/\(record)", "/fhir/\(record)/_history", "/fhir/\(record)/_history/1",
             "/fhir/\(record)/$validate", "/fhir/\(type)?_count=200", "/fhir/\(type)/_history",
             "/fhir/Patient/\(ada)/\(type)", page, page + "?version=1", page + "/proof",
+            "/fhir/\(record)/$meta", "/fhir/\(record)/_history/1/$meta", "/fhir/\(type)/$meta",
             "/api/v1/labels/\(record)", "/api/v1/proofs/\(record)?opening=true",
             "/corrections/\(record)/amend", "/corrections/\(record)/request",
             "/api/v1/erasures/scope?record=\(record)",
