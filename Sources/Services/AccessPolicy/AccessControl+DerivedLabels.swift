@@ -1,3 +1,4 @@
+import AccessAudit
 import Contracts
 import Identity
 import LedgerCore
@@ -43,11 +44,23 @@ extension AccessControl {
     }
 
     /// The author of a record's newest version, if they may still write.
-    private func author(ofNewest record: Identifier) throws -> Caller? {
+    func author(ofNewest record: Identifier) throws -> Caller? {
         guard let place = try records.index.places(of: record).first?.place,
             let written = try records.reader.accepted(place.transaction)
         else { return nil }
         return try author(written.transaction.intent.author, evidence: place.transaction)
+    }
+
+    /// An author's view, assuming that they treat this patient; `nil` if they have lost their role,
+    /// so that no label can leak to them.
+    func reader(ofAuthor person: Identifier) throws -> RecordReader? {
+        guard let caller = try author(person, evidence: .zero) else { return nil }
+        var reader = try reader(
+            AccessRequest(caller, purpose: .treat, workstation: ""), trail(), records)
+        reader.house.needsRelationship = false
+        // Ignore a current suspension: they had access when they wrote.
+        reader.steps = AccessStep.allCases
+        return reader
     }
 
     /// A caller for writing on an author's behalf; `nil` if they may no longer write.

@@ -58,13 +58,16 @@ extension AccessControl {
     }
 
     /// Relabels the next patients' records by the current rules and the member's current policy for
-    /// unclassifiable data.
+    /// unclassifiable data. The first call also files records whose patient is known by now.
     ///
     /// - Parameter last: the last patient of the previous call.
     /// - Returns: the changes, and the last patient; `nil` if there are no more.
     package func relabel(
         after last: Identifier?, by caller: Caller
     ) async throws -> (changed: [Relabelled], last: Identifier?) {
+        for found in last == nil ? try records.index.unfiled() : [] {
+            try await fileLate(found.row.record, by: caller)
+        }
         let end = ContinuousClock.now + AccessControl.partLasts
         var changed: [Relabelled] = []
         var last = last

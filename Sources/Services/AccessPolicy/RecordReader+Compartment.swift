@@ -1,4 +1,5 @@
 import FHIRSearch
+import Identity
 package import RecordStore
 
 extension RecordReader {
@@ -14,5 +15,10 @@ extension RecordReader {
                 parameters: [], base: nil, known: known, isLenient: false)
         }
         return try all(plan(searches.filter { types.contains($0.type) })).found
+    }
+
+    /// The Provenances of some records that the caller may search, under whomever they are filed.
+    package func provenances(targeting targets: [FoundRecord]) throws -> [FoundRecord] {
+        try records.provenances(targeting: targets, in: doing(.search).scope)
     }
 }

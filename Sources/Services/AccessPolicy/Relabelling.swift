@@ -22,6 +22,8 @@ struct Relabelling {
     var mayLower = true
     /// The label from which `said` was worked out, if it was. Another one is a conflict.
     var former: Choice<Sensitivity>?
+    /// A version to file under the patient, instead of relabelling the records that they have.
+    var adopted: VersionRow?
 
     /// What a record is derived from.
     private struct Source {
@@ -49,7 +51,7 @@ struct Relabelling {
             let known = try theirs().map(\.row.reference)
             let turn = await records.turns.take(known)
             defer { turn.end() }
-            let all = try await judge().filter(\.isChanged)
+            let all = try await judge().filter { $0.isChanged || adopted != nil }
             // Derived records first, so that an interruption leaves none behind its source.
             let inOrder = all.filter { !$0.sources.isEmpty } + all.filter(\.sources.isEmpty)
             do {
@@ -76,6 +78,10 @@ struct Relabelling {
     }
 
     private func theirs() throws -> [FoundRecord] {
+        if let adopted {
+            return try [records.index.found(record: adopted.record)].compactMap(\.self)
+                .filter { $0.row == adopted }
+        }
         guard let patient else {
             return try said.flatMap { try records.index.found(record: $0.record) }.map { [$0] }
                 ?? []
@@ -119,32 +125,23 @@ struct Relabelling {
             let names = label.sources.map { "\($0.type)/\($0.id)" }
             next.classes.bits |= try await records.classes(ofMedicines: names).bits
             let author = stored.sidecar.author
-            if readers[author] == nil { readers[author] = try reader(author) }
+            if readers[author] == nil { readers[author] = try access.reader(ofAuthor: author) }
             for source in label.sources {
                 let other = try records.index.found(type: source.type, fhirID: source.id)
                 if try access.state.isGone(source.id, other) {
                     next.classes.bits |= one.data.sensitivity.bits
                 }
                 guard let other, other.data.subject == patient else { continue }
-                let isKnown = try readers[author]?.knows(other) ?? true
+                var isKnown = try readers[author]?.knows(other) ?? true
+                if !isKnown, adopted != nil {
+                    isKnown = try await access.isAuthor(author, of: other)
+                }
                 next.sources.append(Source(found: other, isKnown: isKnown))
             }
             judged.append(next)
         }
         inherit(&judged)
         return judged
-    }
-
-    /// An author's view, assuming that they treat this patient; `nil` if they have lost their role,
-    /// so that no label can leak to them.
-    private func reader(_ author: Identifier) throws -> RecordReader? {
-        guard let caller = try access.author(author, evidence: .zero) else { return nil }
-        var reader = try access.reader(
-            AccessRequest(caller, purpose: .treat, workstation: ""), access.trail(), records)
-        reader.house.needsRelationship = false
-        // Ignore a current suspension: they had access when they wrote.
-        reader.steps = AccessStep.allCases
-        return reader
     }
 
     /// Propagates sensitivity to derived records. A source hidden from a record's author adds no

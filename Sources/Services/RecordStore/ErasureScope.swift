@@ -34,7 +34,7 @@ extension Records {
                 break
             }
             let own = try index.records(ofSubject: subject).filter(isOwn)
-            rows = own.isEmpty ? [patient] : own
+            rows = own.isEmpty ? [patient] : try own + index.unfiled(dependingOn: own)
         }
         var attached = try await files(of: rows, all: all)
         attached += try importNotes(goingWith: rows + attached)

@@ -16,6 +16,7 @@ package final class GrownLabels: Sendable {
     package let moved = Mutex<Set<Identifier>>([])
     /// Set when a Patient or a Task is written: a queued import may then have a patient.
     package let mayMatchQueue = Atomic(false)
+    let unfiled = UnfiledRecords()
 
     package func note(_ patient: Identifier, by record: Identifier) {
         waiting.withLock { $0[patient] = record }
@@ -59,6 +60,7 @@ extension Indexer {
     /// concurrently with its own source.
     func noteLate(_ version: IndexedVersion) throws {
         let (row, label) = (version.row, version.access.sensitivity)
+        grown.unfiled.note(version)
         if row.type == "Patient" || row.type == "Task" {
             grown.mayMatchQueue.store(true, ordering: .releasing)
         }

@@ -5,12 +5,14 @@ import Hummingbird
 import NodeSupport
 import RecordStore
 
-/// Online reindexing: after an upgrade, and for custom SearchParameters.
+/// Online reindexing: after an upgrade, and for custom SearchParameters. Also the filing of records
+/// whose patient becomes known after they were written.
 package enum ReindexingFeature: NodeFeature {
     package static func open(_ context: NodeContext) throws {
         // Recovery may have stopped between a SearchParameter's block and its activation.
         try context.records.index.loadCustomParameters()
         context.services.add(Reindexer(context.records))
+        context.services.add(LateFiler(context))
     }
 }
 

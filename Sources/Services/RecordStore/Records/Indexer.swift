@@ -65,14 +65,22 @@ package final class Indexer: Sendable {
         var wards = [Identifier]()
         // A refiled record is a change for its former patient too.
         var left = Set<Identifier>()
+        var provenances = [Identifier]()
         for version in batch.flatMap(\.versions).map(\.version) where version.row.version > 1 {
             guard let former = try index.subject(of: version.row.record) else { continue }
             if version.row.type == GuardianMark.type { wards.append(former) }
-            if version.patient != former { left.insert(former) }
+            guard version.patient != former else { continue }
+            left.insert(former)
+            guard Records.isMovable(version.row.type) else { continue }
+            provenances += try index.ask {
+                try $0.resources(
+                    naming: version.row.fhirID, type: version.row.type, parameter: "target")
+            }.map(\.record)
         }
         try index.apply(batch)
         // A replica loses keys whenever its primary erases, and then no replay brings rows back.
         if mayErase { index.flush() }
+        grown.unfiled.add(provenances)
         changes.note(batch, leaving: left)
         for ward in wards { changes.noteGuardian(of: ward) }
         for version in batch.flatMap(\.versions) { try noteLate(version.version) }

@@ -40,6 +40,10 @@ extension Planner {
             let isKnown = try request.reader?.knows(found) ?? true
             classes.bits |= found.data.sensitivity.bits & (isKnown ? UInt32.max : former)
         }
+        // Any record that it refers to may bring its patient.
+        if patient == nil {
+            write.sidecar.awaited = Set(write.sidecar.awaited + write.related).sorted()
+        }
         write.sidecar.sensitivity = classes
         write.sources = label.sources.map { "\($0.type)/\($0.id)" }
         if label.isFixed { write.judged = Choice(names: label.judged) }
@@ -109,7 +113,9 @@ extension [PlannedWrite] {
                 hasChanged = true
             }
         }
-        for index in indices { self[index].sidecar.awaited.removeAll { places[$0] != nil } }
+        for index in indices where self[index].sidecar.patient != nil {
+            self[index].sidecar.awaited.removeAll { places[$0] != nil }
+        }
         inheritLabels(places)
     }
 
