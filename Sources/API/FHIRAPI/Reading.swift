@@ -11,6 +11,7 @@ extension FHIRHandler {
         try call.body.requireNone()
         let subset = try call.fhirParameters().subsetOfRead()
         let type = try call.resourceType()
+        if let response = try await computed?.read(context) { return response }
         try await services.awaitAddenda(to: type)
         let stored = try await reader.read(type: type, id: try call.resourceID())
         return try ResourceResponse.version(stored, call, subset: subset)

@@ -18,7 +18,10 @@ extension FHIRHandler {
 
     func searchType() async throws -> Response {
         try await services.awaitAddenda(to: call.argument(0))
-        return try await withQuery { try await handlers.search(call, query: $0) }
+        return try await withQuery { query in
+            if let response = try await computed?.search(context, query: query) { return response }
+            return try await handlers.search(call, query: query)
+        }
     }
 
     /// GET /fhir, POST /fhir/_search

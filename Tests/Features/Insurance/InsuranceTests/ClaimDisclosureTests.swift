@@ -72,7 +72,10 @@ struct ClaimDisclosureTests {
     private func expectWithdrawn(_ claim: ClaimAnswer, _ service: String, _ stage: Stage)
         async throws
     {
-        for path in [claim.path, "/claims/\(claim.id)", "/claims"] {
+        let resources = ["Claim", "ClaimResponse", "ExplanationOfBenefit"].flatMap {
+            ["/fhir/\($0)/\(claim.id)", "/fhir/\($0)?_id=\(claim.id)"]
+        }
+        for path in [claim.path, "/claims/\(claim.id)", "/claims"] + resources {
             let seen = try await stage.officer.get(path)
             #expect(seen.status == 200 && !seen.text.lowercased().contains(service), "\(path)")
         }

@@ -23,6 +23,11 @@ extension InsuranceFeature: EndpointProvider {
 
     private static let insurer = APIOperation.Parameter(
         name: "insurer", summary: "An insurer's name or id.", schema: APISchema.string)
+    private static let form = APIOperation.Parameter(
+        name: "return",
+        summary: "`bundle` for a Bundle with the responses and what they refer to, which is the "
+            + "default for a Da Vinci PAS request; else `resource`.",
+        schema: APISchema.string)
     private static let status = APIOperation.Parameter(
         name: "status",
         summary: "Statuses, separated by commas; `queue` for all that await an officer.",
@@ -34,10 +39,12 @@ extension InsuranceFeature: EndpointProvider {
             schema: APISchema.string),
     ]
 
-    private static func submission(_ summary: String) -> APIOperation {
+    private static func submission(_ summary: String, more: [APIOperation.Parameter] = [])
+        -> APIOperation
+    {
         let resource = [(type: "application/fhir+json", schema: APISchema.named("Resource"))]
         return APIOperation(
-            summary: summary, query: [insurer], body: resource, answers: [(200, resource)],
+            summary: summary, query: [insurer] + more, body: resource, answers: [(200, resource)],
             problems: [404, 406, 409, 410, 412, 413, 415, 422, 503, 507], form: .outcome)
     }
 
@@ -47,7 +54,8 @@ extension InsuranceFeature: EndpointProvider {
             traits: [.onRecords],
             documentation: submission(
                 "Submits a Claim, alone or in a Bundle or Parameters, to its insurer. Answers with "
-                    + "the ClaimResponse, or with a Bundle of them for several claims.")
+                    + "the ClaimResponse, or with a Bundle of them for several claims.",
+                more: [form])
         ) { try await InsuranceHandler($0).submit() },
         Endpoint(
             .post, "/fhir/CoverageEligibilityRequest/$submit", name: "checkEligibility",

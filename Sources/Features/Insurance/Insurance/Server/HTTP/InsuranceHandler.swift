@@ -21,30 +21,19 @@ struct InsuranceHandler: RouteHandler {
 
     // MARK: FHIR operations
 
-    func submit() async throws -> Response {
-        try await operation { body, insurer in
-            let responses = try await service.submit(
-                reader, body: body, insurer: insurer, idempotencyKey: call.header(.idempotencyKey),
-                base: call.serverBase
-            ).map { try $0.claimResponse() }
-            guard responses.count > 1 else { return responses.flatMap(\.bytes) }
-            let entries = responses.map { JSONObject(["resource": $0]) }
-            return JSONObject(["resourceType": "Bundle", "type": "collection", "entry": entries])
-                .bytes
-        }
-    }
-
     func checkEligibility() async throws -> Response {
-        try await operation {
+        try await operation(taking: ["insurer"]) {
             try await service.eligibility(reader, $0, insurer: $1, base: call.serverBase)
         }
     }
 
-    private func operation(_ run: ([UInt8], _ insurer: String?) async throws -> [UInt8])
+    func operation(
+        taking names: Set<String>, _ run: ([UInt8], _ insurer: String?) async throws -> [UInt8]
+    )
         async throws -> Response
     {
         let query = try call.fhirParameters()
-        try query.requireOnly(["insurer"])
+        try query.requireOnly(names)
         try ContentNegotiation.requireJSONBody(call)
         let json = try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) {
             try await run($0, query.value("insurer"))
