@@ -99,9 +99,12 @@ struct Question: Sendable {
         let body =
             #"{"resourceType":"Parameters","parameter":"#
             + #"[{"name":"viewResource","resource":\#(view)}]}"#
-        return ["_format=csv", "patient=parent", "patient=child"].map {
-            Question("POST", "/fhir/ViewDefinition/$run?\($0)", body: body)
-        } + [Question("GET", "/fhir/ViewDefinition/$run?viewResource=\(encoded)")]
+        let paths = [
+            "ViewDefinition/$run", "ViewDefinition/$viewdefinition-run", "$viewdefinition-run",
+        ]
+        return zip(paths, ["_format=csv", "patient=parent", "patient=child"]).map {
+            Question("POST", "/fhir/\($0)?\($1)", body: body)
+        } + paths.map { Question("GET", "/fhir/\($0)?viewResource=\(encoded)") }
     }
 
     /// Matching and linking. None of them writes: no Patient is linked to itself.

@@ -2,15 +2,19 @@ import NodeSupport
 package import HTTPKit
 import HTTPTypes
 
-/// Tables from FHIR resources, by the ViewDefinitions of SQL on FHIR v2: `ViewDefinition/$run` and
+/// Tables from FHIR resources, by the ViewDefinitions of SQL on FHIR v2: `$viewdefinition-run` and
 /// `cairn view run`. The code in `Engine` is pure.
 package enum ViewsFeature: EndpointProvider {
-    /// `ViewDefinition/$run`, for whoever may search.
+    /// The operation under its present name and its earlier one, for whoever may search.
     package static let endpoints: [Endpoint] = [
-        (HTTPRequest.Method.get, "runView"), (.post, "runViewByPost"),
-    ].map { method, name in
+        ("/fhir/ViewDefinition/$run", "runView"),
+        ("/fhir/ViewDefinition/$viewdefinition-run", "runViewDefinition"),
+        ("/fhir/$viewdefinition-run", "runSystemView"),
+    ].flatMap { path, name in
+        [(HTTPRequest.Method.get, path, name), (.post, path, name + "ByPost")]
+    }.map { method, path, name in
         Endpoint(
-            method, "/fhir/ViewDefinition/$run", name: name,
+            method, path, name: name,
             permission: .roles(Permissions.readers),
             traits: [.forApplications, .onRecords, .inEmergencies],
             documentation: documentation(takesBody: method == .post)

@@ -38,6 +38,9 @@ import Testing
             #expect(try await run(researcher, csv).text == "")
             #expect(try await run(researcher, csv, view("Patient", "id")).text == "")
             #expect(try await run(ada, csv).text == "a1\na2\n")
+            for path in ["", "/ViewDefinition"].map({ "/fhir\($0)/$viewdefinition-run?\(csv)" }) {
+                #expect(try await ada.post(path, json: parameters(Self.ids)).text == "a1\na2\n")
+            }
             for person in [ada, researcher] {
                 let hidden = try await run(person, "patient=bo")
                 let absent = try await run(person, "patient=cy")
