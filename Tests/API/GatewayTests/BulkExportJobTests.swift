@@ -20,13 +20,13 @@ import Testing
         let ahead: TestServer.Ahead
         let requester: AccessRequest
 
-        var folder: String { node.configuration.directory.path + "/exports" }
+        var folder: String { node.configuration.directory.path + "/export-jobs" }
 
         /// Queues an export that has an error file and nothing else.
         func start() throws -> ExportJob {
             let request = try ExportRequest(
                 [("_type", "Nothing")], isAboutPatients: false, isLenient: true)
-            return try node.exports.start(request, by: requester, url: "")
+            return try node.exports.start(request, by: requester, url: "", base: "")
         }
 
         func has(_ job: ExportJob) -> Bool {
@@ -34,7 +34,7 @@ import Testing
         }
     }
 
-    /// Opens a node in whose export folder a crash has left a file. It does not run yet.
+    /// Opens a node with an earlier release's export and a damaged job. It does not run yet.
     private func withStage(_ body: (Stage) async throws -> Void) async throws {
         let folder = FileManager.default.temporaryDirectory.path + "/export-\(UUID())"
         defer { FileSystem.removeTree(folder) }
@@ -47,8 +47,11 @@ import Testing
         try await open().close()
         try FileSystem.makeDirectory(folder + "/exports/left", mode: 0o700)
         try FileSystem.write([1], to: folder + "/exports/left/1", mode: 0o600)
+        let damaged = folder + "/export-jobs/" + String(repeating: "1", count: 32)
+        try FileSystem.makeDirectory(folder + "/export-jobs", mode: 0o700)
+        try FileSystem.write([1], to: damaged, mode: 0o600)
         let node = try await open()
-        #expect(!FileSystem.exists(folder + "/exports"))
+        #expect(!FileSystem.exists(folder + "/exports") && !FileSystem.exists(damaged))
         let wallet = try WalletFile.read(directory.administratorWallet).unlock(passphrase: nil)
         let caller = Caller(
             person: wallet.person, member: node.identity.member, roles: [.practitioner],
@@ -56,7 +59,6 @@ import Testing
         let requester = AccessRequest(caller, purpose: .treat, workstation: "test")
         try await body(Stage(node: node, ahead: ahead, requester: requester))
         try node.close()
-        #expect(try FileSystem.names(in: folder + "/exports") == [])
     }
 
     private func eventually(_ condition: () -> Bool) async throws {
@@ -89,18 +91,22 @@ import Testing
             #expect(#expect(throws: NodeError.self) { try stage.start() }?.code == .busy)
 
             var writer = ExportWriter(jobs[1], .output, type: "Basic")
+            let id = stage.node.identity.node
+            let row = VersionRow(
+                record: id, type: "Basic", fhirID: "x", version: 7, deleted: false,
+                lastUpdatedMs: 0, locator: id)
             for _ in 0...ExportLimits.fileResourcesMax {
-                try writer.append(Array("{ }".utf8), of: nil)
+                try writer.append(row, sizeBytes: 3)
             }
             try writer.finishFile()
-            for job in jobs { job.complete() }
+            for job in jobs { try job.complete() }
             guard case .complete(let files) = jobs[1].status else { throw CancellationError() }
             #expect(files.map(\.lines) == [ExportLimits.fileResourcesMax, 1])
-            #expect(try files[1].chunks.flatMap(jobs[1].chunk) == Array("{}\n".utf8))
+            #expect(try jobs[1].versions(in: files[1]).map(\.version) == [7])
 
             while jobs.count <= ExportLimits.keptPerPersonMax {
                 jobs.append(try stage.start())
-                jobs.last?.complete()
+                try jobs.last?.complete()
             }
             #expect(!stage.has(jobs[0]) && jobs.dropFirst().allSatisfy(stage.has))
         }
@@ -111,11 +117,10 @@ import Testing
             let (job, other) = (try stage.start(), try stage.start())
             let record = stage.node.identity.node
             job.willOpen(record)
-            _ = try job.store([1])
-            stage.node.exports.erase([record], for: .zero)
+            try stage.node.exports.erase([record], for: .zero)
             #expect(throws: CancellationError.self) { try job.report(resources: 1) }
-            #expect(throws: NodeError.self) { try job.store([2]) }
-            #expect(try FileSystem.names(in: stage.folder) == [])
+            #expect(throws: NodeError.self) { try job.complete() }
+            #expect(try FileSystem.names(in: stage.folder) == ["\(other.id)"])
             try other.report(resources: 1)
         }
     }

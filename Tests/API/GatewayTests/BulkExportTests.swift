@@ -84,7 +84,11 @@ import Testing
             for (method, target, status) in [
                 ("GET", "$export?_type=patient", 400), ("GET", "$export?_since=yesterday", 400),
                 ("GET", "$export?_outputFormat=text/csv", 400),
-                ("GET", "$export?_typeFilter=Patient%3Factive=true", 400),
+                ("GET", "$export?_typeFilter=Patient%3Factiv=true", 400),
+                ("GET", "$export?_typeFilter=patient%3Factive=true", 400),
+                ("GET", "$export?_typeFilter=Patient%3F_sort=name", 400),
+                ("GET", "$export?_typeFilter=Patient%3Fname=", 400),
+                ("GET", "$export?_typeFilter=Patient", 400),
                 ("GET", "$export?patient=Patient/ann", 400), ("GET", "Group/none/$export", 404),
                 ("POST", "Group/ward/$export?patient=Patient/bob", 422), ("HEAD", "$export", 405),
                 ("GET", "_export/none", 404),
@@ -212,11 +216,12 @@ import Testing
     @Test func filesAreEncryptedAndCancellingRemovesThem() async throws {
         try await withRecords { server in
             let export = try await server.download(try await server.kickOff("$export"))
-            let job = try #require(try FileSystem.names(in: server.exportFolder).first)
-            for name in try FileSystem.names(in: "\(server.exportFolder)/\(job)") {
-                let url = URL(filePath: "\(server.exportFolder)/\(job)/\(name)")
+            let paths = try [server.exportFolder, server.exportListFolder].flatMap { folder in
+                try FileSystem.names(in: folder).map { "\(folder)/\($0)" }
+            }
+            for url in paths.map({ URL(filePath: $0) }) {
                 var bytes = try Data(contentsOf: url)
-                for word in ["Plaintextson", "resourceType"] {
+                for word in ["Plaintextson", "resourceType", "Patient", "record"] {
                     #expect(bytes.range(of: Data(word.utf8)) == nil)
                 }
                 bytes[bytes.count / 2] ^= 1
@@ -233,7 +238,8 @@ import Testing
             }
             #expect(try await server.send("GET", file).status == 404)
             _ = try await server.download(try await server.kickOff("$export?_type=Flag"))
-            #expect(try FileSystem.names(in: server.exportFolder) == [])
+            #expect(try FileSystem.names(in: server.exportListFolder) == [])
+            #expect(try FileSystem.names(in: server.exportFolder).count == 1)
         }
     }
 

@@ -114,7 +114,7 @@ import Testing
             ("", Self.everything), ("_since=2001-01-01T00:00:00+01:00", Self.everything),
             ("_since=2999-01-01T00:00:00Z", ""),
             ("_type=Condition,Device&_type=Practitioner", "asthma flu pacer doctor"),
-            ("start=2021&end=2021-01-01", "ann asthma plan pacer a2 trust ward"),
+            ("start=2021&end=2021-01-01", "ann asthma plan pacer order a2 pill trust ward doctor"),
         ] {
             for count in [1, 5, 5_000] {
                 let all = try await pages(

@@ -28,7 +28,8 @@ struct DownloadedExport {
 }
 
 extension TestServer {
-    var exportFolder: String { node.configuration.directory.path + "/exports" }
+    var exportFolder: String { node.configuration.directory.path + "/export-jobs" }
+    var exportListFolder: String { node.configuration.directory.path + "/export-lists" }
 
     /// Starts an export and gives the path of its status.
     func kickOff(

@@ -2,9 +2,11 @@ package import FeatureKit
 import NodeSupport
 
 /// FHIR Bulk Data Access 2.0: `$export` of the system, of all patients, and of a group.
-package enum BulkExportFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {
-        context.services.add(ExportService(context.access))
+package enum BulkExportFeature: NodeFeature, StoreOwner {
+    package static let stores = [ExportStore.jobsDeclaration, ExportStore.listsDeclaration]
+
+    package static func open(_ context: NodeContext) throws {
+        context.services.add(try ExportService(context))
     }
 }
 

@@ -145,10 +145,13 @@ struct Participant: Sendable {
         ) { try await $0.askForSecondOpinion() },
 
         // These show what the others have given.
-        .init(BulkExportFeature.self, idleRoutes: ["/fhir/Group/{id}/$export"]) {
+        .init(
+            BulkExportFeature.self, stores: ["export-jobs", "export-lists"],
+            idleRoutes: ["/fhir/Group/{id}/$export"]
+        ) {
             try await $0.export()
         },
-        .init(ViewsFeature.self) { $0.paths += [Story.viewPath] },
+        .init(ViewsFeature.self) { $0.paths += Story.viewPaths },
         .init(FHIROperationsFeature.self) {
             let letter = try await $0.create(
                 "Composition",

@@ -271,12 +271,13 @@ extension Story {
         }
     }
 
-    static var viewPath: String {
+    static var viewPaths: [String] {
         let view =
             #"{"resourceType":"ViewDefinition","resource":"Observation","select":[{"column":["#
             + #"{"name":"value","path":"value.ofType(string)"}]}]}"#
-        return "/fhir/ViewDefinition/$run?viewResource="
-            + (view.addingPercentEncoding(withAllowedCharacters: .alphanumerics) ?? "")
+        let query = view.addingPercentEncoding(withAllowedCharacters: .alphanumerics) ?? ""
+        return ["ViewDefinition/$run", "ViewDefinition/$viewdefinition-run", "$viewdefinition-run"]
+            .map { "/fhir/\($0)?viewResource=\(query)" }
     }
 
     /// At the transaction that registered her.

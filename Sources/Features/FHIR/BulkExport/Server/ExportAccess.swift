@@ -29,6 +29,14 @@ extension AccessControl {
         current.interactions = .search
         return try reader(current, trail(), records)
     }
+
+    /// The same without the token's scopes, for records that only lead to those that are exported.
+    func unscopedReader(_ request: AccessRequest) throws -> RecordReader {
+        var caller = request.caller
+        caller.scope = nil
+        return try exportReader(
+            AccessRequest(caller, purpose: request.purpose, workstation: request.workstation))
+    }
 }
 
 extension RecordReader {
@@ -36,18 +44,20 @@ extension RecordReader {
         try judge(found, .read).decision.isPermitted
     }
 
-    /// Copies of other members' records are never exported: their custodian can withdraw them, and
-    /// that would not reach an export's files.
     func mayExport(_ found: FoundRecord) throws -> Bool {
-        try found.data.share == nil && judge(found, .export).decision.isPermitted
+        try judge(found, .export).decision.isPermitted
     }
 
     /// Decides again on every record of a file, and audits their export.
     ///
+    /// - Returns: the versions that the file consists of.
     /// - Throws: `NodeError.forbidden` unless all are still permitted.
-    func auditDownload(of file: ExportFile, in job: ExportJob) async throws {
+    func auditDownload(of file: ExportFile, in job: ExportJob) async throws -> [VersionRow] {
+        var rows: [VersionRow] = []
         for exported in try job.versions(in: file) {
-            guard try await note(exported, isDeletion: file.section == .deleted) else {
+            guard try await note(exported, isDeletion: file.section == .deleted),
+                let row = try records.index.version(record: exported.record, exported.version)
+            else {
                 // Nothing leaves, so the notes made so far are dropped.
                 let refusal = access.trail()
                 refusal.add(AccessNote(.refusal, of: nil, nil))
@@ -56,8 +66,10 @@ extension RecordReader {
                     .forbidden, "you may no longer export every resource in this file",
                     hint: "start a new export")
             }
+            rows.append(row)
         }
         try await trail.settle(request)
+        return rows
     }
 
     private func note(_ exported: ExportedVersion, isDeletion: Bool) async throws -> Bool {

@@ -1,40 +1,13 @@
 import AccessAudit
 import AccessPolicy
-import Crypto
+import FeatureKit
 import Identity
 import LedgerCore
 import NodeSupport
 import RecordStore
 import Synchronization
 
-/// One NDJSON file of an export.
-struct ExportFile: Sendable {
-    /// The manifest's list that has the file.
-    enum Section: String, CaseIterable {
-        case output, deleted, error
-    }
-
-    let section: Section
-    /// The resource type of its lines.
-    let type: String
-    var lines = 0
-    var sizeBytes = 0
-    /// The numbers of the chunks that hold its content.
-    var chunks: [Int] = []
-    /// The number of the chunk that lists its records.
-    var listChunk = 0
-}
-
-/// A version of a record in an export.
-struct ExportedVersion: Sendable {
-    let record: Identifier
-    let version: UInt32
-}
-
-/// One export: its request, its progress, and its encrypted files.
-///
-/// The files are stored as numbered chunks, under a key that exists only in this object. Dropping
-/// the key destroys them, and so does the end of the process.
+/// One export: its request, its progress, and the lists of the versions in its files.
 final class ExportJob: Sendable {
     enum Status: Sendable {
         case queued
@@ -45,41 +18,37 @@ final class ExportJob: Sendable {
 
     private struct State {
         var status = Status.queued
-        var key: SymmetricKey? = SymmetricKey(size: .bits256)
         var files: [ExportFile] = []
-        /// Records that may be in the file that is being written.
+        /// Records that may be in the files that are being written.
         var pending = Set<Identifier>()
-        var chunkCount = 0
         var expiresMs: UInt64?
+
+        var isDiscarded: Bool { if case .failed = status { true } else { false } }
     }
 
-    let id: Identifier
-    let request: ExportRequest
     let requester: AccessRequest
-    /// The kick-off URL, which the manifest repeats.
-    let url: String
-    let transactionMs: UInt64
     let startsAt = ContinuousClock.now + ExportLimits.startDelay
-    private let folder: String
+    private let stored: StoredExport
+    private let store: ExportStore
     private let access: AccessControl
-    private let state = Mutex(State())
+    private let state: Mutex<State>
+    /// Held while the store is changed, so that nothing is written after a job was discarded.
+    private let writing = Mutex(())
 
-    private static let versionBytes = Identifier.size + 4
-
-    init(
-        _ request: ExportRequest, by requester: AccessRequest, url: String, in parent: String,
-        _ access: AccessControl
-    ) {
-        var random = SystemRandomNumberGenerator()
-        id = Identifier(using: &random)
-        self.request = request
-        self.requester = requester
-        self.url = url
-        self.access = access
-        transactionMs = access.clock()
-        folder = "\(parent)/\(id)"
+    init(_ stored: StoredExport, _ store: ExportStore, _ access: AccessControl) {
+        (self.stored, self.store, self.access) = (stored, store, access)
+        requester = stored.requester.request(at: access.member)
+        state = Mutex(
+            State(
+                status: stored.expiresMs == nil ? .queued : .complete(stored.files),
+                files: stored.files, expiresMs: stored.expiresMs))
     }
 
+    var id: Identifier { stored.id }
+    var request: ExportRequest { stored.request }
+    var url: String { stored.url }
+    var base: String { stored.base }
+    var transactionMs: UInt64 { stored.transactionMs }
     var status: Status { state.withLock { $0.status } }
 
     /// When the job is removed, in ms since 1970; `nil` while it is unfinished.
@@ -98,7 +67,7 @@ final class ExportJob: Sendable {
     func report(resources: Int) throws {
         try Task.checkCancellation()
         try state.withLock { state in
-            guard state.key != nil else { throw CancellationError() }
+            guard !state.isDiscarded else { throw CancellationError() }
             state.status = .running(resources: resources)
         }
     }
@@ -107,34 +76,57 @@ final class ExportJob: Sendable {
     /// either finds the record here or has already made it unreadable.
     func willOpen(_ record: Identifier) { state.withLock { _ = $0.pending.insert(record) } }
 
-    /// Adds a file whose content is stored.
+    /// Makes the request durable. Blocking, as are the next three.
+    func save() throws { try write { try store.jobs.write(stored, as: id) } }
+
     func add(_ file: ExportFile, of versions: [ExportedVersion]) throws {
-        var file = file
-        file.listChunk = try store(
-            versions.flatMap { $0.record.bytes + withUnsafeBytes(of: $0.version) { [UInt8]($0) } })
-        state.withLock { [file] state in
-            state.files.append(file)
-            state.pending = []
+        try write {
+            try store.lists.write(versions, as: file.list)
+            state.withLock { state in
+                state.files.append(file)
+                state.pending.subtract(versions.map(\.record))
+            }
         }
     }
 
-    func complete() {
-        let expiresMs = access.clock() + ExportLimits.lifetimeMs
-        state.withLock { state in
-            guard state.key != nil else { return }
-            (state.status, state.expiresMs) = (.complete(state.files), expiresMs)
+    func complete() throws {
+        try write {
+            var done = stored
+            done.files = state.withLock { $0.files }
+            done.expiresMs = access.clock() + ExportLimits.lifetimeMs
+            try store.jobs.write(done, as: id)
+            state.withLock { [done] in
+                $0 = State(
+                    status: .complete(done.files), files: done.files, expiresMs: done.expiresMs)
+            }
         }
     }
 
-    /// Destroys the files and stops the job. The first reason stays as its status.
+    /// Removes the job from the store and stops it. The first reason stays as its status.
     func discard(because reason: NodeError) {
         let expiresMs = access.clock() + ExportLimits.lifetimeMs
-        state.withLock { state in
-            guard state.key != nil else { return }
-            state = State(
-                status: .failed(reason), key: nil, expiresMs: state.expiresMs ?? expiresMs)
+        writing.withLock { _ in
+            let before = state.withLock { $0 }
+            guard !before.isDiscarded else { return }
+            state.withLock {
+                $0 = State(status: .failed(reason), expiresMs: before.expiresMs ?? expiresMs)
+            }
+            FailureLog.attempt("removing an export") { () -> Void? in
+                try store.jobs.remove(id)
+                return try before.files.map(\.list).forEach(store.lists.remove)
+            }
         }
-        FileSystem.removeTree(folder)
+    }
+
+    private func write(_ change: () throws -> Void) throws {
+        // An export must not take the space that writes of records need.
+        do { try access.records.committer.space.checkForOthers() } catch {
+            throw NodeError(.storageFull, "the node's disk has too little free space")
+        }
+        try writing.withLock { _ in
+            if case .failed(let reason) = status { throw reason }
+            try change()
+        }
     }
 
     /// Whether any of these records may be in its files; true if a file's list is unreadable.
@@ -151,56 +143,9 @@ final class ExportJob: Sendable {
             }
     }
 
-    // MARK: Chunks
-
     func versions(in file: ExportFile) throws -> [ExportedVersion] {
-        let bytes = try chunk(file.listChunk)
-        return stride(from: 0, to: bytes.count, by: ExportJob.versionBytes).compactMap { start in
-            let middle = start + Identifier.size
-            let version = bytes.withUnsafeBytes {
-                $0.loadUnaligned(fromByteOffset: middle, as: UInt32.self)
-            }
-            return Identifier(bytes[start..<middle]).map {
-                ExportedVersion(record: $0, version: version)
-            }
-        }
-    }
-
-    /// Encrypts and stores at most `ExportLimits.chunkBytes`. Blocking.
-    ///
-    /// - Returns: the chunk's number.
-    func store(_ bytes: [UInt8]) throws -> Int {
-        // An export must not take the space that writes of records need.
-        do { try access.records.committer.space.checkForOthers() } catch {
-            throw NodeError(.storageFull, "the node's disk has too little free space")
-        }
-        let number = state.withLock { state in
-            state.chunkCount += 1
-            return state.chunkCount
-        }
-        let encrypted = try cipher().seal(bytes, number: UInt64(number))
-        try FileSystem.makeDirectory(folder, mode: 0o700)
-        try FileSystem.write(encrypted, to: "\(folder)/\(number)", mode: 0o600)
-        return number
-    }
-
-    /// Reads and decrypts a chunk. Blocking.
-    func chunk(_ number: Int) throws -> [UInt8] {
-        let cipher = try cipher()
-        do {
-            let path = "\(folder)/\(number)"
-            let encrypted = try FileSystem.read(path, limitBytes: 2 * ExportLimits.chunkBytes)
-            return try cipher.open(encrypted, number: UInt64(number))
-        } catch {
-            throw NodeError(
-                .damaged, "a file of this export is missing or damaged", hint: "start a new export")
-        }
-    }
-
-    private func cipher() throws -> AccessSeal {
-        guard let key = state.withLock({ $0.key }) else {
-            throw NodeError(.gone, "this export was removed", hint: "start a new export")
-        }
-        return AccessSeal(network: access.identity.genesis.digest) { [key] }
+        if let versions = try store.lists.read(file.list) { return versions }
+        if case .failed(let reason) = status { throw reason }
+        throw NodeError(.damaged, "a file of this export is missing", hint: "start a new export")
     }
 }

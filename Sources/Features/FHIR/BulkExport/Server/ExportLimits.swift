@@ -17,10 +17,14 @@ enum ExportLimits {
     /// The wait before a job reads. A write gets its `lastUpdated` before it is indexed, and those
     /// in flight at `transactionTime` would be in neither this export nor the next one.
     static let startDelay = Duration.seconds(1)
+    /// How long a job waits for records that are being filed under their patients.
+    static let filingWait = Duration.seconds(60)
+    /// Searches in `_typeFilter`; each runs once for each page.
+    static let filtersMax = 100
     /// Resources in one file. A download decides on and audits all of them before its first byte,
     /// and must fit the audit rate limit of callers who are not staff.
     static let fileResourcesMax = 10_000
-    /// Plaintext that is encrypted, stored and sent as one piece.
+    /// Lines are sent in pieces of about this size.
     static let chunkBytes = 1 << 20
     /// Records that are decided on and audited together.
     static let pageRows = 250

@@ -3,10 +3,10 @@ import Identity
 import NodeSupport
 
 /// What a kick-off request asks for.
-struct ExportRequest: Sendable {
+struct ExportRequest: Sendable, Codable {
     /// Resource types, sorted.
     private(set) var types = FHIRDefinitions.shared.resourceTypes
-    private var namesTypes = false
+    private(set) var namesTypes = false
     /// `_since`, in ms since 1970.
     private(set) var sinceMs: Int64?
     /// Whether it is a patient or group export, not a system export.
@@ -14,7 +14,9 @@ struct ExportRequest: Sendable {
     /// The FHIR ids of the patients; `nil` for all.
     private(set) var patients: Set<String>?
     /// What was ignored, for the export's error file.
-    private(set) var warnings: [Issue] = []
+    private(set) var warnings: [String] = []
+    /// `_typeFilter`. A resource of a type that has any must match one.
+    private(set) var filters: [TypeFilter] = []
 
     /// Types that patients' records refer to, and that are about no patient themselves.
     private static let supportingTypes: Set = [
@@ -25,9 +27,12 @@ struct ExportRequest: Sendable {
         "application/fhir+ndjson", "application/fhir ndjson", "application/ndjson", "ndjson",
     ]
 
-    /// - Parameter isLenient: whether what is not supported is a warning instead of an error.
+    /// - Parameters:
+    ///   - isLenient: whether what is not supported is a warning instead of an error.
+    ///   - check: throws if a filter is no valid search.
     init(
-        _ parameters: [(name: String, value: String)], isAboutPatients: Bool, isLenient: Bool
+        _ parameters: [(name: String, value: String)], isAboutPatients: Bool, isLenient: Bool,
+        check: (TypeFilter) throws -> Void = { _ in }
     ) throws {
         self.isAboutPatients = isAboutPatients
         var named = Set<String>()
@@ -43,6 +48,15 @@ struct ExportRequest: Sendable {
                         unsupported.insert(FHIRDefinitions.shared.unknownTypeMessage(type))
                     }
                 }
+            case "_typeFilter":
+                for filter in TypeFilter.list(value) {
+                    do {
+                        try check(filter)
+                        filters.append(filter)
+                    } catch let error as NodeError where error.code == .badRequest {
+                        unsupported.insert("invalid _typeFilter: \(error.message)")
+                    }
+                }
             case "_since": try setSince(value)
             case "_outputFormat":
                 guard ExportRequest.formats.contains(value) else {
@@ -56,11 +70,15 @@ struct ExportRequest: Sendable {
                 unsupported.insert("unsupported parameter" + (isName ? " \(name)" : ""))
             }
         }
+        guard filters.count <= ExportLimits.filtersMax else {
+            throw NodeError(
+                .badRequest, "_typeFilter has more than \(ExportLimits.filtersMax) searches")
+        }
         if !isLenient, let first = unsupported.min() {
             throw NodeError(
                 .badRequest, first, hint: "remove it, or send Prefer: handling=lenient")
         }
-        warnings = unsupported.sorted().map { Issue(.notSupported, severity: .warning, $0) }
+        warnings = unsupported.sorted()
         if namesTypes { types = named.sorted() }
     }
 
@@ -120,16 +138,13 @@ struct ExportRequest: Sendable {
         }
         if patients == nil, skipped > 0 {
             warnings.append(
-                Issue(
-                    .notSupported, severity: .warning,
-                    "group members omitted because they are not Patient/{id} references: "
-                        + "\(skipped)"))
+                "group members omitted because they are not Patient/{id} references: \(skipped)")
         }
         patients = patients ?? members
     }
 
-    /// Whether records of a type are wanted although they are about no patient.
-    func isSupporting(_ type: String) -> Bool {
+    /// Whether all records of a type are wanted, whoever they are about.
+    func isWhole(_ type: String) -> Bool {
         namesTypes && ExportRequest.supportingTypes.contains(type)
     }
 }

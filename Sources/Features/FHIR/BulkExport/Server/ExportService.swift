@@ -5,10 +5,12 @@ import Identity
 import LedgerCore
 import NodeSupport
 import Ordering
+import RecordStore
+import Vault
 
 /// The export jobs of a node: queues them, runs them, and removes them.
 ///
-/// Jobs and their keys are held in memory only. A restart ends all of them, and no backup has any.
+/// After a restart, finished jobs are as they were and unfinished ones run again.
 final class ExportService: Sendable {
     private struct State {
         /// Oldest first.
@@ -17,27 +19,33 @@ final class ExportService: Sendable {
     }
 
     private let access: AccessControl
-    private let folder: String
+    private let store: ExportStore
     private let state = Watched(State())
 
     private static let missing = NodeError(
         .notFound, "you have no export with this id",
-        hint: "it may have expired, been deleted, or ended with a restart; start a new export")
+        hint: "it may have expired or been deleted; start a new export")
 
-    init(_ access: AccessControl) {
-        self.access = access
-        folder = access.directory.path + "/exports"
-        // What a crash has left cannot be decrypted.
-        FileSystem.removeTree(folder)
+    init(_ context: NodeContext) throws {
+        access = context.access
+        store = try ExportStore(context)
+        // Up to release 0.5.0, a crash left files there that nothing can decrypt.
+        FileSystem.removeTree(access.directory.path + "/exports")
+        let jobs = try store.recover().map { ExportJob($0, store, access) }
+        state.withLock { $0 = State(jobs: jobs, queue: jobs.filter { $0.expiresMs == nil }) }
     }
 
     /// Queues a job.
     ///
     /// - Throws: `NodeError.busy` where the person or the node has too many unfinished ones.
-    func start(_ request: ExportRequest, by requester: AccessRequest, url: String) throws
+    func start(_ request: ExportRequest, by requester: AccessRequest, url: String, base: String)
+        throws
         -> ExportJob
     {
-        let job = ExportJob(request, by: requester, url: url, in: folder, access)
+        let job = ExportJob(
+            StoredExport(
+                id: .random(), request: request, requester: .init(requester), url: url, base: base,
+                transactionMs: access.clock()), store, access)
         let admission = state.change { state -> Result<ExportJob?, NodeError> in
             let own = state.jobs.filter { $0.requester.caller.person == requester.caller.person }
             guard own.count(where: { $0.expiresMs == nil }) < ExportLimits.unfinishedPerPersonMax
@@ -45,11 +53,15 @@ final class ExportService: Sendable {
             guard state.jobs.count(where: { $0.expiresMs == nil }) < ExportLimits.unfinishedMax
             else { return .failure(Self.busy("this node has", ExportLimits.unfinishedMax)) }
             state.jobs.append(job)
-            state.queue.append(job)
             guard own.count >= ExportLimits.keptPerPersonMax else { return .success(nil) }
             return .success(own.first { $0.expiresMs != nil })
         }
         if let oldest = try admission.get() { remove(oldest) }
+        do { try job.save() } catch {
+            remove(job)
+            throw error
+        }
+        state.change { $0.queue.append(job) }
         return job
     }
 
@@ -93,7 +105,7 @@ extension ExportService: BackgroundWorker {
         await withTaskGroup(of: Void.self) { group in
             for _ in 0..<ExportLimits.runningMax {
                 group.addTask(executorPreference: SerialThread("cairn.export")) {
-                    await self.work()
+                    await self.work(environment)
                 }
             }
             group.addTask(executorPreference: SerialThread("cairn.export.expiry")) {
@@ -102,21 +114,23 @@ extension ExportService: BackgroundWorker {
         }
     }
 
-    private func work() async {
+    private func work(_ environment: WorkerEnvironment) async {
         while !Task.isCancelled {
             await state.wait { $0.queue.isEmpty }
             guard let job = state.withLock({ $0.queue.isEmpty ? nil : $0.queue.removeFirst() })
             else { continue }
             do {
                 try await Task.sleep(until: job.startsAt, clock: .continuous)
-                var run = ExportRun(job, access)
-                try await run.run()
-                job.complete()
+                while !environment.servesRecords() {
+                    try await Task.sleep(for: ExportLimits.startDelay)
+                }
+                try await ExportRun(job, access).run()
+                try job.complete()
             } catch {
+                // The node stops, and the job runs again at its next start.
+                if Task.isCancelled { return }
                 job.discard(because: ExportService.failure(error))
             }
-            // A job that was discarded while it ran may have stored another chunk.
-            if case .failed(let reason) = job.status { job.discard(because: reason) }
         }
     }
 
@@ -145,19 +159,17 @@ extension ExportService: BackgroundWorker {
 }
 
 extension ExportService: ErasureParticipant {
-    func erase(_ records: [Identifier], for erasure: Digest) {
+    func erase(_ records: [Identifier], for erasure: Digest) throws {
         let erased = Set(records)
-        for job in state.withLock({ $0.jobs }) where job.mayHold(erased) {
+        let patients = try records.compactMap(access.records.index.current(record:))
+            .filter { $0.type == "Patient" }.map(\.fhirID)
+        for job in state.withLock({ $0.jobs })
+        where job.mayHold(erased) || job.request.patients?.isDisjoint(with: patients) == false {
+            try store.jobs.remove(job.id)
             job.discard(
                 because: NodeError(
                     .gone, "this export was removed because a record in it was erased",
                     hint: "start a new export"))
         }
-    }
-}
-
-extension ExportService: ClosableService {
-    func close() {
-        for job in state.withLock({ $0.jobs }) { remove(job) }
     }
 }

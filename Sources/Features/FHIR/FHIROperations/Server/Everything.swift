@@ -3,20 +3,25 @@ import FHIR
 import FHIRAPI
 import FHIRSearch
 package import HTTPKit
+import LedgerCore
 import NodeSupport
 import RecordStore
+import SearchIndex
 
 /// One page of `Patient/{id}/$everything`: the Patient, the records about them or in their
-/// compartment, and then the shared resources that those refer to. Each comes once over all pages.
-/// Linked Patients and their records count as records about them.
+/// compartment with their Provenances, and then the resources about no patient that those refer to.
+/// Each comes once over all pages. Linked Patients and their records count as records about them.
 struct Everything {
-    /// Types that belong to no patient and are included where a record refers to them.
+    /// Types whose resources usually belong to no patient.
     static let sharedTypes: Set<String> = [
         "ActivityDefinition", "Binary", "CareTeam", "Device", "DeviceDefinition", "DeviceMetric",
         "Endpoint", "HealthcareService", "InsurancePlan", "Location", "Medication", "Organization",
         "PlanDefinition", "Practitioner", "PractitionerRole", "Questionnaire", "ResearchStudy",
         "Schedule", "Slot", "Substance",
     ]
+
+    /// How long a page waits for records that are being filed under their patients.
+    private static let filingWait = Duration.seconds(2)
 
     /// The parts of the result, in order. The digit begins the positions of their resources.
     private enum Part: String {
@@ -33,6 +38,8 @@ struct Everything {
         var set = RecordSet()
         var last = ""
         var hasMore = false
+        /// Provenances with a target in the care period.
+        var provenances = Set<Identifier>()
     }
 
     private let patientID, fhirBase: String
@@ -41,7 +48,7 @@ struct Everything {
     private let links: SearchLinks
     private let types: Set<String>
     private let sinceMs: Int64
-    private let careMs: (from: Int64, to: Int64)
+    private let period: CarePeriod
     private let count: Int
     private let cursor: String
 
@@ -66,8 +73,9 @@ struct Everything {
         }
         types = Set(named.isEmpty ? definitions.resourceTypes : named)
         sinceMs = try time("_since")?.lowMs ?? .min
-        careMs = (try time("start")?.lowMs ?? .min, try time("end")?.highMs ?? .max)
-        guard careMs.from <= careMs.to else {
+        period = CarePeriod(
+            fromMs: try time("start")?.lowMs ?? .min, toMs: try time("end")?.highMs ?? .max)
+        guard period.fromMs <= period.toMs else {
             throw OperationInput.malformed("start", expected: "no later than end")
         }
         count = min(try input.integer("_count", atLeast: 1) ?? .max, SearchQuery.countMax)
@@ -83,16 +91,23 @@ struct Everything {
         var page = Page()
         if isDue(patient.row, .patient) { try add(patient, .patient, to: &page) }
         var found: [FoundRecord] = []
-        let needsShared = !types.isDisjoint(with: Everything.sharedTypes)
-        let listed = needsShared ? Set(FHIRDefinitions.shared.resourceTypes) : types
+        try await reader.records.unfiled.settle(within: Everything.filingWait)
+        let needsShared = try types.contains { type in
+            try Everything.sharedTypes.contains(type)
+                || !reader.records.index.ask { try $0.records(aboutNobody: type, limit: 1) }.isEmpty
+        }
+        let needsAll = needsShared || types.contains("Provenance")
+        let listed = needsAll ? Set(FHIRDefinitions.shared.resourceTypes) : types
         let person = try reader.combined(patient.row.record)
         for type in listed.sorted() { found += try reader.list(type, of: person) }
         found += try reader.list(listed, inCompartmentOf: patient.row.fhirID)
+        if needsAll { found += try reader.provenances(targeting: found) }
         var seen: Set = [patient.row.record]
         found = found.filter { seen.insert($0.row.record).inserted }
+        page.provenances = try await provenancesOfPeriod(among: found)
         try await fill(&page, .records, from: found)
         if needsShared, !page.hasMore {
-            let shared = try await shared(by: found, beside: [patient] + page.set.records)
+            let shared = try await shared(by: found, and: patient, page)
             try await fill(&page, .shared, from: shared)
         }
         return try await page.set.searchset(
@@ -106,19 +121,27 @@ struct Everything {
         types.contains(row.type) && row.lastUpdatedMs >= sinceMs && part.position(row) > cursor
     }
 
-    /// What has no date belongs to every period, and a condition or an allergy lasts until it has
-    /// abated.
-    private func isInCarePeriod(_ record: Record) -> Bool {
-        let resource = record.resource
-        guard let date = resource.clinicalDate else { return true }
-        var highMs = date.end.flatMap(FHIRTime.range)?.highMs ?? .max
-        if let abatement = resource["abatementDateTime"] ?? resource["abatementPeriod"]?["end"] {
-            highMs = abatement.string.flatMap(FHIRTime.range)?.highMs ?? highMs
-        } else if resource.has("clinicalStatus", in: ["active", "recurrence", "relapse"]) {
-            highMs = .max
+    /// A Provenance is dated by its recording, which may be long before or after the care.
+    private func provenancesOfPeriod(among found: [FoundRecord]) async throws -> Set<Identifier> {
+        guard !period.isUnbounded, types.contains("Provenance") else { return [] }
+        var byTarget: [String: [Identifier]] = [:]
+        for row in found.map(\.row) where row.type == "Provenance" {
+            for (type, id) in try reader.records.references("target", of: row.record) {
+                byTarget["\(type)/\(id)", default: []].append(row.record)
+            }
         }
-        return date.start.flatMap(FHIRTime.range)?.lowMs ?? .min <= careMs.to
-            && highMs >= careMs.from
+        var provenances = Set<Identifier>()
+        try await reader.scan(found.filter { byTarget[$0.row.reference] != nil }) { stored in
+            if period.overlaps(try Record(stored).resource) {
+                provenances.formUnion(byTarget[stored.row.reference] ?? [])
+            }
+            return true
+        }
+        return provenances
+    }
+
+    private func isInCarePeriod(_ record: Record, _ page: Page) -> Bool {
+        page.provenances.contains(record.row.record) || period.overlaps(record.resource)
     }
 
     private func add(_ record: Record, _ part: Part, to page: inout Page) throws {
@@ -135,7 +158,7 @@ struct Everything {
         }
         try await reader.scan(due) { stored in
             let record = try Record(stored)
-            guard part == .shared || isInCarePeriod(record) else { return true }
+            guard part == .shared || isInCarePeriod(record, page) else { return true }
             guard page.set.fits(record) else {
                 page.hasMore = true
                 return false
@@ -149,20 +172,18 @@ struct Everything {
     /// What the records of the care period refer to, whether or not `_type` and `_since` select
     /// the records themselves. The index does not know most references, so this opens them.
     private func shared(
-        by found: [FoundRecord], beside opened: [Record]
+        by found: [FoundRecord], and patient: Record, _ page: Page
     ) async throws -> [FoundRecord] {
-        let base = serverBase
+        let (base, opened) = (serverBase, [patient] + page.set.records)
         var references = Set(opened.flatMap { $0.references(base) })
         let known = Set(opened.map(\.row.record))
         try await reader.scan(found.filter { !known.contains($0.row.record) }) { stored in
             let record = try Record(stored)
-            if isInCarePeriod(record) { references.formUnion(record.references(base)) }
+            if isInCarePeriod(record, page) { references.formUnion(record.references(base)) }
             return true
         }
         let own = Set(found.map(\.row.reference))
-        return try await reader.follow(references, except: own, base: base) {
-            $0.data.subject == nil && Everything.sharedTypes.contains($0.row.type)
-        }
+        return try await reader.follow(references, except: own, base: base, where: \.isSupporting)
     }
 }
 

@@ -56,6 +56,7 @@ enum ExportLevel: String {
     fileprivate func documentation(hasBody: Bool) -> APIOperation {
         let query = [
             ("_type", "Resource types, separated by commas; all by default."),
+            ("_typeFilter", "A search such as Condition?clinical-status=active; may be repeated."),
             ("_since", "An instant; only resources changed after it are exported."),
             ("_outputFormat", "application/fhir+ndjson, which is the default."),
         ]

@@ -1,6 +1,7 @@
 import AccessAudit
 import AccessPolicy
 import FHIR
+import FHIRSearch
 import FeatureKit
 import HTTPKit
 import HTTPTypes
@@ -48,11 +49,18 @@ struct ExportHandler: RouteHandler {
         guard case .complete(let files) = status,
             let file = files.first(where: { $0.name == call.argument(1) })
         else { throw NodeError(.notFound, "this export has no file with this name") }
-        try await exports.offThread { try await reader.auditDownload(of: file, in: job) }
-        let body = ResponseBody(contentLength: file.sizeBytes) { writer in
-            for number in file.chunks {
-                let chunk = try await exports.offThread { try job.chunk(number) }
-                try await writer.write(ByteBuffer(bytes: chunk))
+        let rows = try await exports.offThread { try await reader.auditDownload(of: file, in: job) }
+        let lines = ExportLines(base: call.fhirBase)
+        let body = ResponseBody(contentLength: lines.sizeBytes(of: file)) { writer in
+            if let text = file.text { try await writer.write(ByteBuffer(string: text)) }
+            var rest = rows[...]
+            while !rest.isEmpty {
+                if case .failed(let error) = job.status { throw error }
+                let chunk = try await exports.offThread { [rest] in
+                    try await lines.chunk(of: rest, reader.records)
+                }
+                try await writer.write(ByteBuffer(bytes: chunk.bytes))
+                rest = rest.dropFirst(chunk.rows)
             }
             try await writer.finish(nil)
         }
@@ -105,7 +113,7 @@ extension ExportFile {
     static let mediaType = "application/fhir+ndjson"
 
     /// Unique within its job.
-    fileprivate var name: String { "\(type)-\(listChunk).ndjson" }
+    fileprivate var name: String { "\(type)-\(list).ndjson" }
 }
 
 extension ExportHandler {
@@ -114,10 +122,17 @@ extension ExportHandler {
         guard call.head.method != .head else { throw MethodNotAllowed(allowed: [.get, .post]) }
         let preferences = (call.header(.prefer) ?? "").lowercased()
             .filter { $0 != " " && $0 != "\"" }.split { $0 == "," || $0 == ";" }
+        let reader = try reader
         var request = try ExportRequest(
             try await kickOffParameters(), isAboutPatients: level != .system,
-            isLenient: preferences.contains("handling=lenient"))
-        let reader = try reader
+            isLenient: preferences.contains("handling=lenient")
+        ) { _ = try $0.search(reader.records.index, base: call.serverBase) }
+        // An unknown value set is refused now, and does not fail the job.
+        for filter in request.filters {
+            _ = try await reader.resolved([
+                filter.search(reader.records.index, base: call.serverBase)
+            ])
+        }
         if let scope = reader.request.caller.scope { try request.restrict(to: scope) }
         if level == .group {
             let group = try await reader.read(type: "Group", id: try call.resourceID(0))
@@ -127,7 +142,10 @@ extension ExportHandler {
         reader.trail.add(AccessNote(.listing, of: nil, nil))
         try await call.accessContext.settle()
         let url = call.origin + call.path + (call.query.map { "?" + $0 } ?? "")
-        let job = try node.exports.start(request, by: reader.request, url: url)
+        let (exports, base) = (node.exports, call.fhirBase)
+        let job = try await exports.offThread { [request] in
+            try exports.start(request, by: reader.request, url: url, base: base)
+        }
         return Response.empty(.accepted, headers: [.contentLocation: statusURL(of: job)])
     }
 

@@ -1,0 +1,66 @@
+import FHIR
+
+/// The `start` and `end` of `$everything`.
+struct CarePeriod {
+    let fromMs, toMs: Int64
+
+    /// Orders, plans and acts that go on while they have one of `openStatuses`. For other types,
+    /// such as Claim, `active` only means valid.
+    private static let lastingTypes: Set<String> = [
+        "CarePlan", "CommunicationRequest", "Consent", "DeviceRequest", "DeviceUseStatement",
+        "Goal", "MedicationAdministration", "MedicationRequest", "MedicationStatement",
+        "NutritionOrder", "Procedure", "RequestGroup", "ServiceRequest", "SupplyRequest", "Task",
+        "VisionPrescription",
+    ]
+    private static let openStatuses: Set<String> = [
+        "accepted", "active", "in-progress", "intended", "on-hold", "planned", "ready", "received",
+        "requested", "unknown",
+    ]
+    /// Elements beside the clinical date that say for how long a resource applies.
+    private static let spanPaths = [
+        "dispenseRequest.validityPeriod", "dosageInstruction.timing", "dosage.timing",
+        "occurrenceTiming", "effectiveTiming", "timingTiming", "oralDiet.schedule",
+        "provision.period", "restriction.period", "context.period", "event.period", "applies",
+        "target.dueDate", "abatementDateTime", "abatementPeriod", "lastOccurrence", "end",
+    ].map { $0.split(separator: ".").map(String.init) }
+
+    var isUnbounded: Bool { fromMs == .min && toMs == .max }
+
+    /// Whether any of the time that a resource covers is in the period. What has no date belongs to
+    /// every period.
+    func overlaps(_ resource: JSONView) -> Bool {
+        guard !isUnbounded, let date = resource.clinicalDate else { return true }
+        let spans = Self.spanPaths.flatMap { path in
+            path.reduce([resource]) { views, name in views.flatMap { $0.items(name) } }
+        }.flatMap { [$0] + $0.items("event") + ($0["repeat"]?.items("boundsPeriod") ?? []) }
+        let times = spans.flatMap { [$0.string, $0["start"]?.string, $0["end"]?.string] }
+            .compactMap { $0.flatMap(FHIRTime.range) }
+        let lowMs = times.map(\.lowMs).reduce(
+            date.start.flatMap(FHIRTime.range)?.lowMs ?? .min, min)
+        let highMs = times.map(\.highMs)
+            .reduce(date.end.flatMap(FHIRTime.range)?.highMs ?? .max, max)
+        return lowMs <= toMs && (highMs >= fromMs || Self.isRunning(resource, date))
+    }
+
+    private static func isRunning(_ resource: JSONView, _ date: ClinicalDate) -> Bool {
+        let type = resource.resourceType ?? ""
+        if type == "Condition" || type == "AllergyIntolerance" {
+            if resource.has("clinicalStatus", in: ["active", "recurrence", "relapse"]) {
+                return true
+            }
+            return resource.choice("abatement") == nil
+                && !resource.has("clinicalStatus", in: ["inactive", "resolved"])
+                && !resource.has("verificationStatus", in: ["refuted", "entered-in-error"])
+        }
+        // A stated end outweighs a status that nobody has updated. The end of a prescription's
+        // validity is none: it limits dispensing, not taking.
+        let courses = (resource.items("dosageInstruction") + resource.items("dosage")).map {
+            $0["timing"]?["repeat"]?["boundsPeriod"]?["end"]
+        }
+        let hasEnd =
+            date.isPeriod || !courses.isEmpty && courses.allSatisfy { $0 != nil }
+            || resource["provision"]?["period"]?["end"] != nil
+        return lastingTypes.contains(type) && !hasEnd
+            && resource.has(type == "Goal" ? "lifecycleStatus" : "status", in: openStatuses)
+    }
+}

@@ -1,0 +1,241 @@
+import AccessPolicy
+import Contracts
+import FHIR
+import FeatureKit
+import Foundation
+import Identity
+import LedgerCore
+import NodeSupport
+@testable import NodeTestSupport
+import RecordStore
+import Testing
+
+/// `$everything` and `$export` omit nothing of a patient's, and add nothing of another's.
+struct WholeRecordTests {
+    private static func finding(_ patient: String, _ more: String = "") -> String {
+        #","status":"final","code":{"text":"x"},"subject":{"reference":"Patient/\#(patient)"}"#
+            + more
+    }
+
+    private static func provenance(_ targets: String...) -> String {
+        let references = targets.map { #"{"reference":"\#($0)"}"# }.joined(separator: ",")
+        return #","target":[\#(references)],"recorded":"2026-01-01T00:00:00Z","#
+            + #""agent":[{"who":{"display":"Lab"}}]"#
+    }
+
+    @Test func aRecordGetsItsPatientInAnyOrder() async throws {
+        try await TestNetwork.with(["Hospital"]) { network in
+            let (member, doctor) = (network[0], network[0].administrator)
+            let ada = try await member.enrolPatient("a")
+            try await member.put("Patient", "b")
+            try await member.put("Provenance", "outer", Self.provenance("Provenance/p"))
+            try await member.put("Provenance", "p", Self.provenance("Observation/o"))
+            try await member.put("Provenance", "typo", Self.provenance("Observation/0"))
+            try await member.put(
+                "Basic", "note",
+                #","code":{"text":"x"},"extension":[{"url":"urn:visit","#
+                    + #""valueReference":{"reference":"Encounter/e"}}]"#)
+            let label =
+                #","meta":{"security":[{"code":"HIV","#
+                + #""system":"http://terminology.hl7.org/CodeSystem/v3-ActCode"}]}"#
+            try await member.put("Observation", "o", Self.finding("a", label))
+            try await member.settle()
+            #expect(try await ada.ids("Provenance") == ["outer", "p"])
+            let outer = try await doctor.get("/fhir/Provenance/outer")
+            #expect(outer.header("cairn-sensitivity")?.contains("hiv") == true)
+
+            // As an earlier release left it: an erasure covers it, and the next start files it.
+            member.node.records.unfiled.watch(false)
+            try await member.put(
+                "Encounter", "e",
+                #","status":"finished","class":{"code":"AMB"},"subject":{"reference":"Patient/a"}"#)
+            let all = ["a", "e", "note", "o", "outer", "p"]
+            #expect(try await ada.ids("Basic") == [])
+            #expect(try await member.erasable("a") == all)
+            try await network.restart(member)
+            try await network.eventually("it is filed") { try await ada.ids("Basic") == ["note"] }
+            #expect(try await doctor.ids("Patient/a/$everything") == all)
+            #expect(try await doctor.exported("Patient/$export") == (all + ["b"]).sorted())
+
+            // The wrong patient.
+            try await member.put("Provenance", "q", Self.provenance("Observation/w"))
+            for patient in ["a", "b"] {
+                try await member.put("Observation", "w", Self.finding(patient))
+                try await member.settle()
+            }
+            #expect(try await member.erasable("b") == ["b", "q", "w"])
+            #expect(try await doctor.ids("Patient/a/$everything") == all)
+
+            let nurse = try await member.enrol(.nurse)
+            try member.object(to: nurse, patient: "a")
+            #expect(try await nurse.ids("Provenance") == ["q", "typo"])
+            try await member.erase(patient: "a")
+            #expect(try await doctor.ids("Provenance") == ["q", "typo"])
+            try await hiddenAndFormerAuthors(nurse, network)
+        }
+    }
+
+    private func hiddenAndFormerAuthors(_ nurse: TestPerson, _ network: TestNetwork) async throws {
+        let member = network[0]
+        func write(_ type: String, _ id: String, _ more: String) async throws {
+            let json = #"{"resourceType":"\#(type)","id":"\#(id)"\#(more)}"#
+            try #require(try await nurse.put("/fhir/\(type)/\(id)", json: json).status == 201)
+        }
+        // A filing would tell the author that the hidden record exists.
+        try member.object(to: nurse, patient: "b")
+        try await write("Provenance", "guess", Self.provenance("Observation/w"))
+        try await member.settle()
+        #expect(try await nurse.json("/fhir/Provenance/guess").at("meta.versionId") == "1")
+        #expect(try await member.erasable("b").contains("guess"))
+
+        let patient = try await member.enrolPatient("c")
+        member.node.records.unfiled.watch(false)
+        try await write("Provenance", "left", Self.provenance("Observation/l"))
+        try await write("Observation", "l", Self.finding("c"))
+        var command = WirePeopleCommand()
+        command.revokeRole.person = nurse.id.bytes.field
+        command.revokeRole.role = Role.nurse.rawValue
+        try await member.administrator.stamp("people", Wire.encode(command))
+        try await network.restart(member)
+        try await patient.wait("/readyz", for: "cairn label renew")
+        let renewed = try await member.enrol(.privacyOfficer).post(
+            "/api/v1/labels", json: #"{"after":""}"#)
+        #expect(renewed.status == 200, "\(renewed.text)")
+        #expect(try await patient.ids("Provenance") == ["left"])
+        #expect(try await !patient.get("/readyz").shows("cairn label renew"))
+    }
+
+    private static let records = [
+        ("Patient", "a", ""), ("Patient", "b", ""), ("Organization", "maker", #","name":"M""#),
+        ("Practitioner", "dr", ""), ("Practitioner", "other", ""), ("Specimen", "tube", ""),
+        ("Medication", "pill", #","manufacturer":{"reference":"Organization/maker"}"#),
+        ("Binary", "scan", #","contentType":"text/plain","data":"aGk=""#),
+        ("Observation", "oa", finding("a", #","performer":[{"reference":"Practitioner/other"}]"#)),
+        (
+            "Observation", "ob",
+            finding("b", #","specimen":{"reference":"Specimen/tube"},"effectiveDateTime":"2020""#)
+        ),
+        ("DiagnosticReport", "report", finding("b", #","presentedForm":[{"url":"Binary/scan"}]"#)),
+        ("Provenance", "both", provenance("Observation/oa", "Observation/ob/_history/1")),
+        (
+            "MedicationRequest", "rx",
+            #","status":"active","intent":"order","subject":{"reference":"Patient/b"},"#
+                + #""medicationReference":{"reference":"Medication/pill"},"#
+                + #""requester":{"reference":"Practitioner/dr"}"#
+        ),
+        (
+            "Appointment", "joint",
+            #","status":"proposed","participant":["#
+                + #"{"actor":{"reference":"Patient/a"},"status":"accepted"},"#
+                + #"{"actor":{"reference":"Patient/b"},"status":"accepted"}]"#
+        ),
+        (
+            "Group", "g",
+            #","type":"person","actual":true,"member":[{"entity":{"reference":"Patient/b"}},"#
+                + #"{"entity":{"reference":"Patient/typo"}}]"#
+        ),
+    ]
+
+    @Test func anExportHoldsWhatEverythingHoldsAlsoAfterARestart() async throws {
+        try await TestNetwork.with(["Hospital"]) { network in
+            let (member, nurse) = (network[0], try await network[0].enrol(.nurse))
+            for (type, id, more) in Self.records { try await member.put(type, id, more) }
+            let all = Self.records.map(\.1).filter { !["a", "oa", "other"].contains($0) }.sorted()
+            #expect(try await nurse.ids("Patient/b/$everything?_count=5") == all)
+            #expect(
+                try await nurse.ids("Patient/b/$everything?end=2020&_type=Provenance") == ["both"])
+            let finished = try await nurse.kickOff("Group/g/$export")
+            let files = try await nurse.files(finished)
+            let filters = "Observation%3Fdate=2019,2020,Patient%3F_has:Observation:subject:_id=oa"
+            let unfinished = [
+                (
+                    try await nurse.kickOff("Group/g/$export?_type=Binary,Provenance"),
+                    ["both", "scan"]
+                ),
+                (
+                    try await nurse.kickOff(
+                        "$export?_type=Observation,Patient&_typeFilter=\(filters)"),
+                    ["a", "ob"]
+                ),
+            ]
+            try await network.restart(member)
+            #expect(try await nurse.files(finished) == files)
+            for (status, expected) in unfinished + [(finished, all)] {
+                #expect(
+                    try await nurse.lines(status).compactMap { $0.at("id") }.sorted() == expected)
+            }
+            let urls = try await nurse.lines(finished).compactMap { $0.at("presentedForm.url") }
+            #expect(urls == [member.url + "/fhir/Binary/scan"])
+            let errors = try await nurse.lines(finished, "error").map { $0.at("issue.diagnostics") }
+            #expect(errors == ["patients not found: 1"])
+
+            let clerk = try await member.enrol(.nurse)
+            try member.object(to: clerk, patient: "b")
+            #expect(try await clerk.exported("Patient/$export?patient=Patient/b") == [])
+            try await changes(since: finished, nurse)
+
+            try member.object(to: nurse, patient: "b")
+            let observations = try #require(files.first { $0.contains("Observation") })
+            #expect(try await nurse.get(observations).status == 403)
+            try await member.erase(patient: "b")
+            #expect(try await nurse.get(finished).status == 410)
+            try await network.restart(member)
+            #expect(try await nurse.get(finished).status == 404)
+        }
+    }
+
+    private func changes(since status: String, _ nurse: TestPerson) async throws {
+        let time = try #require(try await nurse.json(status).at("transactionTime"))
+        for id in ["dr", "other"] {
+            try await nurse.member.put("Practitioner", id, #","active":true"#)
+        }
+        #expect(try await nurse.send("DELETE", "/fhir/Appointment/joint").status == 204)
+        let next = try await nurse.kickOff("Group/g/$export?_since=\(time)")
+        #expect(try await nurse.lines(next).map { $0.at("id") } == ["dr"])
+        let deleted = try await nurse.lines(next, "deleted").map { $0.at("entry.request.url") }
+        #expect(deleted == ["Appointment/joint"])
+    }
+}
+
+extension TestMember {
+    fileprivate func settle() async throws {
+        try #require(try await node.records.unfiled.settle(within: .seconds(60)))
+    }
+
+    fileprivate func erasable(_ patient: String) async throws -> [String] {
+        try await node.records.erasureScope(.subject(patient)).map(\.fhirID).sorted()
+    }
+
+    fileprivate func object(to person: TestPerson, patient: String) throws {
+        let found = try node.records.index.found(type: "Patient", fhirID: patient)
+        let source = Digest.sha256(person.id.bytes)
+        let provision = AccessRule.Provision(.people([person.id]))
+        try node.access.rules.put(
+            [AccessRule(.objection, source: source, provision)], from: source,
+            about: try #require(found?.data.subject))
+    }
+}
+
+extension TestPerson {
+    /// The ids of an export's resources, sorted.
+    func exported(_ target: String) async throws -> [String] {
+        try await lines(kickOff(target)).compactMap { $0.at("id") }.sorted()
+    }
+
+    fileprivate func kickOff(_ target: String) async throws -> String {
+        let reply = try await get("/fhir/" + target)
+        let status = try #require(reply.header("content-location"), "\(reply.text)")
+        return String(status.trimmingPrefix(member.url))
+    }
+
+    fileprivate func files(_ status: String, _ list: String = "output") async throws -> [String] {
+        try await wait(status, for: "output").json.items(list).compactMap { $0.at("url") }
+            .map { String($0.trimmingPrefix(member.url)) }
+    }
+
+    fileprivate func lines(_ status: String, _ list: String = "output") async throws -> [JSONView] {
+        var text = ""
+        for file in try await files(status, list) { text += try await page(file) }
+        return try text.split(separator: "\n").map { try JSONDocument(parsing: String($0)).root }
+    }
+}
