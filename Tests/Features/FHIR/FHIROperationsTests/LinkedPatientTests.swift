@@ -55,9 +55,8 @@ struct LinkedPatientTests {
                 try await home.enrol(.practitioner),
                 try await home.enrol(.registrationClerk)
             )
-            let exported = try await doctor.exported(
-                "Patient/$export?patient=Patient/m&_type=Observation")
-            #expect(exported == (weights + ["imported"]).sorted())
+            let export = "Patient/$export?patient=Patient/m&_type=Observation"
+            #expect(try await doctor.exported(export) == (weights + ["imported"]).sorted())
             let searches: [(String, [String])] = [
                 ("Observation?patient=m", weights), ("Observation?patient=\(copy)", weights),
                 ("Observation?subject=Patient/m&_count=2&_sort=-date", weights),
