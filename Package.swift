@@ -238,6 +238,7 @@ let features = [
     Feature(.connectors, "Spreadsheets", [.parser, .tests], settings: unoptimised),
     Feature(.fhir, "BulkExport"),
     Feature(.fhir, "FHIROperations", [.tests]),
+    Feature(.fhir, "Profiles", uses: ["Terminology"], settings: strict),
     Feature(.fhir, "Reindexing", settings: unoptimised),
     Feature(.fhir, "Terminology", [.assets, .tests]),
     Feature(.fhir, "Views", [.tests], settings: strict),
@@ -339,7 +340,8 @@ let api: [Target] = [
     target(.api, "FHIRAPI", ["HTTPKit"]),
     target(.api, "LedgerAPI", ["HTTPKit"], settings: sizeOptimised),
     target(.api, "PeerAPI", ["HTTPKit", "MemberCalls", hummingbirdTLS, lifecycle, nioSSL, nioTLS]),
-    target(.api, "RecordsCLI", ["CLIKit", "FHIRPath", "FHIRXML"], settings: sizeOptimised),
+    target(
+        .api, "RecordsCLI", ["CLIKit", "CZlib", "FHIRPath", "FHIRXML"], settings: sizeOptimised),
     target(.api, "AdminCLI", ["CQREncode", "RecordsCLI"], settings: unoptimised),
     target(.api, "SignIn", ["ConsoleKit"], settings: unoptimised),
     target(.api, "Console", ["LedgerAPI", "SignIn"], settings: sizeOptimised),
@@ -400,6 +402,7 @@ let testing: [Target] = [
     tests("Core", "VaultTests", ["S3Backend", "TestSupport", "VaultSharing", cryptoExtras]),
     tests("Services", "NodeTests", ["LocalEtcd", "NodeTestSupport"]),
     tests("Features/Privacy", "PromiseTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
+    tests("Features/FHIR", "ProfilesTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
     tests("API", "GatewayTests", ["CairnServer", "TestSupport"]),
     tests("App", "SystemTests", ["CairnServer", "LocalEtcd", "TestSupport"]),
     // Run cairn-sim, which lies beside them.

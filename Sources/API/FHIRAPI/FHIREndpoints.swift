@@ -3,6 +3,7 @@ package import HTTPKit
 import HTTPTypes
 import Hummingbird
 import LedgerCore
+import RecordStore
 
 /// The FHIR interface, files and sensitivity labels.
 package enum FHIREndpoints: EndpointProvider {
@@ -36,7 +37,7 @@ package enum FHIREndpoints: EndpointProvider {
         Endpoint(
             .post, "/fhir", name: "bundle", permission: authors, traits: writingOne,
             documentation: .write("A transaction or batch.", statuses: [200])
-        ) { try await FHIRHandler($0).bundle() },
+        ) { try await FHIRHandler($0).checked { try await $0.bundle() } },
         Endpoint(
             .post, "/fhir/Binary", name: "createBinary", permission: authors, traits: writingOne,
             documentation: .upload("Uploads a file.")
@@ -60,7 +61,7 @@ package enum FHIREndpoints: EndpointProvider {
         Endpoint(
             .post, "/fhir/{type}", name: "create", permission: authors, traits: writingOne,
             documentation: .write("Creates a resource.", statuses: [200, 201, 204])
-        ) { try await FHIRHandler($0).create() },
+        ) { try await FHIRHandler($0).checked { try await $0.create() } },
         Endpoint(
             .get, "/fhir/{type}", name: "search", permission: readers, traits: reading,
             documentation: .search("Searches resources of a type.")
@@ -76,7 +77,7 @@ package enum FHIREndpoints: EndpointProvider {
         Endpoint(
             .put, "/fhir/{type}/{id}", name: "update", permission: authors, traits: writingOne,
             documentation: .write("Creates or updates a resource.", statuses: [200, 201, 204])
-        ) { try await FHIRHandler($0).update() },
+        ) { try await FHIRHandler($0).checked { try await $0.update() } },
         Endpoint(
             .delete, "/fhir/{type}/{id}", name: "delete", permission: authors, traits: writing,
             documentation: .write("Deletes a resource.", body: [], statuses: [200, 204])
@@ -92,17 +93,17 @@ package enum FHIREndpoints: EndpointProvider {
         Endpoint(
             .patch, "/fhir/{type}/{id}", name: "patch", permission: authors, traits: writingOne,
             documentation: .patching("Patches a resource.")
-        ) { try await FHIRHandler($0).patch() },
+        ) { try await FHIRHandler($0).checked { try await $0.patch() } },
         Endpoint(
             .put, "/fhir/{type}", name: "conditionalUpdate", permission: authors, traits: writing,
             documentation: .write(
                 "Updates the resource that the query matches, or creates one.",
                 statuses: [200, 201])
-        ) { try await FHIRHandler($0).update() },
+        ) { try await FHIRHandler($0).checked { try await $0.update() } },
         Endpoint(
             .patch, "/fhir/{type}", name: "conditionalPatch", permission: authors, traits: writing,
             documentation: .patching("Patches the resource that the query matches.")
-        ) { try await FHIRHandler($0).patch() },
+        ) { try await FHIRHandler($0).checked { try await $0.patch() } },
         Endpoint(
             .delete, "/fhir/{type}", name: "conditionalDelete", permission: authors,
             traits: writing,
@@ -157,4 +158,9 @@ package enum FHIREndpoints: EndpointProvider {
 /// Answers the routes of `FHIREndpoints`.
 struct FHIRHandler: RouteHandler {
     let context: RouteContext
+
+    /// Answers a write under the site's rules, such as required profiles.
+    func checked(_ write: (FHIRHandler) async throws -> Response) async rethrows -> Response {
+        try await services.withWriteRules { try await write(self) }
+    }
 }

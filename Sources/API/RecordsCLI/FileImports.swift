@@ -94,8 +94,8 @@ struct FileImports: Sendable {
     }
 
     /// Sends the files in order: a message may need the one before it.
-    func send(_ files: [Recognised]) async throws -> Summary {
-        var summary = Summary()
+    func send(_ files: [Recognised], after earlier: Summary) async throws -> Summary {
+        var summary = earlier
         for file in files where summary.stopped == nil {
             do {
                 let opened = try OpenFile(file.path)
@@ -172,7 +172,7 @@ struct FileImports: Sendable {
         }
     }
 
-    private func post(_ target: String, _ bytes: [UInt8], headers: [(String, String)] = [])
+    func post(_ target: String, _ bytes: [UInt8], headers: [(String, String)] = [])
         async throws -> JSONView
     {
         let digest = Digest.sha256(bytes)
@@ -219,7 +219,7 @@ struct FileImports: Sendable {
         }
     }
 
-    private func fail(
+    func fail(
         _ error: ClientError, of path: String, format: String, in summary: inout Summary
     ) {
         var message = error.message

@@ -21,7 +21,8 @@ struct LoadCommand: AsyncParsableCommand {
             registers are recognised by their content and filed with their patients; what cannot \
             be matched or mapped waits in `cairn intake`. Any other file is stored as a document, \
             a Binary with a DocumentReference, unless it contains secret keys. Running a load \
-            again stores nothing twice.
+            again stores nothing twice. A FHIR package (.tgz) is installed for validation, which \
+            needs an administrator's wallet.
 
             """,
         examples: """
@@ -68,6 +69,8 @@ struct LoadCommand: AsyncParsableCommand {
             let first = plan.unreadable.first.map { CommandFailure($0.error) }
             throw first ?? .usage("there is nothing to load", hint: "name files or folders")
         }
+        let documents = asDocument || importing.dryRun ? [] : plan.phases[.documents] ?? []
+        let archives = documents.map(\.path).filter(FileImports.isPackage)
         let display = ProgressDisplay(isSilent: output.json)
         let report = try await server.withClient { client, wallet in
             let network = try await client.discover()
@@ -80,7 +83,9 @@ struct LoadCommand: AsyncParsableCommand {
             let imports = FileImports(
                 client: client, options: importing, patient: patient, isSilent: output.json)
             let files = asDocument ? [] : try await imports.recognise(plan)
-            let rest = rest(of: plan, without: Set(files.map(\.path)))
+            let rest = rest(of: plan, without: Set(files.map(\.path) + archives))
+            var summary = FileImports.Summary()
+            let packages = try await imports.install(archives, &summary)
             let contracts: ContractsStatus?
             do {
                 contracts = try await client.contracts(channel: network.channel)
@@ -97,11 +102,14 @@ struct LoadCommand: AsyncParsableCommand {
             loader.options.concurrency = concurrency
             loader.options.patient = patient
             let loaded = try await loader.run(rest) { display.show($0) }
-            var report = LoadReport(isDryRun: importing.dryRun, loaded: loaded)
+            var report = LoadReport(
+                isDryRun: importing.dryRun, loaded: loaded, imported: summary, packages: packages)
             display.clear()
             // Imports go last, because they may refer to patients of the same load.
-            if report.loaded.stopped == nil { report.imported = try await imports.send(files) }
-            report.skipped = plan.fileCount - files.count - rest.fileCount
+            if report.loaded.stopped == nil {
+                report.imported = try await imports.send(files, after: summary)
+            }
+            report.skipped = plan.fileCount - files.count - rest.fileCount - archives.count
             report.seconds = (ContinuousClock.now - start).totalSeconds
             return report
         }

@@ -10,6 +10,8 @@ struct LoadReport: Sendable {
     /// Files that a dry run does not check.
     var skipped = 0
     var seconds = 0.0
+    /// The node's answer for each FHIR package.
+    var packages: [JSONView] = []
 
     private var created: Int { loaded.created + imported.created }
     private var updated: Int { loaded.updated + imported.updated }
@@ -21,7 +23,7 @@ struct LoadReport: Sendable {
 
     /// Prints it, and throws what sets the exit code.
     func end(asJSON: Bool) throws {
-        if asJSON { Output.json(json) } else { lines.forEach(Output.line) }
+        if asJSON { Output.json(json) } else { (packageLines + lines).forEach(Output.line) }
         if let stopped = loaded.stopped ?? imported.stopped {
             let failure = CommandFailure(stopped)
             throw CommandFailure(
@@ -42,6 +44,9 @@ struct LoadReport: Sendable {
                     + "wait for review, \(failed) failed"
                     + (skipped > 0 ? "; \(Counted.text(skipped, "other file")) not checked" : "")
             ]
+        }
+        if !packages.isEmpty, created + updated + existing + failed + imported.files == 0 {
+            return []
         }
         let total =
             "\(created) created, \(updated) updated, \(existing) already there, \(failed) failed; "
@@ -67,7 +72,7 @@ struct LoadReport: Sendable {
             "seconds": JSONValue.number(Self.tenths(seconds)),
             "perSecond": JSONValue.number(Self.tenths(perSecond)),
             "failures": Self.json(failures + imported.failures, key: "code"),
-            "waiting": Self.json(imported.waiting, key: "id"),
+            "waiting": Self.json(imported.waiting, key: "id"), "packages": packages,
         ]).bytes
     }
 

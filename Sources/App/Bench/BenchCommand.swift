@@ -69,6 +69,10 @@ package struct BenchCommand: AsyncParsableCommand {
               views   Observations per second that one core turns from an NDJSON file into CSV \
             with a ViewDefinition of ten columns, as `cairn view run` does. The bound is reading \
             and parsing the file alone.
+              validate
+                      resources per second that one core parses and validates against their \
+            profiles: the examples of --package, or else sample vital signs. The bound is parsing \
+            and the structural check of a write.
               devices readings per second from 64 devices, in signed SenML packs of 240 over \
             HTTP, checked against thresholds and summarised by the minute, each pack durable \
             before its answer. The bound is verifying and parsing the packs on one core.
@@ -100,14 +104,14 @@ package struct BenchCommand: AsyncParsableCommand {
         case vaultShare = "vault-share"
         case vaultErase = "vault-erase"
         case decision, timing, match, epcis, dispense, claims, views, cohort, hl7
-        case dicom
+        case dicom, validate
     }
 
     @Argument(
         help: """
             ledger, catchup, load, submit, consortium, read, vault-put, vault-get, vault-repair, \
             file, vault-small, vault-share, vault-erase, receipts, decision, timing, match, \
-            epcis, dispense, claims, views, cohort, hl7, dicom or devices.
+            epcis, dispense, claims, views, cohort, hl7, dicom, validate or devices.
             """)
     var name: Name
 
@@ -131,6 +135,9 @@ package struct BenchCommand: AsyncParsableCommand {
     @Option(help: "With ledger: record versions per transaction; 3 make a 300-byte intent.")
     var writes = LedgerLoad.writesUsual
 
+    @Option(name: .customLong("package"), help: "With validate: a FHIR package, such as US Core.")
+    var archive: String?
+
     @Option(help: "Duration of the measurement in seconds.")
     var seconds = 10
 
@@ -150,6 +157,9 @@ package struct BenchCommand: AsyncParsableCommand {
         }
         guard (1...ConsortiumBench.batchMax).contains(batch) else {
             throw ValidationError("--batch must be from 1 to \(ConsortiumBench.batchMax)")
+        }
+        guard archive == nil || name == .validate else {
+            throw ValidationError("--package only applies to validate")
         }
         guard !ledger || name == .read else {
             throw ValidationError("--ledger only applies to read")
@@ -207,6 +217,7 @@ package struct BenchCommand: AsyncParsableCommand {
             case .hl7: try await HL7Bench.run(seconds: seconds, folder: folder)
             case .dicom: try await DICOMBench.run(slices: prefill, folder: folder)
             case .views: try ViewsBench.run(seconds: seconds, folder: folder)
+            case .validate: try ValidateBench.run(seconds: seconds, package: archive)
             case .cohort:
                 try await CohortBench.run(seconds: seconds, patients: prefill, folder: folder)
             case .match:

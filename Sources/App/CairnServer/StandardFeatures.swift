@@ -35,6 +35,7 @@ import PatientIdentity
 import PeerSupport
 import Portal
 import Prescriptions
+import Profiles
 import PublicHealth
 import Reindexing
 import Releases
@@ -98,6 +99,7 @@ package enum StandardFeatures {
         DevicesFeature.self,
         NetworkStatusFeature.self,
         TerminologyFeature.self,
+        ProfilesFeature.self,
         SampleLoginFeature.self,
         BulkExportFeature.self,
         ViewsFeature.self,

@@ -1,6 +1,6 @@
 extension FHIRPathExpression {
-    /// The first function that needs a clock or a regular expression, if any. An index cannot use
-    /// those: its results must depend only on the resource and take bounded time.
+    /// The first function that needs a clock, a value set or a regular expression, if any. The
+    /// results in an index must depend only on the resource, and take bounded time.
     package var unindexableFunction: String? { syntax.unindexableFunction }
 }
 
@@ -8,7 +8,8 @@ extension Syntax {
     fileprivate var unindexableFunction: String? {
         let parts: [Syntax?]
         switch form {
-        case .call(_, .model(let name), _) where [.now, .today, .timeOfDay].contains(name):
+        case .call(_, .model(let name), _)
+        where [.now, .today, .timeOfDay, .memberOf].contains(name):
             return name.rawValue
         case .call(_, .text(let name), _)
         where [.matches, .matchesFull, .replaceMatches].contains(name):

@@ -20,22 +20,47 @@ package enum Invariants {
         FHIRPathNode(resource: resource).map { check($0, nowMs: nowMs) } ?? []
     }
 
-    static func check(_ root: FHIRPathNode, nowMs: Int64?) -> [Issue] {
+    /// Whether a constraint in a profile's snapshot is one of these.
+    package static func includes(key: String, human: String, expression: String) -> Bool {
+        byKey[key]?.contains { $0.human == human || $0.expression == expression } ?? false
+    }
+
+    private static let byKey = Dictionary(grouping: TypeModel.shared.invariants, by: \.key)
+
+    static func options(for root: FHIRPathNode, nowMs: Int64?) -> FHIRPathOptions {
         var options = FHIRPathOptions(nowMs: nowMs)
         options.usesLenientTypes = true
         options.stepsMax += stepsPerByte * (root.json?.range.count ?? 0)
-        let evaluator = Evaluator(options: options)
+        return options
+    }
+
+    /// The same for an element.
+    ///
+    /// - Parameters:
+    ///   - isWellFormed: whether it passed `ResourceValidator`, which checks narratives too.
+    ///   - visit: gets each element, in document order.
+    package static func check(
+        _ root: FHIRPathNode, nowMs: Int64?, isWellFormed: Bool = false,
+        visit: (FHIRPathNode) -> Void = { _ in }
+    ) -> [Issue] {
+        let evaluator = Evaluator(options: options(for: root, nowMs: nowMs))
         var issues: [Issue] = []
         var counts: [Issue.Severity: Int] = [:]
         var pending = [root]
         while let node = pending.popLast(), counts[.error, default: 0] < issuesMax {
+            visit(node)
+            let children = node.children
             for invariant in node.type.invariants + (node.element?.invariants ?? []) {
+                if invariant.key == "ele-1", children.contains(where: { $0.name != "id" }) {
+                    continue
+                }
+                if isWellFormed, invariant.key == "txt-1" || invariant.key == "txt-2" { continue }
                 guard let issue = finding(invariant, on: node, evaluator) else { continue }
                 if issue.code == .tooCostly { return issues + [issue] }
                 counts[issue.severity, default: 0] += 1
                 if counts[issue.severity, default: 0] <= issuesMax { issues.append(issue) }
             }
-            pending += node.children.reversed()
+            pending += children.reversed()
         }
         return issues
     }

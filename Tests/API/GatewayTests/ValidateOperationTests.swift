@@ -38,7 +38,7 @@ import Testing
             #expect(errors.allSatisfy { $0.contains(words ?? "") }, "\(path): \(errors)")
         }
         try await server.expectRefusals([
-            ("Patient/p/$validate?profile=urn:other", 400, "profiles is not supported"),
+            ("Patient/p/$validate?profile=urn:other", 400, "unknown profile"),
             ("Patient/p/$validate?mode=create", 400, "no resource"),
             ("Patient/p/$validate?mode=guess", 400, "mode must be"),
             ("Patient/q/$validate", 404, "Patient"),
@@ -72,9 +72,8 @@ import Testing
     private static let exceptions: [String: String] = [
         "bundle-id-collection.json": "a wrong display: codes are not checked against terminology",
         "uk-msg.json": "unknown SNOMED CT codes: codes are not checked against terminology",
-        "obs-temp-bad.json": "breaks the body temperature profile: profiles are not checked",
-        "maiden-name.json": "an extension in the wrong place: their definitions are not checked",
-        "patient-extension-complex-bad1.xml": "likewise, and a part of an extension is missing",
+        "obs-temp-bad.json": "breaks the body temperature profile, which is not installed",
+        "maiden-name.json": "one of R4's extensions in the wrong place is only a warning",
         "pat-security-bad-string.json": "invalid only with that validator's option security-checks",
         "message.xml": "that validator refuses narrative links to URNs",
         "bad-bundle-reference-type.xml": "that validator matches Type/id with a urn:uuid entry",

@@ -65,6 +65,8 @@ struct CommandTests {
         ["policy"], ["policy", "request"], ["policy", "issue"], ["policy", "sign"],
         ["policy", "end"], ["policy", "list"], ["policy", "show"], ["policy", "check"],
         ["policy", "plans"], ["policy", "add-plan"], ["policy", "insurers"],
+        ["validate"], ["profile"], ["profile", "list"], ["profile", "require"],
+        ["profile", "unrequire"], ["profile", "uninstall"],
         ["view"], ["view", "run"],
         ["study"], ["study", "propose"], ["study", "approve"], ["study", "decline"],
         ["study", "list"], ["study", "show"], ["study", "close"], ["study", "consent"],

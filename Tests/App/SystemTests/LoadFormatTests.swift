@@ -35,5 +35,39 @@ import Testing
         #expect(result.exit == 0, "\(result)")
         #expect(
             try await bench.client.get("/fhir/Patient?birthdate=1980-01-02").resources.count == 1)
+        try await package(bench, patient: bench.folder.path + "/a.xml")
+    }
+
+    private func package(_ bench: Bench, patient: String) async throws {
+        let folder = bench.folder.path
+        try FileManager.default.createDirectory(
+            atPath: folder + "/package", withIntermediateDirectories: true)
+        _ = try bench.file("package/package.json", #"{"name":"x","version":"1"}"#)
+        _ = try bench.file(
+            "package/p.json",
+            #"{"resourceType":"StructureDefinition","url":"http://x/p","type":"Patient","#
+                + #""differential":{"element":[{"path":"Patient.gender","min":1}]}}"#)
+        let (package, other) = (folder + "/x.tgz", folder + "/other.tgz")
+        for (archive, content) in [(package, "package"), (other, "a.xml")] {
+            _ = try await ChildProcess(
+                "/usr/bin/env", ["tar", "czf", archive, "-C", folder, content]
+            )
+            .result(timeoutSeconds: 60)
+        }
+        let new = try bench.file("h.json", #"{"resourceType":"Patient"}"#)
+        let steps: [([String], Int, String)] = [
+            (["load", package], 0, "package x#1 installed: 1 structure definition,"),
+            (["load", other], 0, "1 file stored as documents"),
+            (["load", try bench.file("page.tgz", "<html>")], 3, "not a valid FHIR package"),
+            (["validate", patient, "--package", package], 0, "use --profile"),
+            (["validate", patient, "--package", package, "--profile", "p"], 1, "Patient.gender"),
+            (["profile", "require", "p"], 0, "Patient must conform to http://x/p"),
+            (["load", new], 3, "Patient.gender"),
+        ]
+        for (arguments, exit, words) in steps {
+            let result = try await bench.server.run(arguments)
+            #expect(result.exit == exit, "\(result)")
+            #expect((result.stdout + result.stderr).contains(words), "\(result)")
+        }
     }
 }

@@ -112,8 +112,14 @@ extension FHIRHandler {
         if next.count != own.count {
             let patch = try ResourcePatch(
                 body: next.mergePatch, mediaType: JSONMergePatch.mediaType)
-            _ = try await records.patch(
-                type: row.type, .id(row.fhirID), with: patch, ifMatch: row.etag, try writeRequest())
+            func write() async throws {
+                _ = try await records.patch(
+                    type: row.type, .id(row.fhirID), with: patch, ifMatch: row.etag,
+                    try writeRequest())
+            }
+            // A record that predates a required profile can still be protected.
+            let isProtection = isAdding && labels["security"].count == labels.count
+            if isProtection { try await write() } else { try await services.withWriteRules(write) }
         }
         guard lowering.count > 0 else { return }
         let found = try node.access.labelled(row.type, row.fhirID)

@@ -43,7 +43,10 @@ extension LedgerHandler {
         let permitted = zip(items, refusals).filter { $0.1 == nil }.map(\.0)
         var results =
             permitted.isEmpty
-            ? [] : await node.submit(permitted, caller: caller, reader: reader)[...]
+            ? []
+            : await services.withWriteRules {
+                await node.submit(permitted, caller: caller, reader: reader)
+            }[...]
         return refusals.map { refusal in
             if let refusal { return .failure(refusal) }
             return results.popFirst()

@@ -50,6 +50,13 @@ package struct FHIRDefinitions: Sendable {
             ?? "Unknown resource type: expected a FHIR R4 type such as Patient"
     }
 
+    /// The codes of a value set that R4 binds as required, by code system; `nil` for any other.
+    package func codes(ofValueSet url: String) -> [String: Set<String>]? {
+        valueSets.first { $0.url == url }?.systems.reduce(into: [:]) {
+            $0[codes.text($1.system), default: []].formUnion($1.codes.map(codes.text))
+        }
+    }
+
     func resourceTypeNumber(_ name: String) -> UInt16? {
         guard let number = typeNumbers[name], types[Int(number)].isResource else { return nil }
         return number

@@ -31,7 +31,13 @@ extension Evaluator {
             guard let node = try single(input)?.node, let url = try string(argument) else {
                 return []
             }
-            return [.boolean(try conforms(node, to: url))]
+            return [.boolean(try checker?.conforms(node, to: url) ?? conforms(node, to: url))]
+        case .memberOf:
+            guard let checker else {
+                throw FHIRPathError.evaluation("memberOf() is only available in profiles")
+            }
+            guard let item = try single(input), let url = try string(argument) else { return [] }
+            return [.boolean(try checker.isMember(item, of: url))]
         case .htmlChecks:
             return try string(input).map { [.boolean(Self.narrativeProblem($0) == nil)] } ?? []
         case .now, .today, .timeOfDay:
@@ -106,7 +112,7 @@ extension Evaluator {
         return text
     }
 
-    private func resolve(_ item: FHIRPathValue) throws -> FHIRPathNode? {
+    func resolve(_ item: FHIRPathValue) throws -> FHIRPathNode? {
         guard let text = try literal(of: item) else { return nil }
         if let root = item.node?.rootResource {
             if text == "#" { return root }
@@ -125,24 +131,32 @@ extension Evaluator {
         let bundle = source.parent?.resource ?? source
         guard bundle.type.name == "Bundle" else { return nil }
         var url = text
-        var typeAndID: (type: String, id: String)?
         var version: String?
         if case .relative(let type, let id, let named) = ReferenceTarget(text) {
             let base = source.parent?.json?["fullUrl"]?.string.flatMap { RESTfulURL($0) }
-            if let base { url = base.root + "/" + text } else { typeAndID = (type, id) }
+            url = base.map { $0.root + "/" + text } ?? "\(type)/\(id)"
             version = named
         }
         if let restful = RESTfulURL(url) { (url, version) = (restful.unversioned, restful.version) }
-        let entries = bundle.children("entry")
-        try charge(entries.count)
-        let found = entries.first { entry in
-            guard let json = entry.json, let resource = json["resource"],
-                version == nil || resource["meta"]?["versionId"]?.string == version
-            else { return false }
-            guard let typeAndID else { return json["fullUrl"]?.string == url }
-            return resource["resourceType"]?.string == typeAndID.type
-                && resource["id"]?.string == typeAndID.id
+        let candidates = try resources(in: bundle)[url] ?? []
+        try charge(candidates.count)
+        return candidates.first {
+            version == nil || $0.json?["meta"]?["versionId"]?.string == version
         }
-        return found?.children("resource").first
+    }
+
+    private func resources(in bundle: FHIRPathNode) throws -> [String: [FHIRPathNode]] {
+        if let known = bundleIndex, known.bundle === bundle { return known.resources }
+        var resources: [String: [FHIRPathNode]] = [:]
+        for entry in bundle.children("entry") {
+            try charge(1)
+            guard let resource = entry.children("resource").first else { continue }
+            let name = resource.json?["id"]?.string.map { "\(resource.typeName)/\($0)" }
+            for case let key? in [entry.json?["fullUrl"]?.string, name] {
+                resources[key, default: []].append(resource)
+            }
+        }
+        bundleIndex = (bundle, resources)
+        return resources
     }
 }

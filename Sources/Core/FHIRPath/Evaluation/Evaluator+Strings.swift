@@ -37,8 +37,10 @@ extension Evaluator {
             if argument.isEmpty { parts = [""] + parts + [""] }
             try charge(bytes: parts.count * strings[1].utf8.count)
             return [.string(parts.joined(separator: strings[1]))]
-        case .matches: return [.boolean(try pattern(argument).firstMatch(in: text) != nil)]
-        case .matchesFull: return [.boolean(try pattern(argument).wholeMatch(in: text) != nil)]
+        case .matches:
+            return [.boolean(try pattern(argument, for: text).firstMatch(in: text) != nil)]
+        case .matchesFull:
+            return [.boolean(try pattern(argument, for: text).wholeMatch(in: text) != nil)]
         case .replaceMatches:
             return [.string(argument.isEmpty ? text : try replace(argument, in: text, strings[1]))]
         case .encode, .decode, .escape, .unescape:
@@ -82,7 +84,10 @@ extension Evaluator {
         return parts + [Self.text(rest)]
     }
 
-    private func pattern(_ text: String) throws -> Regex<AnyRegexOutput> {
+    private func pattern(_ text: String, for input: String) throws -> Regex<AnyRegexOutput> {
+        if boundsPatterns {
+            try charge(PatternCost.steps(text, textBytes: input.utf8.count))
+        }
         if let known = patterns[text] { return known }
         guard options.allowsRegularExpressions else {
             throw FHIRPathError.evaluation("regular expressions are not allowed here")
@@ -107,7 +112,7 @@ extension Evaluator {
     {
         var result: [UInt8] = []
         var copied = text.startIndex
-        for match in text.matches(of: try pattern(regex)) {
+        for match in text.matches(of: try pattern(regex, for: text)) {
             result += text.utf8[copied..<match.range.lowerBound]
             copied = match.range.upperBound
             var rest = Array(substitution.utf8)[...]

@@ -18,6 +18,11 @@ final class Evaluator {
     /// Context for ViewDefinition paths; `rowIndex` is nil for other expressions.
     var view: (keys: ViewKeys, rowIndex: Int?) = (ViewKeys(), nil)
     private var steps = 0
+    weak var checker: (any ConformanceChecker)?
+    /// Whether regular expressions must pass `PatternCost`.
+    var boundsPatterns = false
+    /// The resources of the Bundle that was searched last, by `fullUrl` and by `Type/id`.
+    var bundleIndex: (bundle: FHIRPathNode, resources: [String: [FHIRPathNode]])?
 
     init(options: FHIRPathOptions) { self.options = options }
 

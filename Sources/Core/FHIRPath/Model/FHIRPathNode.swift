@@ -74,7 +74,7 @@ package final class FHIRPathNode: Sendable {
     // MARK: Navigation
 
     /// The children of one element. A choice also answers to its JSON names (`valueQuantity`).
-    func children(_ name: String) -> [FHIRPathNode] {
+    package func children(_ name: String) -> [FHIRPathNode] {
         var found: [FHIRPathNode] = []
         visitChildren(name) { found.append($0) }
         return found
@@ -97,7 +97,7 @@ package final class FHIRPathNode: Sendable {
     }
 
     /// All children in document order. Members that the type does not define are left out.
-    var children: [FHIRPathNode] {
+    package var children: [FHIRPathNode] {
         guard let container else { return [] }
         var found: [FHIRPathNode] = []
         for (key, _) in container.members {

@@ -28,7 +28,7 @@ enum Function: Sendable {
     /// Functions on the FHIR model and the environment.
     enum Model: String, Sendable {
         case children, descendants, `extension`, hasExtension, hasValue, getValue, resolve, type
-        case conformsTo, htmlChecks, now, today, timeOfDay
+        case conformsTo, htmlChecks, now, today, timeOfDay, memberOf
     }
 
     /// What SQL on FHIR adds, or defines differently. Only the paths of a view have these.
@@ -76,7 +76,7 @@ enum Function: Sendable {
         case .iteration, .text, .list(.subsetOf), .list(.supersetOf), .list(.skip), .list(.take),
             .list(.intersect), .list(.exclude), .list(.union), .list(.combine), .math(.log),
             .math(.power), .math(.comparable), .model(.extension), .model(.hasExtension),
-            .model(.conformsTo):
+            .model(.conformsTo), .model(.memberOf):
             1...1
         case .list, .math, .model, .conversion, .conversionTest: 0...0
         }

@@ -196,7 +196,8 @@ struct TypeChecker {
         case .list(.join): return StaticType(system: .string)
         case .iteration(.all), .iteration(.exists), .list, .conversionTest, .text(.startsWith),
             .text(.endsWith), .text(.contains), .text(.matches), .text(.matchesFull),
-            .model(.hasValue), .model(.hasExtension), .model(.conformsTo), .model(.htmlChecks):
+            .model(.hasValue), .model(.hasExtension), .model(.conformsTo), .model(.htmlChecks),
+            .model(.memberOf):
             return StaticType(system: .boolean)
         case .text: return StaticType(system: .string)
         case .conversion(let type): return StaticType(system: type)

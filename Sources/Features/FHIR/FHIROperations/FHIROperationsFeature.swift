@@ -3,7 +3,7 @@ package import HTTPKit
 import HTTPTypes
 import NodeSupport
 
-/// FHIR operations on records: `$everything`, `$summary`, `$lastn`, `$document` and `$validate`.
+/// FHIR operations on records: `$everything`, `$summary`, `$lastn` and `$document`.
 package enum FHIROperationsFeature: EndpointProvider {
     package static let endpoints: [Endpoint] = [
         Endpoint.fhirOperation(
@@ -26,15 +26,6 @@ package enum FHIROperationsFeature: EndpointProvider {
             "/fhir/Composition/$document", name: "namedCompositionDocument",
             summary: "The document of the Composition that the parameter id names."
         ) { try await OperationHandler(RouteContext($0, $1)).document($2) },
-        [
-            (HTTPRequest.Method.post, "/fhir/{type}/$validate", "validate"),
-            (.get, "/fhir/{type}/{id}/$validate", "validateInstance"),
-            (.post, "/fhir/{type}/{id}/$validate", "validateInstanceByPost"),
-        ].map { method, pattern, name in
-            Endpoint.fhirOperation(
-                method, pattern, name: name, summary: "Validates a resource against base R4."
-            ) { try await OperationHandler(RouteContext($0, $1)).validate(body: $2) }
-        },
     ].flatMap { $0 }
 }
 

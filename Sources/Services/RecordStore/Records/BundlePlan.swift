@@ -51,7 +51,11 @@ struct BundlePlan {
                     try BundlePlan.write(step, planner, resolver)
                 }
             if let earlier = step.satisfier { write.satisfiedBy = writes[earlier].row }
-            try await records.finish(&write, planner)
+            do {
+                try await records.finish(&write, planner)
+            } catch let error as NodeError where error.issues.first?.expression != nil {
+                throw step.entry.locating(error)
+            }
             let again = write.claims.filter { claim in
                 claim.kind == .condition && !conditions.insert(claim.id).inserted
             }.map(\.id)

@@ -60,6 +60,7 @@ extension Records {
         let follows = write.satisfiedBy == nil && write.previous > 0
         let before = follows ? try await newestSidecar(write.record) : nil
         try planner.finish(&write, before: before)
+        try WriteRules.check(write)
         if keepsLabel { try checkAddendum(write, planner) }
         if keepsLabel, let before { try await checkMove(write, after: before, planner) }
         write.sidecar.sensitivity.bits |= try await classes(ofMedicines: write.sources).bits

@@ -116,15 +116,7 @@ extension Records {
             do {
                 try planner.validate(resource, type: interaction.type)
             } catch let error as NodeError {
-                throw NodeError(
-                    error.code, "entry \(entry.index): \(error.message)", hint: error.hint,
-                    issues: error.issues.map { issue in
-                        var issue = issue
-                        issue.expression =
-                            "Bundle.entry[\(entry.index)].resource"
-                            + (issue.expression.map { "/" + $0 } ?? "")
-                        return issue
-                    })
+                throw entry.locating(error)
             }
         }
     }
@@ -283,6 +275,18 @@ extension Records {
 }
 
 extension BundleEntry {
+    /// An error about its resource, with the entry's place in the bundle.
+    func locating(_ error: NodeError) -> NodeError {
+        NodeError(
+            error.code, "entry \(index): \(error.message)", hint: error.hint,
+            issues: error.issues.map { issue in
+                var issue = issue
+                issue.expression =
+                    "Bundle.entry[\(index)].resource" + (issue.expression.map { "/" + $0 } ?? "")
+                return issue
+            })
+    }
+
     /// Refuses Subscriptions, which are not records: a read would find none, and a delete would not
     /// end one.
     fileprivate func requireRecord() throws {

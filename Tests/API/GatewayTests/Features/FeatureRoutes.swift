@@ -11,6 +11,6 @@ struct FeatureRoutes: Sendable {
         .results, .resourceOperations,
         .models, .extracts, .trials, .peerSupport, .genomes, .publicHealth, .intake, .hl7v2,
         .imaging, .devices, .signals, .documentExchange, .clinicalDocuments, .medications,
-        .terminology,
+        .terminology, .profiles,
     ]
 }

@@ -152,9 +152,11 @@ struct LinkedPatientTests {
                     "Observation/$lastn?patient=m",
                 ] { #expect(try await doctor.warnings(search).last == sentence, "\(search)") }
                 let section = try await doctor.section("Medication Summary", of: "m")
-                #expect(
-                    section["emptyReason"]?.items("coding").first?["code"]?.string == "unavailable")
-                #expect(section["entry"] == nil)
+                #expect(section.items("entry").count == 1)
+                #expect(section.at("text.div")?.contains("Unavailable. \(sentence)") == true)
+                let codes = try await doctor.json("/fhir/Patient/m/$summary").resources
+                    .flatMap { $0.codes("medicationCodeableConcept") }
+                #expect(codes == ["no-medication-info", "unavailable"])
                 let page = try await doctor.page("/patients/m")
                 #expect(page.contains(sentence) && !page.contains("No current medication"))
                 #expect(

@@ -39,6 +39,7 @@ import PatientIdentity
 import PeerSupport
 import Portal
 import Prescriptions
+import Profiles
 import PublicHealth
 import Reindexing
 import Releases
@@ -215,6 +216,7 @@ struct Participant: Sendable {
         .init(withoutPatientData: NetworkStatusFeature.self),
         .init(withoutPatientData: FormularyFeature.self),
         .init(withoutPatientData: TerminologyFeature.self),
+        .init(withoutPatientData: ProfilesFeature.self, stores: ["packages", "profiles"]),
         .init(withoutPatientData: EPCISFeature.self),
         .init(
             withoutPatientData: SupplyChainFeature.self, stores: ["pack-catalogue", "pack-events"]),

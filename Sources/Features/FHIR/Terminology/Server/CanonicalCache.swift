@@ -1,26 +1,27 @@
-import FHIR
+package import FHIR
 import LedgerCore
 import RecordStore
 import Synchronization
 
 /// The canonical URL and business version of a terminology resource.
-struct Canonical: Hashable, Sendable, CustomStringConvertible {
-    let url: String
-    var version: String?
+package struct Canonical: Hashable, Sendable, CustomStringConvertible {
+    package let url: String
+    package var version: String?
 
     /// Parses `url` or `url|version`; a version that is given separately wins.
-    init(_ text: String, version: String? = nil) {
+    package init(_ text: String, version: String? = nil) {
         let parts = text.split(separator: "|", maxSplits: 1).map(String.init)
         url = parts.first ?? ""
         self.version = version ?? parts.dropFirst().first
     }
 
-    init(of resource: JSONView) {
+    /// That of a resource.
+    package init(of resource: JSONView) {
         url = resource["url"]?.string ?? ""
         version = resource["version"]?.string
     }
 
-    var description: String { version.map { "\(url)|\($0)" } ?? url }
+    package var description: String { version.map { "\(url)|\($0)" } ?? url }
 
     /// Whether this is what a reference asks for, which may leave the version open.
     func satisfies(_ wanted: Canonical) -> Bool {
@@ -28,13 +29,19 @@ struct Canonical: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Orders versions by the numbers in them, so that 1.10 follows 1.9.
-    func precedes(_ other: Canonical) -> Bool {
+    package func precedes(_ other: Canonical) -> Bool {
         numbers.lexicographicallyPrecedes(other.numbers)
     }
 
     private var numbers: [Int] {
         (version ?? "").split { !$0.isNumber }.compactMap { Int($0) }
     }
+}
+
+/// A service that has terminology resources which are not records.
+package protocol CanonicalSource: Sendable {
+    /// The ValueSet or CodeSystem with a canonical.
+    func resource(_ type: String, _ wanted: Canonical) async throws -> JSONView?
 }
 
 /// Remembers the canonical of each stored terminology resource. The search index has no `url`, so

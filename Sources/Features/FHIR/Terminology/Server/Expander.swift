@@ -197,17 +197,19 @@ final class Expander {
     }
 
     /// The expansion that a value set was stored with, unless it may be a part only.
-    private func storedExpansion(of valueSet: JSONView) throws -> [Member]? {
+    static func completeExpansion(of valueSet: JSONView) -> [Concept]? {
         guard let expansion = valueSet["expansion"] else { return nil }
         let concepts = Concept.flattened(expansion, by: "contains")
-        try spend(concepts.count)
         let marks =
             expansion.items("parameter").compactMap { $0["name"]?.string }
             + expansion.items("extension").compactMap { $0["url"]?.string }
         let total = expansion["total"]?.numberText.flatMap { Int($0) } ?? 0
-        guard total <= concepts.count, Expander.partialMarks.isDisjoint(with: marks) else {
-            return nil
-        }
+        return total <= concepts.count && partialMarks.isDisjoint(with: marks) ? concepts : nil
+    }
+
+    private func storedExpansion(of valueSet: JSONView) throws -> [Member]? {
+        guard let concepts = Expander.completeExpansion(of: valueSet) else { return nil }
+        try spend(concepts.count)
         return concepts.compactMap { concept in
             guard let system = concept.view["system"]?.string, sought?.system ?? system == system,
                 sought?.code ?? concept.code == concept.code

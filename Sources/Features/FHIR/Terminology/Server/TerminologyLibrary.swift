@@ -26,7 +26,11 @@ final class TerminologyLibrary {
         let best = try await catalog(type).filter { $0.canonical.satisfies(wanted) }
             .sorted { $0.found.row.lastUpdatedMs > $1.found.row.lastUpdatedMs }
             .max { $0.canonical.precedes($1.canonical) }
-        return try await open(best?.found)
+        if let stored = try await open(best?.found) { return stored }
+        for source in reader.access.services.all((any CanonicalSource).self) {
+            if let found = try await source.resource(type, wanted) { return found }
+        }
+        return nil
     }
 
     /// The resource with an id; `nil` alike where it is unknown, deleted or hidden.

@@ -44,21 +44,16 @@ struct SummaryDocument {
                 isDisputed: disputed.contains($0.row.record))
         }
         var text = SummaryNarrative.table(items, notes: missing) { byReference[$0]?.resource }
-        var emptyReason: JSONObject?
         if listed.isEmpty {
             guard let absence = section.absence else { return }
-            if missing.isEmpty {
-                entries = [compose(statement(of: absence))]
-                text = SummaryNarrative.paragraph(absence.display)
-            } else {
-                emptyReason = Self.concept(Self.emptyReasons, "unavailable", "Unavailable")
-                text = SummaryNarrative.paragraph("Unavailable. " + missing.joined(separator: " "))
-            }
+            let gap = missing.isEmpty ? nil : "Unavailable. " + missing.joined(separator: " ")
+            entries = [compose(statement(of: absence, gap: gap))]
+            text = SummaryNarrative.paragraph(gap ?? absence.display)
         }
         sections.append(
             JSONObject([
                 "title": section.title, "code": Self.concept("http://loinc.org", section.loinc),
-                "text": text, "entry": entries, "emptyReason": emptyReason,
+                "text": text, "entry": entries,
             ]))
     }
 
@@ -77,9 +72,13 @@ struct SummaryDocument {
             "title": "International Patient Summary", "section": sections,
         ])
         let first = JSONObject(["fullUrl": RandomUUID.urn(), "resource": composition])
-        let stored = records.map { JSONObject(["fullUrl": url($0), "resource": $0.resource]) }
+        let stored = records.map {
+            let entry = SummaryEntry.completing($0.resource, patient: link(patient))
+            return JSONObject(["fullUrl": url($0), "resource": entry])
+        }
+        let meta = JSONObject(["profile": [Self.guide + "/StructureDefinition/Bundle-uv-ips"]])
         return JSONObject([
-            "resourceType": "Bundle",
+            "resourceType": "Bundle", "meta": meta,
             "identifier": JSONObject.identifier("urn:ietf:rfc:3986", RandomUUID.urn()),
             "type": "document", "timestamp": time, "entry": [first] + stored + composed,
         ]).bytes
@@ -101,18 +100,21 @@ struct SummaryDocument {
     private func use(of device: Record) -> JSONObject {
         JSONObject([
             "resourceType": "DeviceUseStatement", "status": "active", "subject": link(patient),
-            "_timingDateTime": Self.unknown, "device": link(device),
+            "_timingDateTime": SummaryEntry.unknown, "device": link(device),
         ])
     }
 
-    private func statement(of absence: SummarySection.Absence) -> JSONObject {
-        let code = Self.concept(
-            Self.guide + "/CodeSystem/absent-unknown-uv-ips", absence.code, absence.display)
+    /// - Parameter gap: why records may be missing. IPS forbids `emptyReason` in these sections.
+    private func statement(of absence: SummarySection.Absence, gap: String?) -> JSONObject {
+        let system = Self.guide + "/CodeSystem/absent-unknown-uv-ips"
+        var codings = [JSONObject.coding(system, absence.code, absence.display)]
+        if gap != nil { codings.append(.coding(Self.emptyReasons, "unavailable", "Unavailable")) }
+        let code = JSONObject(["coding": codings, "text": gap])
         guard absence.type != "MedicationStatement" else {
             return JSONObject([
                 "resourceType": absence.type, "status": "unknown",
                 "medicationCodeableConcept": code, "subject": link(patient),
-                "_effectiveDateTime": Self.unknown,
+                "_effectiveDateTime": SummaryEntry.unknown,
             ])
         }
         let isCondition = absence.type == "Condition"
@@ -122,14 +124,6 @@ struct SummaryDocument {
             "resourceType": absence.type, "clinicalStatus": Self.concept(statuses, "active"),
             "code": code, isCondition ? "subject" : "patient": link(patient),
         ])
-    }
-
-    private static var unknown: JSONObject {
-        let reason = JSONObject([
-            "url": "http://hl7.org/fhir/StructureDefinition/data-absent-reason",
-            "valueCode": "unknown",
-        ])
-        return JSONObject(["extension": [reason]])
     }
 
     private static func concept(

@@ -1,0 +1,74 @@
+import FHIR
+import FHIRPath
+
+extension ProfilePass {
+    /// Checks an extension against its definition, whether or not a profile mentions it.
+    func check(extension node: FHIRPathNode, reportsUnknown: Bool) {
+        guard let url = node.json?["url"]?.string, let host = node.parent else { return }
+        // The parts of a complex extension are slices of its definition.
+        guard url.utf8.contains(UInt8(ascii: ":")) else { return }
+        guard let profile = applied(url, to: node) ?? library.profile(Profile.Link(canonical: url))
+        else {
+            if reportsUnknown {
+                unchecked(node, "the extension \(url.prefix(200)) is not available")
+            }
+            return
+        }
+        check(node, againstOneOf: [profile])
+        descend(at: node) { checkPlace(of: node, on: host, url: url, profile) }
+    }
+
+    private func checkPlace(
+        of node: FHIRPathNode, on host: FHIRPathNode, url: String, _ profile: Profile
+    ) {
+        guard let entry = profile.entry else { return }
+        let rule = profile.root
+        if rule.max < .max,
+            host.children(node.name).count(where: { $0.json?["url"]?.string == url }) > rule.max
+        {
+            let text = "The extension is repeated; at most \(rule.max)"
+            report(.invalid, at: "\(host.location).\(node.name)", text, rule)
+        }
+        let place = profile.tree["isModifier"]?.bool == true ? "modifierExtension" : "extension"
+        if node.name != place {
+            report(.invalid, at: node.location, "The extension belongs in '\(place)'", rule)
+        }
+        let contexts = entry.resource.items("context")
+        switch contexts.map({ Self.admits($0, host) }).max() ?? .yes {
+        case .yes: break
+        case .unknown: unchecked(node, "the FHIRPath context of the extension \(url)")
+        case .no:
+            let places = contexts.compactMap { $0["expression"]?.string }.joined(separator: ", ")
+            // HL7 has widened the contexts of many of R4's extensions since.
+            let isCore = url.hasPrefix(ProfileLibrary.corePrefix)
+            let text = "The extension is only allowed on \(places)"
+            report(.invalid, isCore ? .warning : .error, at: node.location, text, rule)
+        }
+        for text in entry.resource.strings("contextInvariant") {
+            let human = "The extension requires \(text)"
+            check(host, Constraint("context", human, text, origin: entry.origin), rule)
+        }
+    }
+
+    private static func admits(_ context: JSONView, _ host: FHIRPathNode) -> Verdict {
+        let text = context["expression"]?.string ?? ""
+        switch context["type"]?.string {
+        case "element":
+            let path = text.split(separator: "#").last ?? ""
+            let names = path.split(separator: ".").map { String($0.prefix { !":[".contains($0) }) }
+            return Verdict(text == "Element" || isAt(names[...], host))
+        case "extension":
+            return Verdict([host, host.parent].contains { $0?.json?["url"]?.string == text })
+        default: return .unknown
+        }
+    }
+
+    /// Whether an element is at a path that starts with a type, such as `HumanName.family`.
+    private static func isAt(_ path: ArraySlice<String>, _ node: FHIRPathNode) -> Bool {
+        if node.hasType(path.joined(separator: ".")) { return true }
+        guard let parent = node.parent, [node.name, node.jsonName].contains(path.last) else {
+            return false
+        }
+        return isAt(path.dropLast(), parent)
+    }
+}
