@@ -21,6 +21,9 @@ final class TestMember: Sendable {
     let clock: HandClock
     private let process: Mutex<Process>
 
+    /// `--notice-host` for the nodes that start from now on.
+    static let noticeHosts = Mutex<Set<String>>([])
+
     /// One run of the node.
     private struct Process {
         let party: SharingParty
@@ -145,7 +148,7 @@ final class TestMember: Sendable {
         var logger = Logger(label: "test")
         logger.logLevel = .error
         let listening = try PeerListening(listen: "127.0.0.1:0", url: nil)
-        let outside = OutsideClient()
+        let outside = OutsideClient(notices: NoticeClient(inside: noticeHosts.withLock { $0 }))
         let service = NodeService(
             node: node, client: try LeaderClients(node, hosts: listening.hosts),
             partners: try PartnerClients(node, urls: [], hosts: listening.hosts),

@@ -22,7 +22,8 @@ extension OutsideTransport {
             do {
                 return try await client.notices.post(
                     call.url, mediaType: NoticeCall.mediaType, call.body,
-                    authorization: call.authorization, within: call.seconds, sign: call.sign)
+                    authorization: call.authorization, method: call.method, headers: call.headers,
+                    within: call.seconds, sign: call.sign)
             } catch let refusal as NoticeClient.Refusal {
                 throw NodeError(.forbidden, refusal.rawValue)
             }

@@ -1,4 +1,4 @@
-import NodeSupport
+package import NodeSupport
 import CivilTime
 package import Contracts
 package import FoundationEssentials
@@ -48,6 +48,8 @@ package final class ShareTable: Sendable {
     private let state = Mutex(State())
     private let ledger: LedgerState
     private let member: Identifier
+    /// Advances after copies of other members' records were indexed.
+    package let arrivals = HeadSignal(height: 0)
 
     package init(_ ledger: LedgerState, member: Identifier) throws {
         self.ledger = ledger

@@ -22,6 +22,9 @@ package struct NoticeCall: Sendable {
     package let seconds: UInt32
     /// Signs the request with the node's stamp key (RFC 9421): gives the fields to add.
     package let sign: @Sendable (SignedRequestParts) throws -> [(name: String, value: String)]
+    package var method = "POST"
+    /// The subscriber's other headers, by name.
+    package var headers: [String: String] = [:]
 
     package init(
         url: String, body: [UInt8], authorization: String, seconds: UInt32,

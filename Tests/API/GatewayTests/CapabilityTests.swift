@@ -22,7 +22,10 @@ import Testing
                 rest["resource"]?.elements.first { $0["type"]?.string == type }
             }
             #expect(codes(rest) == ["transaction", "batch", "history-system", "search-system"])
-            #expect(codes(resource("Subscription")) == ["create", "read", "delete", "search-type"])
+            #expect(
+                codes(resource("Subscription")) == [
+                    "create", "read", "update", "delete", "search-type",
+                ])
             #expect(
                 codes(resource("Patient")) == [
                     "create", "read", "vread", "update", "patch", "delete", "history-instance",

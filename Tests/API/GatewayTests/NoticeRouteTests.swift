@@ -142,7 +142,7 @@ extension AccessRouteTests {
             #expect(try await server.send("GET", path + end).status == 404)
         }
         #expect(try await server.send("DELETE", path).status == 404)
-        #expect(try await server.send("PUT", path, json: good).status == 422)
+        #expect(try await server.send("PUT", path, json: good).status == 404)
         #expect(try await server.send("DELETE", path, as: .wallet(key)).status == 204)
         let left = try await server.send("GET", "/fhir/Subscription", as: .wallet(key))
         #expect(left.json["total"] as? Int == 0, "\(left.text)")

@@ -286,6 +286,7 @@ extension PermissionTests {
         ("GET /fhir/Subscription", "h"),
         ("POST /fhir/Subscription", "h"),
         ("GET /fhir/Subscription/{id}", "h"),
+        ("PUT /fhir/Subscription/{id}", "h"),
         ("DELETE /fhir/Subscription/{id}", "h"),
         ("GET /fhir/Subscription/{id}/$status", "h"),
         ("POST /fhir/Subscription/{id}/$status", "h"),

@@ -387,6 +387,6 @@ struct Question: Sendable {
         "packFormSubmit",
         // What somebody began themselves.
         "createBinary", "updateBinary", "uploadLimits", "uploadStatus", "appendToUpload",
-        "cancelUpload", "subscriptions", "subscription", "endSubscription",
+        "cancelUpload", "subscriptions", "subscription", "endSubscription", "updateSubscription",
     ]
 }

@@ -59,15 +59,17 @@ package struct NoticeClient: Sendable {
     /// - Throws: ``Refusal`` or a connection error.
     package func post(
         _ url: String, mediaType: String, _ body: [UInt8], authorization: String,
+        method: String = "POST", headers: [String: String] = [:],
         within seconds: UInt32 = NoticeClient.secondsUsual,
         sign: (SignedRequestParts) throws -> [(name: String, value: String)]
     ) async throws -> Int {
         guard let address = NoticeAddress(url) else { throw Refusal.malformed }
         var request = HTTPClientRequest(url: address.url)
-        request.method = .POST
+        request.method = HTTPMethod(rawValue: method)
+        for (name, value) in headers { request.headers.add(name: name, value: value) }
         let type = (name: "content-type", value: mediaType)
         let parts = SignedRequestParts(
-            method: "POST", authority: address.authority, path: address.path, query: address.query,
+            method: method, authority: address.authority, path: address.path, query: address.query,
             headers: [type])
         request.headers.add(name: type.name, value: type.value)
         for (name, value) in try sign(parts) { request.headers.add(name: name, value: value) }

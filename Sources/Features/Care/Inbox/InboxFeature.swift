@@ -88,7 +88,7 @@ private final class NoticeDelivery: BackgroundWorker, BlockObserver, ErasurePart
     }
 
     func note(_ blocks: [ExecutedBlock]) {
-        if sendsMail.load(ordering: .acquiring) { subscriptions.work.step() }
+        if subscriptions.followsBlocks.load(ordering: .acquiring) { subscriptions.work.step() }
     }
 
     func willErase(_ erasure: WireErasureState) async {

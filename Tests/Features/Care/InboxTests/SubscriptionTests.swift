@@ -100,7 +100,7 @@ struct SubscriptionTests {
         let document = try JSONDocument(parsing: Array(resource.utf8))
         let asked = AccessRequest(try person.caller, purpose: .patrqt, workstation: "test")
         _ = try person.party.node.subscriptions.add(
-            try SubscriptionDocument.read(document.root), about: nil, by: asked)
+            try SubscriptionDocument.read(document.root).kept, about: nil, by: asked)
         return asked
     }
 
@@ -225,7 +225,7 @@ struct SubscriptionTests {
         let test = try await TestNode(folder.path)
         let subscriptions = test.node.subscriptions
         let document = try JSONDocument(parsing: Array(Self.resource.utf8))
-        let draft = try SubscriptionDocument.read(document.root)
+        let draft = try SubscriptionDocument.read(document.root).kept
         var random = SystemRandomNumberGenerator()
         for _ in 0..<70 {
             let caller = Caller(
@@ -247,7 +247,7 @@ struct SubscriptionTests {
         let test = try await TestNode(folder.path, clock: { clock.now() })
         let ada = try await Speaking(.patient, at: try SharingParty(test.node, test.caller))
         let document = try JSONDocument(parsing: Array(Self.resource.utf8))
-        var draft = try SubscriptionDocument.read(document.root)
+        var draft = try SubscriptionDocument.read(document.root).kept
         draft.untilMs = TestNode.clock() + 30 * 86_400_000
         let subscriptions = test.node.subscriptions
         _ = try subscriptions.add(
@@ -369,7 +369,7 @@ struct SubscriptionTests {
         let resource = Self.resource.replacing("topic:inbox", with: "topic:records")
             .replacing(#""channel":"#, with: filter)
         _ = try subscriptions.add(
-            try SubscriptionDocument.read(try JSONDocument(parsing: Array(resource.utf8)).root),
+            try SubscriptionDocument.read(JSONDocument(parsing: Array(resource.utf8)).root).kept,
             about: subject, by: request)
         for number in 1...2 { try await Self.write(number, at: hospital) }
         try await TwoNodes.eventually("she is told") { line.events == [1, 2] }

@@ -1,7 +1,8 @@
 import CivilTime
-package import FHIR
+import FHIR
 import LedgerCore
 package import NodeSupport
+import RecordStore
 
 /// A subscription as FHIR R4 has it, by HL7's backport of R5's topics, and what receivers get.
 package enum SubscriptionDocument {
@@ -25,6 +26,9 @@ package enum SubscriptionDocument {
     package struct Event {
         package let event: WireNoticeEvent
         let reference: String?
+        /// Of a search's match.
+        var version: VersionRow?
+        var resource: [UInt8]?
     }
 
     private static let backport = "http://hl7.org/fhir/uv/subscriptions-backport"
@@ -43,6 +47,12 @@ package enum SubscriptionDocument {
     private static let heartbeats: ClosedRange<UInt32> = 10...UInt32(Duration.days(1).wholeSeconds)
     /// Of an address, and of what is sent along as `Authorization`.
     private static let textBytesMax = 2_048
+    /// Headers that the node sets, or that would change how a request is framed.
+    private static let reservedHeaders: Set = [
+        "connection", "content-digest", "content-encoding", "content-length", "content-type",
+        "expect", "host", "signature", "signature-input", "te", "trailer", "transfer-encoding",
+        "upgrade", "user-agent",
+    ]
 
     // MARK: Reading
 
@@ -50,7 +60,7 @@ package enum SubscriptionDocument {
     ///
     /// - Returns: what it asks for; its person and places are still to be filled in.
     /// - Throws: `NodeError`: `unprocessable` with the element that is not understood.
-    package static func read(_ resource: JSONView) throws -> WireSubscription {
+    static func read(_ resource: JSONView) throws -> StoredSubscription {
         let issues = ResourceValidator().validate(resource, expectedType: "Subscription")
         guard !issues.contains(where: \.isError) else {
             throw NodeError(
@@ -60,17 +70,16 @@ package enum SubscriptionDocument {
         try requireOnly(
             [
                 "resourceType", "id", "meta", "text", "status", "reason", "criteria", "_criteria",
-                "channel", "end",
+                "channel", "end", "error", "contact",
             ], in: resource)
-        guard let topic = resource["criteria"]?.string.flatMap(Topic.init) else {
-            throw problem(
-                "criteria",
-                "use one of these topics: " + Topic.allCases.map(\.rawValue).joined(separator: ", ")
-            )
-        }
-        var draft = WireSubscription()
+        let criteria = resource["criteria"]?.string ?? ""
+        let topic = Topic(rawValue: criteria)
+        var (draft, options) = (WireSubscription(), SubscriptionOptions())
+        options.isPaused = resource["status"]?.string == "off"
         let filters = try extensions(resource["_criteria"], [filter])
-        if topic == .records {
+        if topic == nil {
+            options.search = try search(criteria, filters.map { $0.value["valueString"]?.string })
+        } else if topic == .records {
             guard filters.count == 1, let text = filters[0].value["valueString"]?.string,
                 let read = RecordFilter(criteria: text)
             else {
@@ -86,8 +95,71 @@ package enum SubscriptionDocument {
         if let end = resource["end"]?.string.flatMap(Instant.parse) {
             draft.untilMs = UInt64(clamping: end)
         }
-        if let channel = resource["channel"] { try read(channel, into: &draft) }
-        return draft
+        if let channel = resource["channel"] {
+            try read(channel, into: &draft)
+            try readHeaders(channel, &draft, &options)
+            try readContent(channel, draft, &options)
+        }
+        return StoredSubscription(kept: draft, options: options)
+    }
+
+    private static func search(_ criteria: String, _ filters: [String?]) throws
+        -> SubscriptionSearch
+    {
+        let isTopic = criteria.prefix { $0 != "?" }.contains(":")
+        let parts = ((isTopic ? [] : [criteria]) + filters.map { $0 ?? "" }).map(
+            SubscriptionSearch.split)
+        let types = Set(parts.compactMap(\.type))
+        guard types.count <= 1, !types.contains("") else {
+            throw problem("criteria", "write each filter as Type?name=value, with the same type")
+        }
+        return SubscriptionSearch(
+            type: types.first ?? "",
+            query: parts.map(\.query).filter { !$0.isEmpty }.joined(separator: "&"),
+            topic: isTopic ? SiteTopic(url: criteria) : nil)
+    }
+
+    private static func readContent(
+        _ channel: JSONView, _ draft: WireSubscription, _ options: inout SubscriptionOptions
+    ) throws {
+        let codes = try extensions(channel["_payload"], [content]).map {
+            $0.value["valueCode"]?.string.flatMap(SubscriptionOptions.Content.init)
+        }
+        guard let chosen = codes.first ?? .some(.empty), Set(codes).count <= 1 else {
+            throw problem("channel.payload", "use the content empty, id-only or full-resource")
+        }
+        guard let search = options.search else {
+            guard chosen != .empty else { return }
+            throw problem(
+                "channel.payload", "this topic's content is empty; subscribe to a search instead")
+        }
+        guard draft.channel != mail else { throw problem("channel.type", "use rest-hook") }
+        options.isPlain = search.topic == nil && codes.isEmpty
+        options.content = options.isPlain && channel["payload"] != nil ? .fullResource : chosen
+        if options.isPlain, draft.heartbeatSeconds > 0 {
+            throw problem("channel.extension", "heartbeats need the extension \(content)")
+        }
+    }
+
+    /// No error quotes a header, which may be a secret.
+    private static func readHeaders(
+        _ channel: JSONView, _ draft: inout WireSubscription, _ options: inout SubscriptionOptions
+    ) throws {
+        for (place, field) in channel.strings("header").enumerated() {
+            let element = "channel.header[\(place)]"
+            guard let parts = field.wholeMatch(of: /([A-Za-z0-9_.-]+): *([!-~][ -~]*)/),
+                field.utf8.allSatisfy({ $0 < 0x7f }), parts.2.utf8.count <= textBytesMax
+            else {
+                throw problem(
+                    element, "write Name: value, in up to \(textBytesMax) ASCII characters")
+            }
+            let name = parts.1.lowercased()
+            if name == "content-type", parts.2 == NoticeCall.mediaType { continue }
+            guard !reservedHeaders.contains(name),
+                options.headers.updateValue(String(parts.2), forKey: name) == nil
+            else { throw problem(element, "remove it: it is repeated, or the node sets it itself") }
+        }
+        draft.authorization = options.headers.removeValue(forKey: "authorization") ?? ""
     }
 
     private static func read(_ channel: JSONView, into draft: inout WireSubscription) throws {
@@ -113,22 +185,8 @@ package enum SubscriptionDocument {
         }
         // Mail is the same plain text whichever media type is requested.
         let payload = channel["payload"]?.string
-        guard isMail || payload == nil || payload == NoticeCall.mediaType else {
+        guard isMail || [nil, NoticeCall.mediaType, "application/json"].contains(payload) else {
             throw problem("channel.payload", "use \(NoticeCall.mediaType)")
-        }
-        let contents = try extensions(channel["_payload"], [content])
-        guard contents.allSatisfy({ $0.value["valueCode"]?.isString("empty") == true }) else {
-            throw problem(
-                "channel.payload", "use the payload content empty, and read details with $events")
-        }
-        for field in channel["header"]?.elements.compactMap(\.string) ?? [] {
-            let name = "authorization:"
-            let value = field.dropFirst(name.count).drop { $0 == " " }
-            guard field.lowercased().hasPrefix(name), draft.authorization.isEmpty, !value.isEmpty,
-                value.utf8.allSatisfy({ (0x20...0x7e).contains($0) }),
-                value.utf8.count <= textBytesMax
-            else { throw problem("channel.header", "only one Authorization header is supported") }
-            draft.authorization = String(value)
         }
         for (url, value) in try extensions(channel, [heartbeat, timeout, maxCount]) {
             let name = url == maxCount ? "valuePositiveInt" : "valueUnsignedInt"
@@ -178,7 +236,7 @@ package enum SubscriptionDocument {
         }
     }
 
-    private static func problem(_ element: String, _ hint: String) -> NodeError {
+    static func problem(_ element: String, _ hint: String) -> NodeError {
         NodeError(
             .unprocessable, "\(element) of the Subscription is invalid or not supported", hint: hint
         )
@@ -187,16 +245,20 @@ package enum SubscriptionDocument {
     // MARK: Writing
 
     static func status(_ known: Subscriptions.Known) -> String {
-        known.problem != nil ? "error" : known.kept.active ? "active" : "requested"
+        if known.options.isPaused { return "off" }
+        return known.problem != nil ? "error" : known.kept.active ? "active" : "requested"
     }
 
-    static func topic(_ kept: WireSubscription) -> Topic {
-        kept.subject.isEmpty ? .inbox : .records
+    /// `nil` for search criteria.
+    private static func topic(_ known: Subscriptions.Known) -> String? {
+        if let search = known.options.search { return search.topic?.url }
+        return (known.kept.subject.isEmpty ? Topic.inbox : .records).rawValue
     }
 
-    /// The resource. What is sent along as `Authorization` is not shown again.
+    /// The resource, without its headers.
     package static func json(_ known: Subscriptions.Known) -> [UInt8] {
-        let kept = known.kept
+        let (kept, options) = (known.kept, known.options)
+        let mediaType = kept.channel == mail ? "text/plain" : NoticeCall.mediaType
         func extended(_ url: String, _ element: String, _ value: String) -> JSONObject {
             JSONObject(["extension": [JSONObject(["url": url, element: value])]])
         }
@@ -208,14 +270,19 @@ package enum SubscriptionDocument {
         let channel = JSONObject([
             "extension": numbers.map { JSONObject(["url": $0.url, $0.name: Int($0.value)]) },
             "type": kept.channel, "endpoint": kept.endpoint,
-            "payload": kept.channel == mail ? "text/plain" : NoticeCall.mediaType,
-            "_payload": extended(content, "valueCode", "empty"),
+            "payload": options.isPlain && options.content == .empty ? nil : mediaType,
+            "_payload": options.isPlain
+                ? nil : extended(content, "valueCode", options.content.rawValue),
         ])
-        let criteria = extended(filter, "valueString", kept.filter.criteria)
+        let criteria = extended(
+            filter, "valueString", options.search?.criteria ?? kept.filter.criteria)
+        let isFiltered =
+            options.search.map { $0.topic != nil && !$0.query.isEmpty } ?? !kept.patient.isEmpty
+        let shown: String? = topic(known) ?? options.search?.criteria
         return JSONObject([
             "resourceType": "Subscription", "id": Hex.encode(kept.id), "status": status(known),
-            "reason": "Notices", "criteria": topic(kept).rawValue,
-            "_criteria": kept.patient.isEmpty ? nil : criteria, "error": known.problem,
+            "reason": "Notices", "criteria": shown,
+            "_criteria": isFiltered ? criteria : nil, "error": known.problem,
             "channel": channel,
             "end": kept.untilMs > 0 ? Instant.format(Int64(clamping: kept.untilMs)) : nil,
         ]).bytes
@@ -244,6 +311,14 @@ extension SubscriptionDocument {
             entry.response = .init(status: "200")
         }
         bundle.append(entry)
+        for one in events where !isEmpty {
+            guard let row = one.version, let base = known.options.search?.base else { continue }
+            bundle.append(
+                .init(
+                    fullUrl: "\(base)/\(row.reference)", resource: one.resource,
+                    request: .init(method: .put, url: row.reference),
+                    response: .init(status: row.version == 1 ? "201" : "200", etag: row.etag)))
+        }
         return bundle.finish()
     }
 
@@ -253,11 +328,14 @@ extension SubscriptionDocument {
         let subscription = JSONObject.reference("Subscription/\(Hex.encode(known.kept.id))")
         var all: [JSONObject?] = [
             .parameter("subscription", "valueReference", subscription),
-            .parameter("topic", "valueCanonical", topic(known.kept).rawValue),
+            .parameter("topic", "valueCanonical", topic(known)),
             .parameter("status", "valueCode", status(known)),
             .parameter("type", "valueCode", kind.rawValue),
             .parameter("events-since-subscription-start", "valueString", "\(known.kept.newest)"),
         ]
+        all.append(
+            .parameter(
+                "error", "valueCodeableConcept", known.problem.map { JSONObject(["text": $0]) }))
         for one in events {
             let time = Instant.format(Int64(clamping: one.event.atMs))
             let parts: [JSONObject?] = [

@@ -26,18 +26,25 @@ extension Subscriptions {
         await retries.attempt("look") {
             let newest = try access.newestPlace()
             var failure: (any Error)?
+            var writes = Writes()
             for id in ids where !Task.isCancelled {
                 // Where that fails the place stands where it was: the next look finds the same.
-                do { try await look(id, upTo: newest) } catch { failure = error }
+                do { try await look(id, upTo: newest, &writes) } catch { failure = error }
             }
             if let failure { throw failure }
         }
     }
 
-    private func look(_ id: Identifier, upTo newest: NoticePlace) async throws {
+    private func look(_ id: Identifier, upTo newest: NoticePlace, _ writes: inout Writes)
+        async throws
+    {
         guard let entry = entry(id) else { return }
         let (kept, now) = (entry.kept, access.clock())
         guard !kept.isOver(atMs: now) else {
+            // Undelivered matches stay in sight until their subscriber deletes them.
+            guard entry.options.search == nil || kept.newest == kept.confirmed else {
+                return retries.clear("\(id)")
+            }
             // By a clock that was ahead, nothing ends for good.
             let certainMs = access.records.committer.engine.certainMs(now)
             guard kept.isOver(atMs: certainMs) else { return }
@@ -47,6 +54,23 @@ extension Subscriptions {
         }
         guard !kept.once else { return }
         guard kept.newest - kept.confirmed < Subscriptions.waitingMax else { return }
+        if let search = entry.options.search {
+            do {
+                return try await match(id, entry, search, upTo: newest.height, &writes)
+            } catch let error as NodeError {
+                changeInMemory(id) { $0.searchProblem = error.message }
+                // The message may quote the criteria, which the log must not have.
+                throw NodeError(error.code, "the search of subscription \(id) fails")
+            }
+        }
+        try await lookForNotices(id, entry, upTo: newest)
+    }
+
+    /// Of the built-in topics.
+    private func lookForNotices(_ id: Identifier, _ entry: Entry, upTo newest: NoticePlace)
+        async throws
+    {
+        let (kept, now) = (entry.kept, access.clock())
         let place = NoticePlace(
             height: kept.height, receipts: kept.receipts, seenMs: kept.seenMs)
         let subject = Identifier(kept.subject)
@@ -183,7 +207,7 @@ extension WireSubscription {
         (height, receipts, seenMs) = (place.height, place.receipts, place.seenMs)
     }
 
-    fileprivate mutating func append(_ news: PatientNotification) {
+    mutating func append(_ news: PatientNotification) {
         newest += 1
         var event = WireNoticeEvent()
         event.number = newest

@@ -5,6 +5,7 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
+import SearchIndex
 
 /// Subscriptions end with their patient.
 extension Subscriptions {
@@ -20,6 +21,9 @@ extension Subscriptions {
             try records.filter { try index.current(record: $0)?.type == "Patient" }
                 .compactMap { try index.subject(of: $0) })
         guard !subjects.isEmpty else { return }
+        for row in try records.compactMap(index.current(record:)) where row.type == "Patient" {
+            try removeFromSearches(row)
+        }
         for id in ids {
             guard let kept = entry(id)?.kept, !kept.once else { continue }
             if Identifier(kept.subject).map(subjects.contains) == true {
@@ -40,6 +44,24 @@ extension Subscriptions {
                 let subject = try self.subjects(of: person).first(where: subjects.contains)
             else { continue }
             try change(id, saves: true) { $0.kept.subject = subject.bytes.field }
+        }
+    }
+
+    /// Takes a Patient's id and identifiers out of all criteria.
+    private func removeFromSearches(_ patient: VersionRow) throws {
+        var identifiers = Set<String>()
+        for entry in try access.records.index.ask({ try $0.entries(patient.record) }) {
+            guard entry.parameter == "identifier", case .token(let system, let code) = entry.value
+            else { continue }
+            identifiers.formUnion([code, "\(system ?? "")|\(code)"])
+        }
+        for id in ids {
+            guard let search = entry(id)?.options.search else { continue }
+            if let rest = try search.forgetting(patient: patient.fhirID, identifiers: identifiers) {
+                try change(id, saves: rest != search) { $0.options.search = rest }
+            } else {
+                try end(id)
+            }
         }
     }
 

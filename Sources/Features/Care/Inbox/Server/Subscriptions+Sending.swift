@@ -32,12 +32,21 @@ extension Subscriptions {
     ///   may have to ask others first.
     func run(_ transport: NoticeTransport, isCurrent: @Sendable () -> Bool) async {
         await withDiscardingTaskGroup { group in
+            group.addTask { [self] in
+                // It ends by cancellation only.
+                try? await access.shares.arrivals.until {
+                    if followsBlocks.load(ordering: .acquiring) { work.step() }
+                    return false
+                }
+            }
             var people = PeopleProgress()
             while !Task.isCancelled {
                 let seen = work.height
                 var isIdle = false
                 if isCurrent() {
                     isIdle = await retries.attempt("load", load) == nil
+                    followsBlocks.store(
+                        transport.mail != nil || !ids.isEmpty, ordering: .sequentiallyConsistent)
                     if transport.mail != nil {
                         await retries.attempt("people") { try await writeAboutPeople(&people) }
                         await writeAboutEmergencies()
@@ -54,9 +63,11 @@ extension Subscriptions {
                     for id in due() { group.addTask { [self] in await send(id, transport) } }
                 }
                 try? await Task.sleep(for: .milliseconds(Subscriptions.pauseMs))
-                guard isIdle, ids.isEmpty else { continue }
+                guard isIdle else { continue }
                 let limitMs = transport.mail == nil ? Self.idleMs : Self.idleWithMailMs
-                _ = await work.wait(above: seen, atMostMs: limitMs)
+                let now = access.clock()
+                let restMs = ids.compactMap { entry($0)?.restMs(atMs: now) }.reduce(limitMs, min)
+                if restMs > 0 { _ = await work.wait(above: seen, atMostMs: restMs) }
             }
         }
     }
@@ -86,8 +97,18 @@ extension Subscriptions {
     }
 
     private func send(_ id: Identifier, _ transport: NoticeTransport) async {
-        guard let kept = entry(id)?.kept else { return }
+        guard let taken = entry(id) else { return }
+        let kept = taken.kept
+        let hasMatches = taken.options.search != nil && kept.newest > kept.confirmed
+        defer { work.step() }
         do {
+            if hasMatches, kept.active {
+                try await deliver(id, transport)
+                retries.clear("\(id)")
+                return changeInMemory(id) {
+                    ($0.isSending, $0.failures, $0.problem) = (false, 0, nil)
+                }
+            }
             let waiting = kept.active ? kept.events.filter { $0.number > kept.confirmed } : []
             let next = waiting.prefix(kept.isMail ? .max : kept.togetherMax)
             var told = [WireNoticeEvent]()
@@ -99,7 +120,8 @@ extension Subscriptions {
             if next.isEmpty || !told.isEmpty {
                 let kind: SubscriptionDocument.Message =
                     !kept.active ? .handshake : next.isEmpty ? .heartbeat : .events
-                try await post(kind, told, kept, transport)
+                let events = told.map { SubscriptionDocument.Event(event: $0, reference: nil) }
+                try await post(kind, events, taken, transport)
             }
             let withheld = Set(next.map(\.number)).subtracting(told.map(\.number))
             let now = access.clock()
@@ -117,6 +139,11 @@ extension Subscriptions {
             }
         } catch {
             let words = (error as? NodeError)?.message ?? "the receiver cannot be reached"
+            if hasMatches, entry(id)?.options.isPaused == false {
+                await retries.attempt("\(id)") {
+                    throw NodeError(.unavailable, "subscription \(id): \(words)")
+                }
+            }
             let now = access.clock()
             changeInMemory(id) { entry in
                 let pause = Subscriptions.retryMs << UInt64(min(entry.failures, 16))
@@ -127,10 +154,11 @@ extension Subscriptions {
         }
     }
 
-    private func post(
-        _ kind: SubscriptionDocument.Message, _ events: [WireNoticeEvent],
-        _ kept: WireSubscription, _ transport: NoticeTransport
+    func post(
+        _ kind: SubscriptionDocument.Message, _ events: [SubscriptionDocument.Event],
+        _ entry: Entry, _ transport: NoticeTransport
     ) async throws {
+        let (kept, options) = (entry.kept, entry.options)
         if kept.isMail {
             do {
                 guard let mail = transport.mail else {
@@ -146,22 +174,33 @@ extension Subscriptions {
                 throw error
             }
         }
-        let body = SubscriptionDocument.message(
-            kind, Known(kept: kept, problem: nil),
-            events.map { SubscriptionDocument.Event(event: $0, reference: nil) },
-            isEmpty: true)
+        var (url, body) = (kept.endpoint, [UInt8]())
+        if !options.isPlain {
+            body = SubscriptionDocument.message(
+                kind, Known(kept: kept, problem: nil, options: options), events,
+                isEmpty: options.content == .empty)
+        } else if kind != .events {
+            return
+        } else if let resource = events.first?.resource, let name = events.first?.reference {
+            // R4 takes the endpoint for a FHIR base, and the notification for an update.
+            let base = url.prefix { $0 != "?" }
+            url = "\(base)\(base.hasSuffix("/") ? "" : "/")\(name)\(url.dropFirst(base.count))"
+            body = resource
+        }
         let (identity, seconds) = (access.identity, Int64(access.clock() / 1_000))
-        let status = try await transport.post(
-            NoticeCall(
-                url: kept.endpoint, body: body, authorization: kept.authorization,
-                seconds: kept.timeoutSeconds > 0 ? kept.timeoutSeconds : NoticeCall.secondsMax
-            ) { parts in
-                var random = SystemRandomNumberGenerator()
-                return try RequestSigner.sign(
-                    parts, contentDigest: Digest.sha256(body),
-                    key: WalletKey(identity.keys.stamp), createdSeconds: seconds,
-                    nonce: Identifier(using: &random))
-            })
+        var call = NoticeCall(
+            url: url, body: body, authorization: kept.authorization,
+            seconds: kept.timeoutSeconds > 0 ? kept.timeoutSeconds : NoticeCall.secondsMax
+        ) { [body] parts in
+            var random = SystemRandomNumberGenerator()
+            return try RequestSigner.sign(
+                parts, contentDigest: Digest.sha256(body),
+                key: WalletKey(identity.keys.stamp), createdSeconds: seconds,
+                nonce: Identifier(using: &random))
+        }
+        call.headers = options.headers
+        if options.isPlain, !body.isEmpty { call.method = "PUT" }
+        let status = try await transport.post(call)
         guard (200..<300).contains(status) else {
             throw NodeError(.unavailable, "the receiver responded with status \(status)")
         }
@@ -171,15 +210,27 @@ extension Subscriptions {
 extension WireSubscription {
     fileprivate var isMail: Bool { channel == SubscriptionDocument.mail }
     /// Events of one message to this receiver.
-    fileprivate var togetherMax: Int { maxCount > 0 ? Int(maxCount) : Subscriptions.togetherMax }
+    var togetherMax: Int { maxCount > 0 ? Int(maxCount) : Subscriptions.togetherMax }
 }
 
 extension Subscriptions.Entry {
+    /// How long it needs no look, unless a block or a copy arrives or a request ends; `nil` for no
+    /// limit. The built-in topics also follow the access log and the clock.
+    fileprivate func restMs(atMs now: UInt64) -> Int? {
+        guard options.search != nil else { return 0 }
+        guard !isSending, !options.isPaused, !kept.isOver(atMs: now),
+            failures > 0 || kept.heartbeatSeconds > 0
+        else { return nil }
+        let dueMs = failures > 0 ? nextMs : reachedMs + UInt64(kept.heartbeatSeconds) * 1_000
+        return Int(clamping: max(dueMs, now) - now)
+    }
+
     /// Whether there is a reason to write to the receiver.
     fileprivate func isDue(atMs now: UInt64) -> Bool {
         // No pause is longer: the clock was ahead, and is right again.
         let isWrong = nextMs > now + Subscriptions.mailMs
-        guard !isSending, !kept.isOver(atMs: now), now >= nextMs || isWrong else { return false }
+        guard !isSending, !options.isPaused, !kept.isOver(atMs: now), now >= nextMs || isWrong
+        else { return false }
         let beatMs = UInt64(kept.heartbeatSeconds) * 1_000
         return !kept.active || kept.newest > kept.confirmed
             || (beatMs > 0 && (now >= reachedMs + beatMs || reachedMs > now))

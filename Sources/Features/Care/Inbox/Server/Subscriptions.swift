@@ -1,4 +1,4 @@
-package import AccessAudit
+import AccessAudit
 import AccessPolicy
 import Contracts
 import FeatureKit
@@ -14,11 +14,11 @@ import Synchronization
 /// Contract:
 /// - Each subscription goes on from places in ledger and receipts that stand in its file, together
 ///   with what it found up to there. So a crash loses nothing, and repeats nothing confirmed.
-/// - What goes out says that there is something, and not what. Whether its person may hear of it is
-///   decided when it happens, and again when it goes out.
+/// - Whether its person may hear of something is decided when it happens, and again when it goes
+///   out. The built-in topics say only that there is something; a search's matches are audited.
 package final class Subscriptions: Sendable {
     let access: AccessControl
-    private let store: FeatureStore<WireSubscription>
+    private let store: FeatureStore<StoredSubscription>
     let peoplePlace: PeoplePlace
     let retries: RetryQueue<String>
     let breakGlassMail: BreakGlassMailQueue
@@ -39,6 +39,13 @@ package final class Subscriptions: Sendable {
         var reachedMs: UInt64 = 0
         /// When copies of other members' records are looked through again.
         var copiesMs: UInt64 = 0
+        var options = SubscriptionOptions()
+        /// `ShareTable.arrivals` when copies were last matched.
+        var arrivals: UInt64?
+        /// Why its search failed the last time.
+        var searchProblem: String?
+        /// The events of an unconfirmed request, which the access log has already.
+        var audited: Set<UInt64> = []
     }
     private let entries = Mutex<[Identifier: Entry]>([:])
     /// Until when people who ended a mail get none by another subscription: they could have an
@@ -51,6 +58,8 @@ package final class Subscriptions: Sendable {
     private let isLoaded = Mutex(false)
     /// Moves when an idle sender has something to do.
     let work = HeadSignal(height: 0)
+    /// Whether every block must wake the sender.
+    let followsBlocks = Atomic(false)
 
     static let declaration = StoreDeclaration("notices", .perNode)
     /// Of all people, at some kilobytes each.
@@ -64,11 +73,9 @@ package final class Subscriptions: Sendable {
     init(_ context: NodeContext) async throws {
         access = context.access
         store = try FeatureStore(Self.declaration, context) {
-            Wire.encode($0)
+            try $0.encoded()
         } decode: {
-            try Wire.decode(
-                WireSubscription.self, from: $0, what: "subscription",
-                limitBytes: StoreFolder.valueBytesMax)
+            try StoredSubscription.decode($0)
         }
         unread = Mutex(Set(try store.names()))
         (peoplePlace, breakGlassMail) = (try PeoplePlace(context), try BreakGlassMailQueue(context))
@@ -102,8 +109,10 @@ package final class Subscriptions: Sendable {
     private func load(_ id: Identifier) throws {
         try unread.withLock { unread in
             guard unread.contains(id) else { return }
-            if let kept = try store.read(id) {
-                entries.withLock { $0[id] = Entry(kept: kept, savedHeight: kept.height) }
+            if let stored = try store.read(id) {
+                let entry = Entry(
+                    kept: stored.kept, savedHeight: stored.kept.height, options: stored.options)
+                entries.withLock { $0[id] = entry }
             }
             unread.remove(id)
         }
@@ -116,6 +125,14 @@ package final class Subscriptions: Sendable {
     package struct Known: Sendable {
         package let kept: WireSubscription
         package let problem: String?
+        var options = SubscriptionOptions()
+    }
+
+    private func known(_ entry: Entry) -> Known {
+        var options = entry.options
+        if entry.kept.isOver(atMs: access.clock()) { options.isPaused = true }
+        return Known(
+            kept: entry.kept, problem: entry.problem ?? entry.searchProblem, options: options)
     }
 
     /// Begins one for who asks.
@@ -123,8 +140,9 @@ package final class Subscriptions: Sendable {
     /// - Parameters:
     ///   - draft: what `SubscriptionDocument.read` gives.
     ///   - subject: the patient whom the draft names.
-    package func add(
-        _ draft: WireSubscription, about subject: Identifier?, by request: AccessRequest
+    func add(
+        _ draft: WireSubscription, _ options: SubscriptionOptions = SubscriptionOptions(),
+        about subject: Identifier?, by request: AccessRequest
     ) throws -> Known {
         var random = SystemRandomNumberGenerator()
         let id = Identifier(using: &random)
@@ -137,7 +155,13 @@ package final class Subscriptions: Sendable {
         if let subject {
             kept.copies = try access.copies(about: subject).map { WireToldCopy($0.row) }
         }
-        try entries.withLock { [kept] entries in
+        var options = options
+        if let search = options.search {
+            // Only topics have a handshake.
+            (kept.active, kept.seenMs) = (search.topic == nil, access.clock())
+            options.keys = try keys(of: kept)
+        }
+        try entries.withLock { [kept, options] entries in
             let own = entries.values.count { $0.kept.person == kept.person }
             guard own < Subscriptions.onesMax, entries.count < Subscriptions.allMax else {
                 throw NodeError(
@@ -147,15 +171,53 @@ package final class Subscriptions: Sendable {
                         + "per person and \(Subscriptions.allMax) per node"
                 )
             }
-            try save(kept)
-            var entry = Entry(kept: kept, savedHeight: kept.height)
+            var entry = Entry(kept: kept, savedHeight: kept.height, options: options)
+            try save(entry)
             if kept.channel == SubscriptionDocument.mail {
                 entry.nextMs = rests.withLock { $0[request.caller.person] } ?? 0
             }
             entries[id] = entry
         }
         work.step()
-        return Known(kept: kept, problem: nil)
+        return Known(kept: kept, problem: nil, options: options)
+    }
+
+    /// Changes the channel, end and status of one, and keeps the events that wait.
+    func update(_ old: Known, to draft: StoredSubscription) throws {
+        guard let id = Identifier(old.kept.id) else { return }
+        var (new, options) = (draft.kept, draft.options)
+        let searches = [old.options.search, options.search].map {
+            [$0?.topic?.url ?? $0?.type, $0?.query]
+        }
+        let isSameEndpoint = new.endpoint == old.kept.endpoint
+        guard searches[0] == searches[1], new.patient == old.kept.patient, !old.kept.once,
+            new.channel == old.kept.channel,
+            isSameEndpoint || new.channel != SubscriptionDocument.mail
+        else {
+            throw NodeError(
+                .unprocessable, "criteria, channel type and email address cannot be changed",
+                hint: "create a new Subscription, and delete this one")
+        }
+        if new.authorization.isEmpty, options.headers.isEmpty {
+            (new.authorization, options.headers) = (old.kept.authorization, old.options.headers)
+            // Or anybody with the subscriber's session could have the secrets sent to them.
+            guard isSameEndpoint || new.authorization.isEmpty && options.headers.isEmpty else {
+                throw SubscriptionDocument.problem(
+                    "channel.header", "send the headers again with a new endpoint")
+            }
+        }
+        if options.search != nil { options.keys = try keys(of: old.kept) }
+        try change(id, saves: true) {
+            options.search = $0.options.search
+            ($0.options, $0.kept.untilMs, $0.audited) = (options, new.untilMs, [])
+            ($0.kept.endpoint, $0.kept.authorization) = (new.endpoint, new.authorization)
+            ($0.kept.timeoutSeconds, $0.kept.maxCount) = (new.timeoutSeconds, new.maxCount)
+            $0.kept.heartbeatSeconds = new.heartbeatSeconds
+            guard new.channel != SubscriptionDocument.mail else { return }
+            ($0.problem, $0.failures, $0.nextMs) = (nil, 0, 0)
+        }
+        retries.clear("\(id)")
+        work.step()
     }
 
     /// Has one mail written to somebody who never asked for any, as soon as their last one is old
@@ -178,7 +240,7 @@ package final class Subscriptions: Sendable {
             entry.kept.untilMs = untilMs
             entry.kept.once = true
             entry.kept.active = false
-            try save(entry.kept)
+            try save(entry)
             entries[id] = entry
         }
         work.step()
@@ -188,7 +250,7 @@ package final class Subscriptions: Sendable {
     package func all(of person: Identifier) -> [Known] {
         entries.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value)
             .filter { Identifier($0.kept.person) == person && !$0.kept.once }
-            .map { Known(kept: $0.kept, problem: $0.problem) }
+            .map(known)
     }
 
     /// One of a person's.
@@ -199,7 +261,7 @@ package final class Subscriptions: Sendable {
         guard let id = Identifier(hex: id), let entry = entries.withLock({ $0[id] }),
             Identifier(entry.kept.person) == person
         else { throw NodeError(.notFound, "you have no such subscription") }
-        return Known(kept: entry.kept, problem: entry.problem)
+        return known(entry)
     }
 
     /// Ends one of a person's.
@@ -213,6 +275,7 @@ package final class Subscriptions: Sendable {
             guard let kept = entries[id]?.kept else { return }
             try store.remove(id)
             entries[id] = nil
+            retries.clear("\(id)")
             guard kept.channel == SubscriptionDocument.mail, !kept.once,
                 let person = Identifier(kept.person)
             else { return }
@@ -238,7 +301,7 @@ package final class Subscriptions: Sendable {
             if saves { entry.savedHeight = entry.kept.height }
             // Where it cannot be written down it still counts for as long as the node runs.
             entries[id] = entry
-            if saves { try save(entry.kept) }
+            if saves { try save(entry) }
         }
     }
 
@@ -251,9 +314,9 @@ package final class Subscriptions: Sendable {
         }
     }
 
-    private func save(_ kept: WireSubscription) throws {
-        guard let id = Identifier(kept.id) else { return }
-        try store.write(kept, as: id)
+    private func save(_ entry: Entry) throws {
+        guard let id = Identifier(entry.kept.id) else { return }
+        try store.write(StoredSubscription(kept: entry.kept, options: entry.options), as: id)
     }
 }
 

@@ -103,6 +103,7 @@ final class CopyFollower: Sendable {
                 ])
             }
             waiting.withLock { $0.copies[key] = nil }
+            shares.arrivals.step()
         }
     }
 

@@ -301,6 +301,7 @@ package final class ShareReceiver: Sendable {
             throw VaultProblem.error(error)
         }
         try index.add(copies.map { try $0.indexed(for: index) })
+        table.arrivals.step()
     }
 
     /// Copies lie by share, so that all of one can go at once.

@@ -66,6 +66,13 @@ extension InboxFeature: EndpointProvider {
                 form: .outcome)
         ) { try await SubscriptionHandler($0).read() },
         Endpoint(
+            .put, "/fhir/Subscription/{id}", name: "updateSubscription", permission: everybody,
+            documentation: APIOperation(
+                summary: "Changes a subscription's channel, or pauses or resumes it.",
+                body: [(fhir, resource)], answers: [(200, [(fhir, resource)])],
+                problems: [404, 406, 413, 415, 422], form: .outcome)
+        ) { try await SubscriptionHandler($0).update() },
+        Endpoint(
             .delete, "/fhir/Subscription/{id}", name: "endSubscription", permission: everybody,
             documentation: APIOperation(
                 summary: "Deletes one of the caller's subscriptions.", answers: [(204, [])],

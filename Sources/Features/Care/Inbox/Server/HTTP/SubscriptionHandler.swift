@@ -50,7 +50,15 @@ struct SubscriptionHandler: RouteHandler {
 
     func events() async throws -> Response {
         let (numbers, known) = (try eventNumbers(await input()), try named)
-        let events = try node.subscriptions.events(of: known, numbers, for: reader)
+        var events = [SubscriptionDocument.Event]()
+        if known.options.search == nil {
+            events = try node.subscriptions.events(of: known, numbers, for: reader)
+        } else {
+            for event in known.kept.events where numbers.contains(event.number) {
+                let shown = try await node.subscriptions.reveal(event, .idOnly, to: reader)
+                if let shown { events.append(shown) }
+            }
+        }
         return Response.json(SubscriptionDocument.message(.query, known, events), isFHIR: true)
     }
 
@@ -64,26 +72,48 @@ struct SubscriptionHandler: RouteHandler {
         return FHIRParameters(query.rest + (try await postedParameters()))
     }
 
-    /// POST /fhir/Subscription: who asks is told, and nobody else.
-    func subscribe() async throws -> Response {
+    private func posted() async throws -> StoredSubscription {
         try call.fhirParameters().requireOnly([])
         try ContentNegotiation.requireJSONBody(call)
-        var draft = try await call.body.collect(
+        return try await call.body.collect(
             limitBytes: GatewayLimits.subscriptionBodyBytesMax
         ) { body in
             guard let document = try? JSONDocument(input: body) else {
                 throw NodeError(
                     .badRequest, "the body is not valid JSON", hint: "send a Subscription")
             }
+            if let id = call.arguments.first, document.root["id"]?.string ?? id != id {
+                throw NodeError(
+                    .badRequest, "the Subscription's id differs from the one in the URL")
+            }
             return try SubscriptionDocument.read(document.root)
         }
-        let reader = try reader
+    }
+
+    func update() async throws -> Response {
+        let known = try named
+        try node.subscriptions.update(known, to: await posted())
+        return Response.json(SubscriptionDocument.json(try named), isFHIR: true)
+    }
+
+    /// POST /fhir/Subscription: who asks is told, and nobody else.
+    func subscribe() async throws -> Response {
+        let (asked, reader) = (try await posted(), try reader)
+        var (draft, options) = (asked.kept, asked.options)
+        if options.search != nil, Permissions.readers.isDisjoint(with: try caller.roles) {
+            throw NodeError(
+                .forbidden, "your roles do not allow searching records",
+                hint: "subscribe as a person who may run this search")
+        }
+        options.search?.base = call.fhirBase
+        try await options.search?.resolveTopic(reader)
+        _ = try await options.search?.matchers(reader)
         var subject: Identifier?
         if !draft.patient.isEmpty {
             draft.filter.patient = try reader.named(draft.filter.patient, type: "Patient").fhirID
             subject = try node.subject(ofPatient: draft.filter.patient)
         }
-        let known = try node.subscriptions.add(draft, about: subject, by: reader.request)
+        let known = try node.subscriptions.add(draft, options, about: subject, by: reader.request)
         return Response.json(
             SubscriptionDocument.json(known), status: .created, isFHIR: true,
             headers: [.location: url(known)])

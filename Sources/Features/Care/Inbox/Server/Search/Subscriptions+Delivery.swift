@@ -1,0 +1,107 @@
+import AccessAudit
+import AccessPolicy
+import Contracts
+import FHIR
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// Sends the matches of a search. Each request is decided and audited just before it leaves.
+extension Subscriptions {
+    /// A Bundle of this size takes no further resource; many servers refuse bodies over 1 MiB.
+    private static let bundleBytes = 512 << 10
+
+    /// Sends waiting events, up to a limit.
+    func deliver(_ id: Identifier, _ transport: NoticeTransport) async throws {
+        let before = entry(id)?.kept.confirmed ?? 0
+        var failure: (any Error)?
+        do {
+            while let entry = entry(id), !entry.options.isPaused, !Task.isCancelled,
+                entry.kept.confirmed < min(entry.kept.newest, before + UInt64(Self.togetherMax))
+            {
+                try await deliverNext(id, entry, transport)
+            }
+        } catch { failure = error }
+        try change(id, saves: entry(id)?.kept.confirmed != before) { _ in }
+        if let failure { throw failure }
+    }
+
+    private func deliverNext(_ id: Identifier, _ entry: Entry, _ transport: NoticeTransport)
+        async throws
+    {
+        let (kept, options) = (entry.kept, entry.options)
+        guard let reader = try listener(for: kept) else { return try end(id) }
+        // Whoever stole the key may have made this subscription.
+        guard try options.keys.isSubset(of: keys(of: kept)) else {
+            throw NodeError(
+                .forbidden, "a key of the subscriber was revoked; PUT the Subscription to resume")
+        }
+        // A retry repeats the request that was audited, without what has come since.
+        let limit = entry.audited.max() ?? .max
+        let waiting = kept.events.filter { $0.number > kept.confirmed && $0.number <= limit }
+        var (told, withheld) = ([SubscriptionDocument.Event](), Set<UInt64>())
+        var (last, bytes) = (kept.newest, 0)
+        for event in waiting.prefix(options.isPlain ? 1 : kept.togetherMax)
+        where bytes < Self.bundleBytes {
+            last = event.number
+            if let shown = try await reveal(event, options.content, to: reader) {
+                told.append(shown)
+                bytes += shown.resource?.count ?? 0
+            } else {
+                withheld.insert(event.number)
+            }
+        }
+        if !told.isEmpty {
+            // An outage must not fill the patient's log: it has the first attempt and the last.
+            let numbers = Set(told.map(\.event.number))
+            if !numbers.isSubset(of: entry.audited) {
+                try await reader.trail.settle(reader.request)
+            }
+            changeInMemory(id) { $0.audited = numbers }
+            try await post(.events, told, entry, transport)
+            try await reader.trail.settle(reader.request)
+        }
+        let now = access.clock()
+        changeInMemory(id) {
+            if !told.isEmpty { $0.reachedMs = now }
+            $0.audited = []
+            confirm(last, without: withheld, in: &$0.kept)
+        }
+    }
+
+    /// What a reader may be told of a match now, noted in their audit trail. `nil` if the record is
+    /// hidden, deleted or erased, or the version was filed under the wrong patient.
+    func reveal(
+        _ event: WireNoticeEvent, _ content: SubscriptionOptions.Content, to reader: RecordReader
+    ) async throws -> SubscriptionDocument.Event? {
+        let parts = event.about.split(separator: "/").map(String.init)
+        var reader = reader.unattended
+        // `$events` keeps none of what it opens.
+        reader.room = nil
+        guard parts.count == 2, let record = Identifier(hex: parts[0]),
+            let found = try access.records.index.found(record: record), !found.row.deleted,
+            try reader.heard.judge(found, .read).decision.isPermitted
+        else { return nil }
+        do {
+            let stored = try await reader.read(
+                type: found.row.type, id: found.row.fhirID, version: parts[1])
+            let patient = stored.sidecar.patient
+            guard stored.row == found.row || patient == nil || patient == found.data.subject else {
+                return nil
+            }
+            return SubscriptionDocument.Event(
+                event: event, reference: found.row.reference, version: stored.row,
+                resource: content == .fullResource ? try stored.served() : nil)
+        } catch let error as NodeError where [.notFound, .gone].contains(error.code) {
+            return nil
+        }
+    }
+
+    func keys(of kept: WireSubscription) throws -> Set<String> {
+        let person = try Identifier(kept.person).flatMap(
+            PeopleDirectory(state: access.state).person)
+        return Set(person?.keys.map { "\($0.id)" } ?? [])
+    }
+}

@@ -1,0 +1,54 @@
+import FeatureKit
+import FoundationEssentials
+import LedgerCore
+import NodeSupport
+
+/// The settings of a subscription beyond those in `WireSubscription`.
+struct SubscriptionOptions: Codable, Equatable, Sendable {
+    /// The backport's `payload-content`.
+    enum Content: String, Codable {
+        case empty
+        case idOnly = "id-only"
+        case fullResource = "full-resource"
+    }
+
+    /// `nil` for the built-in topics.
+    var search: SubscriptionSearch?
+    var content = Content.empty
+    /// Whether it gets plain R4 notifications, one for each resource, instead of Bundles.
+    var isPlain = false
+    /// By name in lower case, without `Authorization`. They are secrets.
+    var headers: [String: String] = [:]
+    var isPaused = false
+    /// The ids of the subscriber's keys when they last wrote it.
+    var keys: Set<String> = []
+}
+
+/// A subscription's file: JSON around the wire message, or that alone if no option is set.
+struct StoredSubscription {
+    var kept: WireSubscription
+    var options = SubscriptionOptions()
+
+    private struct Envelope: Codable {
+        let wire: Data
+        let options: SubscriptionOptions
+    }
+
+    func encoded() throws -> [UInt8] {
+        let wire = Wire.encode(kept)
+        guard options != SubscriptionOptions() else { return wire }
+        return Array(try JSONEncoder().encode(Envelope(wire: Data(wire), options: options)))
+    }
+
+    static func decode(_ bytes: [UInt8]) throws -> StoredSubscription {
+        // The wire message begins with the tag of its id.
+        let envelope =
+            bytes.first == UInt8(ascii: "{")
+            ? try JSONDecoder().decode(Envelope.self, from: Data(bytes))
+            : Envelope(wire: Data(bytes), options: SubscriptionOptions())
+        let kept = try Wire.decode(
+            WireSubscription.self, from: [UInt8](envelope.wire), what: "subscription",
+            limitBytes: StoreFolder.valueBytesMax)
+        return StoredSubscription(kept: kept, options: envelope.options)
+    }
+}

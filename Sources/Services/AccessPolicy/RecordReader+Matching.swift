@@ -1,0 +1,61 @@
+import Contracts
+package import FHIRSearch
+import Identity
+import LedgerCore
+package import RecordStore
+package import SearchIndex
+
+/// A search that is asked about particular records and versions. It writes no audit events: whoever
+/// reveals a match must.
+package struct SearchMatcher {
+    fileprivate let query: IndexQuery
+    fileprivate let scope: IndexScope
+    fileprivate let records: Records
+
+    /// The visible records whose newest versions match, and meet further conditions.
+    package func matches(_ conditions: [IndexClause]) throws -> [FoundRecord] {
+        try visible(query.clauses + conditions)
+    }
+
+    /// The visible records of the searched type that meet conditions, whether they match or not.
+    package func visible(_ conditions: [IndexClause]) throws -> [FoundRecord] {
+        try records.index.rows(
+            IndexQuery(type: query.type, clauses: conditions, limit: .max), in: scope)
+    }
+
+    /// Whether a version matches that the index may have replaced. Chains are followed from the
+    /// record as it is now.
+    package func matches(version row: VersionRow) async throws -> Bool {
+        func needsIndex(_ clause: IndexClause) -> Bool {
+            switch clause {
+            case .subject, .fhirId, .lastUpdated: true
+            default: clause.followsReferences
+            }
+        }
+        guard !row.deleted,
+            try !visible(query.clauses.filter(needsIndex) + [.record(anyOf: [row.record])]).isEmpty,
+            let stored = try await records.open([row], isDecided: true).first
+        else { return false }
+        let entries = try IndexedVersion(
+            sidecar: stored.sidecar, content: stored.content, locator: row.locator,
+            contributors: records.index.contributors, parameters: records.index.parameters
+        ).entries
+        return query.clauses.allSatisfy { needsIndex($0) || $0.holds(for: entries) }
+    }
+}
+
+extension RecordReader {
+    /// Prepares a search as `search` would run it, with value sets and linked Patients.
+    package func matcher(_ search: SearchQuery) async throws -> SearchMatcher {
+        SearchMatcher(
+            query: try plan(try await resolved([search])).queries[0], scope: doing(.search).scope,
+            records: records)
+    }
+
+    /// A copy for work that goes on without the caller, which break-glass access does not cover.
+    package var unattended: RecordReader {
+        var reader = self
+        reader.steps.removeAll { $0 == .emergency }
+        return reader
+    }
+}
