@@ -194,6 +194,9 @@ let features = [
         .care, "Orders", uses: ["Directory", "Terminology"], [.assets, .tests],
         settings: unoptimised),
     Feature(.care, "PatientIdentity", uses: ["Consent"], [.assets, .tests]),
+    Feature(
+        .care, "Questionnaires", uses: ["Orders", "Terminology"], [.assets, .tests],
+        settings: unoptimised),
     Feature(.pharmacy, "EPCIS", [.tests]),
     Feature(.pharmacy, "Formulary", uses: ["Terminology"], [.assets, .tests]),
     Feature(

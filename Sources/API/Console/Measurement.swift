@@ -22,6 +22,7 @@ struct Measurement {
     let status: String
     private let subject: Identifier?
     private var spread: String?
+    private let isPatientReported: Bool
 
     static let (systolic, diastolic, pressure) = ("8480-6", "8462-4", "85354-9")
     static let panels = [pressure, "55284-4", "35094-2"]
@@ -30,9 +31,10 @@ struct Measurement {
     var when: String { time.map(FHIRTime.words) ?? "undated" }
     var isCancelled: Bool { status == "cancelled" }
     var valueWithUnit: String { unit.isEmpty ? value : "\(value) \(unit)" }
-    /// The status, unless it goes without saying; else the extremes of a mean.
+    /// The status, unless it goes without saying; else the extremes of a mean. Then its source.
     var remark: String? {
-        ["preliminary", "amended", "corrected"].contains(status) ? status : spread
+        let note = ["preliminary", "amended", "corrected"].contains(status) ? status : spread
+        return isPatientReported ? (note.map { "\($0), " } ?? "") + "patient-reported" : note
     }
 
     /// The values of Observations, newest first, and of simultaneous ones the gravest.
@@ -92,6 +94,7 @@ struct Measurement {
         _ interpretation: Interpretation
     ) {
         let reading = Reading(resource: resource)
+        isPatientReported = reading.isPatientReported
         let quantity = part.quantity("valueQuantity")
         // HL7 v2's "120/80" arrives as a ratio.
         let ratio = part["code"]?.hasCode(Set(Self.panels)) == true ? part["valueRatio"] : nil

@@ -51,6 +51,21 @@ package struct Reading {
 
     /// What it found, in words; `nil` where there is nothing beyond the title.
     package var finding: String? {
+        plainFinding.map { isPatientReported ? "\($0) (patient-reported)" : $0 }
+    }
+
+    /// Marks an Observation whose value the patient or a relative gave.
+    package static let patientReportedTag = JSONObject.coding(
+        "urn:cairn:source", "patient-reported")
+
+    /// Whether it has `patientReportedTag`.
+    package var isPatientReported: Bool {
+        resource["meta"]?["tag"]?.elements.contains {
+            $0["code"]?.isString("patient-reported") == true
+        } == true
+    }
+
+    private var plainFinding: String? {
         if let value = self.value(of: resource) { return value }
         if let components = resource["component"] {
             let parts = components.elements.compactMap { part in

@@ -29,6 +29,11 @@ extension Reading {
         if resource.resourceType == "DeviceUseStatement" {
             return resource.reference("device")?.display
         }
+        if let title = resource["_questionnaire"]?.extensions(
+            "http://hl7.org/fhir/StructureDefinition/display"
+        ).first {
+            return title["valueString"]?.filled
+        }
         guard let plain = resource.displayName else { return nil }
         let concepts =
             ["code", "vaccineCode", "medicationCodeableConcept", "type"].map { resource[$0] }

@@ -37,6 +37,7 @@ import Portal
 import Prescriptions
 import Profiles
 import PublicHealth
+import Questionnaires
 import Reindexing
 import Releases
 import Replicas
@@ -71,6 +72,7 @@ package enum StandardFeatures {
         OrdersFeature.self,
         AuditReportsFeature.self,
         FHIROperationsFeature.self,
+        QuestionnairesFeature.self,
         PortalFeature.self,
         CareFeature.self,
         CorrectionsFeature.self,

@@ -38,6 +38,7 @@ struct DemoStory {
             try await layout.step("share-\(role.rawValue)") { try await share(role) }
         }
         try await layout.step("break-glass", breakGlass)
+        try await layout.step("questionnaire", askQuestionnaire)
         try await layout.step("proposal", propose)
         guard layout.isFinished("clinic-account") else { return }
         try await layout.step("consent") { try await giveConsent(to: "\(hospital)") }

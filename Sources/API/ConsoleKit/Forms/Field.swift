@@ -57,7 +57,7 @@ package struct Field: Sendable {
     }
 
     /// What is wrong with the values that were sent for it, as a sentence.
-    func problem(with values: [String]) -> String? {
+    package func problem(with values: [String]) -> String? {
         guard let value = values.first else {
             guard isRequired else { return nil }
             switch kind {

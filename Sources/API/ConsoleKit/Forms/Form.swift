@@ -22,10 +22,20 @@ package struct Form {
 
     /// Writes the form without its title: empty, or with a draft and its errors.
     package func write(_ html: inout HTML, draft: FormValues? = nil, errors: [FormError] = []) {
+        write(&html, draft: draft, errors: errors) { html, write in
+            for field in fields { write(field, &html) }
+        }
+    }
+
+    /// The same with a layout of the caller's, which is given the function that writes a field.
+    package func write(
+        _ html: inout HTML, draft: FormValues?, errors: [FormError],
+        layout: (inout HTML, @escaping (Field, inout HTML) -> Void) -> Void
+    ) {
         let values = draft ?? FormValues(initial: fields)
         html.form(action, style: "form", key: draft?[FormValues.keyName]) { html in
             if !errors.isEmpty { summary(&html, errors) }
-            for field in fields {
+            layout(&html) { field, html in
                 field.write(&html, values, error: errors.first { $0.field == field.name }?.message)
             }
             html.element("p", [("class", "buttons")]) { html in
@@ -40,7 +50,8 @@ package struct Form {
             html.element("strong", "Not saved")
             for error in errors {
                 let label = fields.first { $0.name == error.field }?.label ?? ""
-                html.element("p", label.isEmpty ? error.message : "\(label): \(error.message)")
+                let lead = label.isEmpty ? "" : label + (label.hasSuffix("?") ? " " : ": ")
+                html.element("p", lead + error.message)
             }
         }
     }

@@ -27,6 +27,9 @@ package struct FormValues: Sendable {
         for field in fields where !field.initial.isEmpty { values[field.name] = [field.initial] }
     }
 
+    /// Values by the names of their fields.
+    package init(_ values: [String: [String]]) { self.values = values }
+
     /// Reads the body of a POST, without validating it.
     package init(_ call: Call, takesFile: Bool = false) async throws {
         let type = call.header(.contentType).flatMap { MediaRange.list($0).first }?.type
@@ -84,7 +87,8 @@ package struct FormValues: Sendable {
         self[Self.keyName].flatMap { Identifier(hex: $0) }.map { "form-\($0)" }
     }
 
-    func errors(in fields: [Field]) -> [FormError] {
+    /// What is wrong with the values of some fields.
+    package func errors(in fields: [Field]) -> [FormError] {
         fields.compactMap { field in
             if case .file = field.kind, self[field.name] != nil, file(field.name) == nil {
                 return FormError(field.name, "The file could not be read. Choose it again.")
@@ -104,5 +108,15 @@ package struct FormError: Error {
     package init(_ field: String?, _ message: String) {
         self.field = field
         self.message = message
+    }
+}
+
+extension FormError {
+    /// Its message, for a response that is no form.
+    package var sentence: String { message }
+
+    /// Whether it objects to something that was typed, and not to an omission.
+    package func concernsValue(in values: FormValues) -> Bool {
+        field.flatMap { values[$0] } != nil
     }
 }

@@ -41,6 +41,7 @@ import Portal
 import Prescriptions
 import Profiles
 import PublicHealth
+import Questionnaires
 import Reindexing
 import Releases
 import Replicas
@@ -96,6 +97,7 @@ struct Participant: Sendable {
         .init(CareFeature.self) { try await $0.chart() },
         .init(OrdersFeature.self) { try await $0.order() },
         .init(CorrectionsFeature.self) { try await $0.requestCorrection() },
+        .init(QuestionnairesFeature.self) { try await $0.answerQuestionnaire() },
         .init(PrescriptionsFeature.self) { try await $0.prescribe() },
         .init(
             InsuranceFeature.self,

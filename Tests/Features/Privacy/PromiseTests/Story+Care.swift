@@ -217,6 +217,34 @@ extension Story {
                 shown: [(.ada, "/corrections"), (.doctor, String(request))]))
     }
 
+    /// She answers herself, and each answer also becomes an Observation.
+    func answerQuestionnaire() async throws {
+        let questionnaire = try await create(
+            "Questionnaire",
+            """
+            "status":"active","item":[{"linkId":"a","type":"string","code":[{"code":"a"}]}],
+            "extension":[{"valueBoolean":true,"url":
+            "http://hl7.org/fhir/uv/sdc/StructureDefinition/sdc-questionnaire-observationExtract"}]
+            """)
+        let list = "/care/patients/\(ada)/questionnaires"
+        let form = "\(list)/\(questionnaire.id)"
+        for marker in markers("an answer") {
+            try await doctor.save(form + "/request")
+            let request = "/questionnaire-requests/\(try await newest("Task").id)"
+            try await self[.ada].save(request, ["version": "1", "q-a": "\(marker)"])
+            let record = try await newest("QuestionnaireResponse")
+            let page = "/questionnaire-responses/\(record.id)"
+            add(
+                Promise(
+                    marker: marker, record: record, readers: .readers(of: "Observation"),
+                    shown: [
+                        (.ada, request), (.doctor, page), (.doctor, "/fhir/\(record)/$extract"),
+                    ],
+                    alsoIn: [try await newest("Observation")]))
+            paths += [list, "\(form)?from=\(record.id)"]
+        }
+    }
+
     /// The note of the review is for those who watch over access, and not for her.
     func breakGlass() async throws {
         let marker = marker("a review note")
@@ -259,6 +287,14 @@ extension Story {
         let id = try #require(try await doctor.find("Subscription").first?.at("id"))
         paths += ["", "/$status", "/$events"].map { "/fhir/Subscription/\(id)\($0)" }
         paths.append("/api/v1/inbox/events?seconds=0")
+        // Paused, so that its matches wait in the store through every step.
+        let search = try await create(
+            "Subscription",
+            """
+            "status":"off","reason":"x","criteria":"Observation?patient=\(ada)","channel":{
+            "type":"rest-hook","endpoint":"https://a.example/","payload":"application/fhir+json"}
+            """)
+        paths += ["", "/$events"].map { "/fhir/\(search)\($0)" }
     }
 
     func export() async throws {

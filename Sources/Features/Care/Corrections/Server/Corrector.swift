@@ -210,6 +210,11 @@ struct Corrector {
                 .unprocessable, "an amendment cannot change the patient or retract the record",
                 hint: "use the action move or error")
         }
+        guard try extracted().isEmpty else {
+            throw NodeError(
+                .unprocessable, "values in the chart were made from these answers",
+                hint: "mark the answers as entered in error, then open them and choose Enter again")
+        }
         let numbers = [resource, next].map {
             $0.quantity("valueQuantity")?.displayText ?? $0["valueString"]?.string
         }
@@ -223,9 +228,25 @@ struct Corrector {
         return Correction.amended(next, type: stored.row.type, isAddition: sides[0] == sides[1])
     }
 
-    /// The record, with the results that a report or panel consists of.
+    /// The Observations that were made from a questionnaire's answers.
+    private func extracted() throws -> [FoundRecord] {
+        guard stored.row.type == "QuestionnaireResponse" else { return [] }
+        let own = ReferenceMatch(type: stored.row.type, id: stored.row.fhirID)
+        let clauses: [IndexClause] = [
+            .reference(parameter: "derived-from", anyOf: [own]), CopyMark.absent,
+            .subject(anyOf: stored.sidecar.patient.map { [$0] } ?? []),
+        ]
+        return try node.records.index.rows(
+            IndexQuery(type: "Observation", clauses: clauses, limit: .max), in: reader.scope)
+    }
+
+    /// The record, with the results that a report, panel or questionnaire consists of.
     private func withResults() async throws -> [StoredVersion] {
         var all = [stored]
+        try await reader.scan(extracted()) {
+            all.append($0)
+            return true
+        }
         var next = 0
         while next < all.count {
             let whole = try all[next].parsed()

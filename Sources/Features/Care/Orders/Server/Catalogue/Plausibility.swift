@@ -133,10 +133,19 @@ package struct Plausibility {
 
     /// The critical interpretation that a value calls for and lacks, in words.
     package func missingFlag(_ observation: JSONView) -> String? {
+        lackedFlag(observation)?.display
+    }
+
+    /// The same as a CodeableConcept.
+    package func criticalInterpretation(_ observation: JSONView) -> JSONObject? {
+        lackedFlag(observation).map { .concept(Flag.system, $0.rawValue, $0.display) }
+    }
+
+    private func lackedFlag(_ observation: JSONView) -> Flag? {
         guard Flag(sentWith: observation)?.isCritical != true,
             let value = ObservedValue(observation)?.value
         else { return nil }
-        return criticalRange(observation)?.criticalFlag(value)?.display
+        return criticalRange(observation)?.criticalFlag(value)
     }
 
     private func criticalRange(_ observation: JSONView) -> ValueRange? {

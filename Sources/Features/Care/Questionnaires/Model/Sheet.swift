@@ -1,0 +1,149 @@
+import ConsoleKit
+import FHIR
+import NodeSupport
+
+/// A Questionnaire's items laid out for what was typed: how often each repeats, which are enabled,
+/// what is wrong, and the answers.
+struct Sheet {
+    /// An item at one place of the form.
+    struct Part {
+        let item: Item
+        let name: String
+        /// Its conditions, each with the fields that it reads.
+        let conditions: [(condition: Condition, fields: [String])]
+        let isEnabled: Bool
+        var instances: [Instance] = []
+    }
+
+    /// One repetition.
+    struct Instance {
+        var fields: [Field] = []
+        var answers: [JSONObject] = []
+        var parts: [Part] = []
+
+        var isAnswered: Bool {
+            !fields.isEmpty && !answers.isEmpty
+                || parts.flatMap(\.instances).contains(where: \.isAnswered)
+        }
+    }
+
+    private(set) var parts: [Part] = []
+    private(set) var fields: [Field] = []
+    private(set) var errors: [FormError] = []
+    private let values: FormValues
+    /// By `linkId`, the nearest preceding occurrence of each question.
+    private var asked: [String: (fields: [String], texts: [String])] = [:]
+
+    /// A form may post 200 values; the rest is left for ticked boxes.
+    static let fieldsMax = 160
+
+    init(_ items: [Item], _ values: FormValues = FormValues([:])) throws {
+        self.values = values
+        parts = try items.map { try part($0, suffix: "", isEnabled: true) }
+    }
+
+    /// The name of the hidden field that says how often an item repeats.
+    static func counter(_ name: String) -> String { name + ".count" }
+
+    private mutating func part(_ item: Item, suffix: String, isEnabled: Bool) throws -> Part {
+        let results = item.conditions.map { $0.holds(for: asked[$0.question]?.texts ?? []) }
+        let holds = !results.contains(false) || !item.needsAllConditions && results.contains(true)
+        var part = Part(
+            item: item, name: item.name + suffix,
+            conditions: item.conditions.map { ($0, asked[$0.question]?.fields ?? []) },
+            isEnabled: isEnabled && holds)
+        let wanted = item.isFixed ? nil : values[Self.counter(part.name)].flatMap { Int($0) }
+        if item.instancesMax > 1 { fields.append(Field(Self.counter(part.name), "", .hidden)) }
+        asked[item.linkID] = ([], [])
+        for number in 1...max(1, min(wanted ?? 1, item.instancesMax)) {
+            let suffix = item.instancesMax > 1 ? "\(suffix)_\(number)" : suffix
+            let known = errors.count
+            var instance = read(item, item.name + suffix, number, isEnabled: part.isEnabled)
+            guard fields.count <= Self.fieldsMax else {
+                throw item.json.unsupported("a form has at most \(Self.fieldsMax) fields")
+            }
+            let isOpen = part.isEnabled && (item.type == .group || !instance.answers.isEmpty)
+            instance.parts = try item.children.map {
+                try self.part(
+                    $0, suffix: suffix, isEnabled: $0.type == .display ? part.isEnabled : isOpen)
+            }
+            // A row that was left empty asks for nothing.
+            if item.type == .group, item.repeats, !instance.isAnswered,
+                number > 1 || !item.isRequired
+            {
+                errors[known...].removeAll { !$0.concernsValue(in: values) }
+            }
+            part.instances.append(instance)
+        }
+        let first = part.instances[0].fields.first
+        if part.isEnabled, item.isRequired, !part.instances.contains(where: \.isAnswered) {
+            if item.type == .group {
+                errors.append(FormError(nil, "\(item.label): Answer at least one question."))
+            } else if let first, values[first.name] == nil {
+                errors.append(FormError(first.name, "Answer this question."))
+            }
+        }
+        return part
+    }
+
+    private mutating func read(_ item: Item, _ name: String, _ number: Int, isEnabled: Bool)
+        -> Instance
+    {
+        guard item.isAsked else {
+            let fixed = item.initial.compactMap { initial in
+                item.text(of: initial).flatMap {
+                    item.answer($0, unit: initial["valueQuantity"].flatMap(item.unit))
+                }
+            }
+            return Instance(answers: isEnabled ? fixed : [])
+        }
+        let own = item.fields(
+            name, label: number > 1 ? "\(item.label) (\(number))" : item.label,
+            isRequired: item.isRequired && number == 1)
+        let sources = own.map(\.name).filter { $0 != name + ".unit" }
+        fields += own
+        asked[item.linkID]?.fields += sources
+        guard isEnabled else { return Instance(fields: own) }
+        let (texts, others) = (values.list(name), sources.dropFirst().flatMap(values.list))
+        // Free text must not pass for the number of an option.
+        asked[item.linkID]?.texts += texts + others.map { _ in "other" }
+        let answers =
+            texts.compactMap { item.answer($0, unit: values[name + ".unit"]) }
+            + others.map { JSONObject(["valueString": $0]) }
+        var invalid = values.errors(in: own.filter { values[$0.name] != nil })
+        // The field's own message names a range, which most items lack.
+        if item.isNumber, answers.count < texts.count {
+            let kind = item.type == .integer ? "a whole number" : "a number such as 12 or 12.5"
+            invalid = [FormError(name, "Enter \(kind).")]
+        }
+        errors += invalid
+        if invalid.isEmpty, let problem = problem(item, texts, others, answers.count) {
+            errors.append(FormError(name, problem))
+        }
+        return Instance(fields: own, answers: answers)
+    }
+
+    private func problem(_ item: Item, _ texts: [String], _ others: [String], _ count: Int)
+        -> String?
+    {
+        if count < texts.count + others.count {
+            return item.type == .time ? "Enter a time such as 14:30." : "Choose a unit."
+        }
+        if count > item.answersMax {
+            return item.answersMax == 1
+                ? "Give one answer only." : "Give at most \(item.answersMax) answers."
+        }
+        if let limit = item.json["maxLength"]?.integer,
+            (item.options.isEmpty ? texts : others).contains(where: { $0.count > limit })
+        {
+            return "Use at most \(limit) characters."
+        }
+        let exclusive = item.options.first {
+            count > 1 && texts.contains($0.value)
+                && $0.json.setting(JSONView.core + "questionnaire-optionExclusive")?.bool == true
+        }
+        return exclusive?.json.choiceValue.map {
+            "\"\($0.value.words)\" excludes the other answers."
+        }
+    }
+}

@@ -1,0 +1,185 @@
+import AccessPolicy
+import CivilTime
+import ConsoleKit
+import FHIR
+import FHIRSearch
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import LedgerCore
+import NodeSupport
+import Orders
+import RecordStore
+
+/// One questionnaire's form for one patient.
+struct Filling {
+    /// The response and its Observations, checked and confirmed.
+    struct Result {
+        let entries: [JSONObject]
+        let isCritical: Bool
+    }
+
+    let handler: QuestionnaireHandler
+    let questionnaire: Questionnaire
+    let patient: StoredVersion
+    /// A Reference to whoever types.
+    let author: JSONObject
+    let isStaff: Bool
+    let action: String
+    /// A response whose answers the form starts with.
+    var earlier: JSONView?
+    var introduction: PageSection?
+
+    /// How far a workstation's clock may be ahead.
+    private static let clockSkewMs = Duration.minutes(15).signedMs
+    private static let staffFields = [
+        Field(
+            "source", "Who gave the answers",
+            .radio([("patient", "The patient"), ("staff", "I measured or assessed them")]),
+            isRequired: true),
+        Field("time", "Answered", .dateTime, isRequired: true),
+    ]
+
+    private var extraFields: [Field] {
+        (isStaff ? Self.staffFields : []) + [Field("version", "", .hidden)]
+    }
+
+    /// Shows the form on GET. On POST, passes valid answers to `save`.
+    func answer(save: (Result, FormValues) async throws -> Response) async throws -> Response {
+        let version = "\(questionnaire.row.version)"
+        guard handler.call.head.method == .post else {
+            var first = Sheet.values(questionnaire.items, from: earlier)
+            (first["version"], first["time"]) = ([version], [earlier?["authored"]?.string ?? "now"])
+            return try await page(FormValues(first))
+        }
+        let values = try await FormValues(handler.call)
+        // Options are sent by their number, which an edit may have given to another.
+        guard values["version"] == version else {
+            throw NodeError(
+                .conflict,
+                "this questionnaire was changed after you opened it, so nothing was saved",
+                hint: "note your answers, and reload the page")
+        }
+        guard values["redraw"] == nil else { return try await page(values) }
+        let sheet = try Sheet(questionnaire.items, values)
+        let errors = sheet.errors + values.errors(in: extraFields)
+        guard errors.isEmpty else { return try await page(values, errors) }
+        do {
+            let (result, warnings) = try await check(sheet, values)
+            if let box = form(sheet).confirmation(of: warnings, values) {
+                return try await page(values, warnings.map { FormError(nil, $0) }, box)
+            }
+            return try await save(result, values)
+        } catch let error as FormError {
+            return try await page(values, [error])
+        }
+    }
+
+    private func form(_ sheet: Sheet) -> Form {
+        Form(
+            questionnaire.json.title, action: action, fields: sheet.fields + extraFields,
+            button: isStaff ? "Save" : "Send answers", cancel: "/patients/\(patient.row.fhirID)")
+    }
+
+    private func page(_ values: FormValues, _ errors: [FormError] = [], _ box: Field? = nil)
+        async throws -> Response
+    {
+        let sheet = try Sheet(questionnaire.items, values)
+        let form = form(sheet)
+        return await handler.page(
+            title: form.title, kind: "form", status: errors.isEmpty ? .ok : .unprocessableContent
+        ) { html in
+            html.styleSheet("questionnaire.css")
+            introduction?(&html)
+            form.write(&html, draft: values, errors: errors) { html, field in
+                if let box { field(box, &html) }
+                for part in sheet.parts { part.write(&html, field) }
+                for extra in extraFields { field(extra, &html) }
+                if let copyright = questionnaire.json["copyright"]?.filled {
+                    html.paragraph(copyright, style: "quiet")
+                }
+            }
+            html.script("questionnaire.js")
+        }
+    }
+
+    private func check(_ sheet: Sheet, _ values: FormValues) async throws -> (
+        Result, warnings: [String]
+    ) {
+        guard sheet.parts.flatMap(\.instances).contains(where: \.isAnswered) else {
+            throw FormError(nil, "Answer at least one question.")
+        }
+        let time = (isStaff ? values["time"] : nil) ?? handler.now
+        guard
+            FHIRTime.range(time)?.lowMs ?? 0 <= Int64(clamping: handler.clock()) + Self.clockSkewMs
+        else {
+            throw FormError("time", "This must not be in the future.")
+        }
+        var random = SystemRandomNumberGenerator()
+        let key = values.idempotencyKey ?? "\(Identifier(using: &random))"
+        let subject = JSONObject.reference(patient.row.reference)
+        let title = JSONObject([
+            "url": JSONView.core + "display", "valueString": questionnaire.json.title,
+        ])
+        let visit =
+            isStaff
+            ? try await newest("Encounter", [("status", "arrived,triaged,in-progress")]) : nil
+        let response = JSONObject([
+            "meta": JSONObject(["security": questionnaire.json.labels]),
+            "identifier": JSONObject.identifier(Extraction.formSystem, key),
+            "questionnaire": questionnaire.canonical,
+            "_questionnaire": JSONObject(["extension": [title]]), "status": "completed",
+            "subject": subject, "encounter": visit.map { JSONObject.reference($0.row.reference) },
+            "authored": time, "author": author,
+            "source": isStaff && values["source"] == "patient" ? subject : author,
+            "item": try sheet.responseItems(),
+        ])
+        let extraction = try Extraction(
+            response.parsed(), reference: Extraction.url(0), questionnaire.json)
+        let plausibility = Plausibility(try handler.reader.access, patient: try patient.parsed())
+        let observations = try extraction.observations.map { try $0.members.parsed() }
+        // The time is compared with birth and death even if nothing is extracted.
+        let dated = try JSONObject(["effectiveDateTime": time]).parsed()
+        var warnings = try plausibility.warnings(observations + [dated]) {
+            Self.field($0, sheet.parts)
+        }
+        for one in observations where one["code"]?.hasCode(["29463-7", "3141-9"]) == true {
+            guard let weight = one.quantity("valueQuantity"), weight.code ?? weight.unit == "kg",
+                let kg = weight.value,
+                let last = try await newest(
+                    "Observation",
+                    [
+                        ("code", "29463-7,3141-9"), ("status:not", "cancelled,entered-in-error"),
+                        ("date", "le\(time)"),
+                    ]),
+                let warning = plausibility.weightChange(toKg: kg, at: time, from: try last.parsed())
+            else { continue }
+            warnings.append(warning)
+        }
+        let entries = try extraction.entries(of: key, plausibility) { type, members, url, _ in
+            .creating(type, members, fullURL: url)
+        }
+        let result = Result(
+            entries: [.creating("QuestionnaireResponse", response, fullURL: Extraction.url(0))]
+                + entries,
+            isCritical: observations.contains(where: plausibility.isCritical))
+        return (result, warnings)
+    }
+
+    /// The field of the question with a code, unless it is asked several times.
+    private static func field(_ code: String, _ parts: [Sheet.Part]) -> String? {
+        parts.filter { $0.isEnabled && $0.instances.count == 1 }.compactMap { part in
+            part.item.json.items("code").contains { $0["code"]?.string == code }
+                ? part.instances[0].fields.first?.name : field(code, part.instances[0].parts)
+        }.first
+    }
+
+    private func newest(_ type: String, _ criteria: SearchQuery.Pairs) async throws
+        -> StoredVersion?
+    {
+        try await handler.search(
+            type, criteria + [("patient", patient.row.fhirID), ("_sort", "-date")], atMost: 5
+        )
+        .first { $0.sidecar.patient == patient.sidecar.patient }
+    }
+}

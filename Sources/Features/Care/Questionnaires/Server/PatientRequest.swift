@@ -1,0 +1,210 @@
+import AccessAudit
+import AccessPolicy
+import ConsoleKit
+import Contracts
+import FHIR
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// A Task that asks a patient to fill in a questionnaire.
+///
+/// The ledger takes records from staff only, so the node files the answers on behalf of the
+/// clinician who wrote the Task, as it does a device's readings.
+struct PatientRequest {
+    let stored: StoredVersion
+    let json: JSONView
+
+    static let (system, code) = (
+        "http://hl7.org/fhir/uv/sdc/CodeSystem/temp", "complete-questionnaire"
+    )
+    static let criterion = (name: "code", value: "\(system)|\(code)")
+
+    init(_ stored: StoredVersion) throws { (self.stored, json) = (stored, try stored.parsed()) }
+
+    static func path(_ id: String) -> String { "/questionnaire-requests/\(id)" }
+
+    var path: String { Self.path(stored.row.fhirID) }
+    var title: String { json["description"]?.filled ?? "Questionnaire" }
+    var patientID: String { json.reference("for")?.id(ofType: "Patient") ?? "" }
+    var isOpen: Bool { json["status"]?.string == "requested" }
+    var state: String {
+        ["requested": "Not answered yet", "rejected": "Declined", "cancelled": "Withdrawn"][
+            json["status"]?.string ?? ""]
+            ?? "Closed"
+    }
+    var byline: String {
+        "Asked by \(json.reference("requester")?.display ?? "the care team")"
+            + (json["authoredOn"]?.string.map { ", " + FHIRTime.words($0) } ?? "")
+    }
+    var workItem: WorkItem { WorkItem(title, path: path, detail: byline, badge: state) }
+
+    /// The entry for its next version, which fails if another came first.
+    func changing(_ members: KeyValuePairs<String, (any JSONWritable)?>) -> JSONObject {
+        .updating(stored.row.reference, with: json.setting(members), etag: stored.row.etag)
+    }
+}
+
+extension QuestionnaireHandler {
+    func requests(_ status: String, of patient: String?) async throws -> [PatientRequest] {
+        let criteria =
+            [PatientRequest.criterion, ("status", status)]
+            + (patient.map { [("patient", $0)] } ?? [])
+        return try await search("Task", criteria).map(PatientRequest.init)
+    }
+
+    /// Asks the patient, unless they were asked already.
+    func ask() async throws -> Response {
+        let values = try await FormValues(call)
+        let patient = try await patient(call.resourceID(0))
+        let (form, id) = (try await questionnaire(call.resourceID(1), reader), patient.row.fhirID)
+        let json = try patient.parsed()
+        guard json["deceasedDateTime"] == nil, json["deceasedBoolean"]?.bool != true else {
+            throw NodeError(.conflict, "this patient has died", hint: "check the patient")
+        }
+        let accounts = [("patient", id), ("identifier", Records.personSystem + "|")]
+        guard
+            try json.identifiers.contains(where: { $0.system == Records.personSystem })
+                || !reader.own("RelatedPerson", accounts, atMost: 1).isEmpty
+        else {
+            throw NodeError(
+                .conflict, "neither this patient nor a guardian has an account",
+                hint: "fill in the questionnaire with them, or have them enrolled")
+        }
+        let open = try await requests("requested", of: id)
+        if !open.contains(where: { $0.json.reference("focus")?.literal == form.row.reference }) {
+            let task = JSONObject([
+                "meta": JSONObject(["security": form.json.labels]),
+                "status": "requested", "intent": "order",
+                "code": JSONObject.concept(
+                    PatientRequest.system, PatientRequest.code, "Complete Questionnaire"),
+                "description": form.json.title, "focus": JSONObject.reference(form.row.reference),
+                "for": JSONObject.reference(patient.row.reference), "authoredOn": now,
+                "requester": try await author(),
+            ])
+            try await save([.creating("Task", task)], values)
+        }
+        return .saved(next: Self.path(patient: id))
+    }
+
+    /// The patient's form; for staff, and afterwards, what has become of the request.
+    func requestPage() async throws -> Response {
+        let request = try await namedRequest()
+        if call.head.method == .post { try requireOpen(request) }
+        if let id = request.json["output"]?.first?.reference("valueReference")?.id(
+            ofType: "QuestionnaireResponse"),
+            let found = try reader.referenced(type: "QuestionnaireResponse", id: id),
+            found.data.subject == request.stored.sidecar.patient, !request.isOpen
+        {
+            return try await page(of: reader.read(type: found.row.type, id: id))
+        }
+        guard request.isOpen, try isOwn(request) else {
+            return await page(title: request.title) { html in
+                html.element("p", "\(request.byline). \(request.state).")
+                if request.isOpen {
+                    html.postButton("Withdraw the request", action: request.path + "/close")
+                }
+            }
+        }
+        let (clinician, patient) = (
+            try clinician(of: request), try await patient(request.patientID)
+        )
+        let form = request.json.reference("focus")?.id(ofType: "Questionnaire") ?? ""
+        var filling = Filling(
+            handler: self, questionnaire: try await questionnaire(form, clinician),
+            patient: patient,
+            author: try informant(patient), isStaff: false, action: request.path)
+        filling.introduction = { html in
+            html.element(
+                "p",
+                "\(request.byline). Your answers become part of the medical record. "
+                    + "They may not be read at once, so call your care team if you need help now."
+            )
+            html.postButton("Decline to answer", action: request.path + "/close")
+        }
+        return try await filling.answer { result, _ in
+            let output = JSONObject([
+                "type": JSONObject.concept(PatientRequest.system, "questionnaire-response"),
+                "valueReference": JSONObject.reference(Extraction.url(0)),
+            ])
+            let done = request.changing([
+                "status": "completed", "priority": result.isCritical ? "stat" : nil,
+                "output": [output],
+            ])
+            try await write(result.entries + [done], as: clinician)
+            return .saved(next: request.path)
+        }
+    }
+
+    /// The patient declines, or staff withdraw the request.
+    func close() async throws -> Response {
+        _ = try await FormValues(call)
+        let request = try await namedRequest()
+        try requireOpen(request)
+        if try isOwn(request) {
+            try await write([request.changing(["status": "rejected"])], as: clinician(of: request))
+        } else {
+            try await write([request.changing(["status": "cancelled"])], as: reader)
+        }
+        return .saved(next: request.path)
+    }
+
+    private func namedRequest() async throws -> PatientRequest {
+        try requireNoQuery()
+        let request = try PatientRequest(await reader.read(type: "Task", id: call.resourceID(0)))
+        guard request.json.codes("code", in: PatientRequest.system).contains(PatientRequest.code),
+            request.stored.sidecar.origin == nil, try isClinician || isOwn(request)
+        else { throw NodeError(.notFound, "there is no such request for a questionnaire") }
+        return request
+    }
+
+    private func isOwn(_ request: PatientRequest) throws -> Bool {
+        try request.stored.sidecar.patient.map(reader.request.own.contains) == true
+    }
+
+    private func requireOpen(_ request: PatientRequest) throws {
+        guard !request.isOpen else { return }
+        throw NodeError(
+            .conflict, "this questionnaire was already answered, declined or withdrawn",
+            hint: "reload the page to see what was saved")
+    }
+
+    /// Who asked, if they would still see the answers.
+    private func clinician(of request: PatientRequest) throws -> RecordReader {
+        guard let clinician = try reader.access.listener(request.stored.sidecar.author, .treat),
+            !QuestionnairesFeature.clinicians.isDisjoint(with: clinician.request.caller.roles),
+            let found = try records.index.found(record: request.stored.row.record),
+            try clinician.judge(found, .write).decision.isPermitted
+        else {
+            throw NodeError(
+                .conflict,
+                "the clinician who asked can no longer see this record",
+                hint: "ask your care team to withdraw this request and send a new one")
+        }
+        return clinician
+    }
+
+    /// A Reference to the patient, or to the guardian who answers for them.
+    private func informant(_ patient: StoredVersion) throws -> JSONObject {
+        let person = try caller.person
+        if try records.patients(ofPerson: person).contains(where: {
+            $0.record == patient.row.record
+        }) {
+            return .reference(patient.row.reference)
+        }
+        return JSONObject([
+            "type": "RelatedPerson", "display": "a guardian",
+            "identifier": JSONObject.identifier(Records.personSystem, "\(person)"),
+        ])
+    }
+
+    private func write(_ entries: [JSONObject], as writer: RecordReader) async throws {
+        _ = try await records.bundle(
+            JSONObject.transaction(entries).bytes,
+            WriteRequest(caller: writer.request.caller, reader: writer))
+    }
+}

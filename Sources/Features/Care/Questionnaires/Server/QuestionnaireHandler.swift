@@ -1,0 +1,231 @@
+import AccessAudit
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import FHIRSearch
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+import Orders
+import RecordStore
+import SearchIndex
+import Terminology
+
+/// The pages on which staff choose and fill in a questionnaire, and anybody reads the answers.
+struct QuestionnaireHandler: RouteHandler {
+    let context: RouteContext
+
+    /// Of one list.
+    static let listMax = 200
+
+    var now: String { Instant.format(Int64(clamping: clock())) }
+    var isClinician: Bool {
+        !QuestionnairesFeature.clinicians.isDisjoint(with: call.caller?.roles ?? [])
+    }
+
+    static func path(patient: String) -> String { "/care/patients/\(patient)/questionnaires" }
+    static func path(response: String) -> String { "/questionnaire-responses/\(response)" }
+
+    func search(_ type: String, _ criteria: SearchQuery.Pairs, atMost limit: Int = listMax)
+        async throws -> [StoredVersion]
+    {
+        var all = [StoredVersion]()
+        try await reader.scan(reader.own(type, criteria, atMost: limit)) {
+            all.append($0)
+            return true
+        }
+        return all
+    }
+
+    /// A Patient for whom this member may record something.
+    func patient(_ id: String) async throws -> StoredVersion {
+        let patient = try await reader.read(type: "Patient", id: id)
+        guard patient.sidecar.origin == nil,
+            try !patient.parsed().items("link").contains(where: {
+                $0["type"]?.string == "replaced-by"
+            })
+        else {
+            throw NodeError(
+                .conflict, "this patient record belongs to another member, or was replaced",
+                hint: "use the patient's current record at this member")
+        }
+        return patient
+    }
+
+    func questionnaire(_ id: String, _ reader: RecordReader) async throws -> Questionnaire {
+        try await Questionnaire(reader.read(type: "Questionnaire", id: id), reader)
+    }
+
+    func listPage() async throws -> Response {
+        try requireNoQuery()
+        let id = try await patient(call.resourceID(0)).row.fhirID
+        var offered = [WorkItem]()
+        for stored in try await search("Questionnaire", [("status", "active"), ("_sort", "title")])
+        {
+            let json = try stored.parsed()
+            do {
+                _ = try await Questionnaire(stored, reader)
+                offered.append(
+                    WorkItem(
+                        json.title, path: "\(Self.path(patient: id))/\(stored.row.fhirID)",
+                        detail: json["description"]?.string ?? "",
+                        badge: json["version"]?.string.map { "Version \($0)" }))
+            } catch let error as NodeError where error.code == .unprocessable {
+                offered.append(
+                    WorkItem(
+                        json.title, path: nil, detail: error.message, badge: "Not usable",
+                        isUrgent: true))
+            }
+        }
+        let requests = try await requests("requested,rejected", of: id).map(\.workItem)
+        let answered = try await search(
+            "QuestionnaireResponse", [("patient", id), ("_sort", "-authored")]
+        ).map {
+            let reading = Reading(resource: try $0.parsed())
+            return WorkItem(
+                reading.title, path: Self.path(response: $0.row.fhirID),
+                detail: Self.byline(reading.resource), badge: reading.mistake)
+        }
+        return await page(title: "Questionnaires") { html in
+            html.section("Fill in, or ask the patient", id: "offered") {
+                $0.worklist(offered, empty: "Active Questionnaire resources appear here.")
+            }
+            html.section("Asked of the patient", id: "asked") {
+                $0.worklist(requests, empty: "No open requests.")
+            }
+            html.section("Answered", id: "answered") {
+                $0.worklist(answered, empty: "No answers yet.")
+            }
+        }
+    }
+
+    func staffForm() async throws -> Response {
+        try parameters.requireOnly(["from"])
+        let patient = try await patient(call.resourceID(0))
+        let questionnaire = try await questionnaire(call.resourceID(1), reader)
+        let path = "\(Self.path(patient: patient.row.fhirID))/\(questionnaire.row.fhirID)"
+        var filling = Filling(
+            handler: self, questionnaire: questionnaire, patient: patient,
+            author: try await author(), isStaff: true, action: path)
+        if let id = try parameters.value("from") {
+            let row = try reader.row(
+                ofPatient: patient.row.record, type: "QuestionnaireResponse", id: id)
+            filling.earlier = try await reader.opened(row).parsed()
+            guard filling.earlier?["questionnaire"]?.string == questionnaire.canonical else {
+                throw NodeError(
+                    .conflict, "these answers are to another questionnaire, or another version")
+            }
+        } else {
+            filling.introduction = {
+                $0.postButton("Ask the patient to fill this in", action: path + "/request")
+            }
+        }
+        return try await filling.answer { result, values in
+            .saved(
+                next: Self.path(
+                    response: try await save(result.entries, values).first?.row?.fhirID ?? ""))
+        }
+    }
+
+    func responsePage() async throws -> Response {
+        try requireNoQuery()
+        return try await page(
+            of: reader.read(type: "QuestionnaireResponse", id: call.resourceID(0)))
+    }
+
+    func page(of stored: StoredVersion) async throws -> Response {
+        let (json, name) = (try stored.parsed(), stored.row.reference)
+        let (reading, id) = (
+            Reading(resource: json), json.reference("subject")?.id(ofType: "Patient") ?? ""
+        )
+        let isKnown = try reader.referenced(type: "Patient", id: id) != nil
+        let patient = isKnown ? try await reader.read(type: "Patient", id: id).parsed() : nil
+        let plausibility = Plausibility(try reader.access, patient: patient)
+        let values = try await search(
+            "Observation", [("derived-from", name), ("patient", isKnown ? id : "-")]
+        )
+        .map { Reading(resource: try $0.parsed()) }
+        func lines(_ values: [Reading]) -> String {
+            values.map { "\($0.title) \($0.mistake ?? $0.finding ?? "")" }.joined(separator: "; ")
+        }
+        let critical = lines(
+            values.filter { $0.mistake == nil && plausibility.isCritical($0.resource) })
+        let changed = lines(values.filter { $0.state != "final" })
+        var links = isKnown ? [("Back to the record", "/patients/\(id)")] : []
+        if !isClinician {
+            if reading.mistake == nil {
+                links.append(("Request a correction", "/corrections/\(name)/request"))
+            }
+        } else if reading.mistake == nil {
+            links += [
+                ("Mark as entered in error", "/corrections/\(name)/error"),
+                ("Move to another patient", "/corrections/\(name)/move"),
+            ]
+        } else if let form = try await reader.definition(
+            "Questionnaire", json["questionnaire"]?.string ?? "", in: json)?["id"]?.string
+        {
+            links.append(
+                ("Enter again", "\(Self.path(patient: id))/\(form)?from=\(stored.row.fhirID)"))
+        }
+        return await page(title: reading.title) { html in
+            html.styleSheet("questionnaire.css")
+            html.paragraph(Self.byline(json), style: "quiet")
+            if reading.mistake != nil {
+                html.paragraph("These answers were entered in error.", style: "alert")
+            } else if !changed.isEmpty {
+                html.paragraph("Corrected in the record since: \(changed).", style: "alert")
+            }
+            if !critical.isEmpty {
+                let advice =
+                    "This may need urgent care. Unless your care team knows already, "
+                    + "call them or the emergency number now."
+                html.paragraph(
+                    isClinician ? "Critical: \(critical)." : "\(critical). \(advice)",
+                    style: "alert")
+            }
+            html.facts(Self.answers(json, in: nil), style: "facts answers")
+            html.element("p", [("class", "buttons")]) { html in
+                for (label, path) in links { html.linkButton(label, path) }
+            }
+        }
+    }
+
+    private static func byline(_ response: JSONView) -> String {
+        let isReported = (response["source"] ?? response["author"]).map(Extraction.isLayperson)
+        return [
+            response["authored"]?.string.map(FHIRTime.words),
+            isReported == true ? "Patient-reported" : nil,
+            response.reference("author")?.display.map { "Entered by \($0)" },
+        ].compactMap(\.self).joined(separator: " · ")
+    }
+
+    private static func answers(_ parent: JSONView, in group: String?) -> [(String, String?)] {
+        parent.items("item").flatMap { item -> [(String, String?)] in
+            let (given, text) = (item.items("answer"), item["text"]?.filled)
+            let unit = item.setting(Sheet.unitURL).map { " " + QuantityView.plain($0.words) } ?? ""
+            let words = given.compactMap { $0.choiceValue.map { $0.value.words + unit } }
+            let label = [group, text ?? item["linkId"]?.string].compactMap(\.self).joined(
+                separator: " · ")
+            return [(label, words.joined(separator: "; "))]
+                + given.flatMap { answers($0, in: group) }
+                + answers(item, in: text ?? group)
+        }
+    }
+}
+
+extension RecordReader {
+    /// This member's visible matches of a search, unopened and so without an audit event.
+    func own(_ type: String, _ criteria: SearchQuery.Pairs, atMost limit: Int) throws
+        -> [FoundRecord]
+    {
+        let search = try SearchQuery(type: type, parameters: criteria).indexQuery
+        var clauses = search.clauses + [CopyMark.absent]
+        if Permissions.authors.isDisjoint(with: request.caller.roles) {
+            clauses.append(.subject(anyOf: request.own.sorted()))
+        }
+        return try records.index.rows(
+            IndexQuery(type: type, clauses: clauses, sort: search.sort, limit: limit), in: scope)
+    }
+}

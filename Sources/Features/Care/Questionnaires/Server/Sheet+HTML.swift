@@ -1,0 +1,72 @@
+import ConsoleKit
+import FHIR
+
+extension Sheet.Part {
+    /// - Parameters:
+    ///   - parent: the fields of the question that must be answered first.
+    ///   - field: writes a field with its value and error.
+    func write(_ html: inout HTML, parent: [Field] = [], _ field: (Field, inout HTML) -> Void) {
+        guard !item.isHidden else { return }
+        let tests = conditions.map { condition, fields in
+            JSONObject([
+                "fields": fields, "comparison": condition.comparison, "value": condition.value,
+                "isNumeric": condition.isNumeric,
+            ])
+        }
+        let needed =
+            item.type == .display ? [] : parent.map(\.name).filter { !$0.hasSuffix(".unit") }
+        var attributes: [HTML.Attribute] = [("class", "item")]
+        if !tests.isEmpty || !needed.isEmpty {
+            let rule = JSONObject([
+                "tests": tests, "all": item.needsAllConditions, "parent": needed,
+            ])
+            attributes.append(("data-when", String(decoding: rule.bytes, as: UTF8.self)))
+            if !isEnabled { attributes.append(("hidden", "")) }
+        }
+        html.element("div", attributes) { html in
+            for (place, instance) in instances.enumerated() {
+                write(instance, place + 1, &html, field)
+            }
+            guard item.instancesMax > 1, item.isAsked || item.type == .group else { return }
+            let counter = Sheet.counter(name)
+            html.void(
+                "input", [("type", "hidden"), ("name", counter), ("value", "\(instances.count)")])
+            guard instances.count < item.instancesMax else { return }
+            html.element(
+                "button",
+                [
+                    ("type", "button"), ("data-add", counter),
+                    ("aria-label", "Add another: \(item.label)"),
+                ],
+                "Add another")
+        }
+    }
+
+    private func write(
+        _ instance: Sheet.Instance, _ number: Int, _ html: inout HTML,
+        _ field: (Field, inout HTML) -> Void
+    ) {
+        func content(_ html: inout HTML) {
+            for one in instance.fields { field(one, &html) }
+            for part in instance.parts { part.write(&html, parent: instance.fields, field) }
+        }
+        if item.type == .group {
+            return html.element("fieldset", [("class", "group")]) { html in
+                if item.text != nil {
+                    html.element("legend", number > 1 ? "\(item.label) (\(number))" : item.label)
+                }
+                content(&html)
+            }
+        }
+        if item.type == .display {
+            html.element("p", item.label)
+        } else if !item.isAsked {
+            let fixed = item.initial.compactMap { $0.choiceValue?.value.words }.joined(
+                separator: ", ")
+            html.paragraph(
+                "\(item.label): \(item.formula == nil ? fixed : "calculated from the answers")",
+                style: "quiet")
+        }
+        content(&html)
+    }
+}
