@@ -31,6 +31,8 @@ extension DirectoryProvider {
 
     /// Moves the journal's fragments into files.
     func checkpoint() throws {
+        // An unmounted backend lists no segments, but may have some.
+        guard Posix.exists(path) else { throw Posix.failure("access", path) }
         try journal.checkpoint { digest, bytes in
             guard try Posix.freeBytes(path) >= Limits.checkpointFreeBytes else {
                 throw VaultError.full(place: path)
