@@ -53,6 +53,8 @@ package final class Follower: Sendable {
     package var status: FollowStatus {
         let tip = engine.head.tip
         var status = shared.withLock { $0.status }
+        // The ordering accepts writes a moment after the first heartbeat.
+        status.isConnected = status.isConnected && ordering.isConnected
         status.height = tip.height
         status.timeMs = tip.timeMs
         return status
