@@ -11,7 +11,7 @@ final class TestFolder: Sendable {
     func contents() throws -> [String: Data] {
         var result = [String: Data]()
         for name in try FileManager.default.contentsOfDirectory(atPath: path) {
-            result[name] = try Data(contentsOf: URL(filePath: path + "/" + name))
+            result[name] = FileManager.default.contents(atPath: path + "/" + name)
         }
         return result
     }
