@@ -114,9 +114,16 @@ def report(name: str, ours: float, theirs: float, cpu_seconds: float) -> None:
           f"{cpu_seconds * 1e6:,.0f} µs of the node's CPU each)", flush=True)
 
 
+def allocated_bytes(file: Path) -> int:
+    try:
+        return file.stat().st_blocks * 512
+    except FileNotFoundError:  # The node has merged this pack since it was listed.
+        return 0
+
+
 def disk(node: Cairn, json_bytes: int, count: int, settle_seconds: int) -> None:
     time.sleep(settle_seconds)
-    sizes = {part.name: sum(file.stat().st_blocks * 512 for file in [part, *part.rglob("*")])
+    sizes = {part.name: sum(map(allocated_bytes, [part, *part.rglob("*")]))
              for part in node.data.iterdir()}
     each = ", ".join(f"{name} {size // count:,}" for name, size
                      in sorted(sizes.items(), key=lambda pair: -pair[1]) if size >= count)
