@@ -89,6 +89,27 @@ import Testing
         #expect(stored[3]["subject"]?["reference"]?.string == stored[2].reference)
     }
 
+    @Test(arguments: [
+        ("h", "POST Patient"), ("i", "PUT Patient/i"), ("j", "PUT Patient?identifier=j"),
+    ])
+    func aConditionFindsALaterEntry(_ number: String, _ request: String) async throws {
+        let entries = try [
+            entry("POST Patient", patient(number), unless: "identifier=" + number, urn: 1),
+            entry("POST Observation", result(of: "urn:uuid:1")),
+            entry(request, #"{"id":"\#(number)","# + patient(number).dropFirst()),
+        ]
+        let keyed = try await SharedServer.server.send(
+            "POST", "/fhir", json: Family.bundle("transaction", entries),
+            headers: [("idempotency-key", number)])
+        #expect(keyed.status == 400 && keyed.text.contains("later entry 2"), "\(keyed.text)")
+        let answer = try await transact(entries)
+        try #require(answer.entryStatuses == [200, 201, 201], "\(answer.text)")
+        let stored = try JSONDocument(parsing: answer.body).root.entryResources
+        #expect(stored[0].source == stored[2].source)
+        #expect(stored[1]["subject"]?["reference"]?.string == stored[2].reference)
+        #expect(try await SharedServer.server.total("Patient?identifier=" + number) == 1)
+    }
+
     @Test(arguments: ["family=OST", "name:exact=Öster", "death-date=1960-03-01", "death-date=1960"])
     func textsAndDatesFindAnEarlierEntry(_ query: String) async throws {
         let json =

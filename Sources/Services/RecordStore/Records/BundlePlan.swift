@@ -9,6 +9,14 @@ struct BundlePlan {
     private(set) var writes: [PlannedWrite] = []
     /// The position among the writes of each entry that writes, by the entry's index.
     private(set) var position: [Int: Int] = [:]
+    /// The positions of conditional creates that a later entry's new record satisfies.
+    private var omitted: Set<Int> = []
+
+    /// The ledger applies writes in order, so it cannot take those that are `omitted`.
+    var ledgerWrites: [PlannedWrite] {
+        omitted.isEmpty
+            ? writes : writes.indices.filter { !omitted.contains($0) }.map { writes[$0] }
+    }
 
     /// An entry with its target record. For a patch, the entry holds the patched resource.
     private struct Step {
@@ -16,7 +24,7 @@ struct BundlePlan {
         var target: Planner.Target
         /// `Records.Patched.settled`.
         var settled: Set<String> = []
-        /// The position of the earlier write that satisfies its condition.
+        /// The position of the write that satisfies its condition.
         var satisfier: Int?
 
         /// Whether it creates a record under an id that the server chose.
@@ -50,16 +58,16 @@ struct BundlePlan {
                 } else {
                     try BundlePlan.write(step, planner, resolver)
                 }
-            if let earlier = step.satisfier { write.satisfiedBy = writes[earlier].row }
             do {
                 try await records.finish(&write, planner)
             } catch let error as NodeError where error.issues.first?.expression != nil {
                 throw step.entry.locating(error)
             }
             let again = write.claims.filter { claim in
-                claim.kind == .condition && !conditions.insert(claim.id).inserted
+                write.satisfiedBy == nil && claim.kind == .condition
+                    && !conditions.insert(claim.id).inserted
             }.map(\.id)
-            if !again.isEmpty, write.satisfiedBy == nil, let claim = step.target.held.first,
+            if !again.isEmpty, let claim = step.target.held.first,
                 try !resolver.entries(meeting: claim.criteria, of: step.target.type)
                     .contains(where: { $0.target.record == write.record })
             {
@@ -68,6 +76,20 @@ struct BundlePlan {
             write.claims.removeAll { again.contains($0.id) }
             write.sidecar.claims.removeAll { again.contains($0.id) }
             writes.append(write)
+        }
+        for (place, step) in steps.enumerated() {
+            guard let other = step.satisfier else { continue }
+            writes[place].satisfiedBy = writes[other].row
+            guard other > place, writes[other].previous == 0 else { continue }
+            // Signatures and replays pair each entry with one write on the ledger.
+            guard request.stamp == nil, request.idempotencyKey == nil else {
+                throw NodeError(
+                    .badRequest,
+                    "the condition of entry \(step.entry.index) matches the later entry "
+                        + "\(steps[other].entry.index)",
+                    hint: "swap them: signed requests and those with an Idempotency-Key need that")
+            }
+            omitted.insert(place)
         }
         writes.inherit()
     }
@@ -106,6 +128,10 @@ struct BundlePlan {
         // condition.
         let deleted = Set(
             steps.filter { $0.entry.request?.method == .delete }.map(\.target.reference))
+        // An update can satisfy a create, but not the other way round.
+        waiting =
+            waiting.filter { $0.entry.request?.method != .post }
+            + waiting.filter { $0.entry.request?.method == .post }
         for _ in 0..<roundsMax where !waiting.isEmpty {
             let open = Set(waiting.compactMap(\.entry.fullUrl))
             for (entry, position, awaited) in waiting where open.isDisjoint(with: awaited) {
@@ -139,8 +165,6 @@ struct BundlePlan {
         guard let claim = step.target.held.first, step.target.satisfiedBy == nil else { return }
         var found = try resolver.entries(meeting: claim.criteria, of: step.target.type)
         guard step.target.conditional || found.isEmpty else { throw overlap(step.entry) }
-        // The ledger applies writes in order, so only an earlier one can stand for this entry.
-        found.removeAll { $0.target.position > step.target.position }
         if found.count(where: { !$0.isReplaced }) == 1 { found.removeAll(where: \.isReplaced) }
         guard found.count < 2 else { throw NodeError.severalMatches(step.target.type) }
         step.target.satisfiedBy = found.first.map { row(of: $0.target) }

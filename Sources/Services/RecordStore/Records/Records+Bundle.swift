@@ -92,10 +92,11 @@ extension Records {
             if plan.writes.allSatisfy({ $0.satisfiedBy != nil }) {
                 return await result(bundle, plan, nil, request, since: start)
             }
-            let intent = committer.intentBytes(plan.writes, request)
+            let writes = plan.ledgerWrites
+            let intent = committer.intentBytes(writes, request)
             do {
                 let committed = try await committer.commit(
-                    plan.writes, intentBytes: intent,
+                    writes, intentBytes: intent,
                     stamps: request.stamp?.stamps(intents: [Intent.id(of: intent)]) ?? [],
                     caller: request.caller, idempotency: idempotency)
                 return await result(bundle, plan, committed, request, since: start)
