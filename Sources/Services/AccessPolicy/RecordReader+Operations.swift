@@ -33,7 +33,9 @@ extension RecordReader {
 
     /// All matches of a search, whatever its page size.
     package func list(matching search: SearchQuery) async throws -> [FoundRecord] {
-        let (found, linked) = try all(plan(try await resolved([search])))
+        let plan = try plan(try await resolved([search]))
+        try requireIndexedChains(plan, in: doing(.search).scope)
+        let (found, linked) = try all(plan)
         for record in linked { _ = try doing(.search).note(.listing, record) }
         if found.isEmpty { trail.add(AccessNote(.listing, of: nil, nil)) }
         return found

@@ -28,6 +28,7 @@ extension RecordReader {
         let scope = finding.scope
         var plan = try plan(try await resolved(queries))
         var page = try self.page(plan, in: scope)
+        try requireIndexedChains(plan, in: scope)
         let fitting = try await records.fitting(page.found.map(\.row), room)
         if fitting < page.found.count {
             for place in plan.queries.indices { plan.queries[place].limit = fitting }
@@ -167,6 +168,14 @@ extension RecordReader {
             hasNoted = true
         }
         return hasNoted
+    }
+
+    func requireIndexedChains(_ plan: SearchPlan, in scope: IndexScope) throws {
+        for query in plan.queries {
+            try records.index.requireIndexedChains(query, in: scope) {
+                _ = try doing(.search).note(.listing, $0)
+            }
+        }
     }
 
     /// Audits a patient revealed only by the count of end-to-end encrypted documents.

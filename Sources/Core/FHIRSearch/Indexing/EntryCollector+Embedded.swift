@@ -1,5 +1,5 @@
 import FHIR
-import SearchIndex
+package import SearchIndex
 
 /// Where a resource stands inside a stored one, and what its references can reach there.
 struct Embedding {
@@ -78,17 +78,18 @@ extension EntryCollector {
         } else {
             inside.bytesLeft.further -= target.range.count
         }
-        guard inside.depth < SearchCriterion.chainDepthMax, inside.bytesLeft.direct >= 0,
-            inside.bytesLeft.further >= 0
-        else {
-            return true
-        }
+        guard inside.depth < SearchCriterion.chainDepthMax else { return true }
         inside.depth += 1
-        let mark = SearchEntry(
-            IndexLink(parameter: name, type: type).embeddedName, IndexLink.embeddedMark)
-        entries.append(mark)
-        outward?.append(mark)
-        embed(target, as: mark.parameter, isEntry: !isContained, inside)
+        let fits =
+            min(inside.bytesLeft.direct, inside.bytesLeft.further) >= 0
+            && entries.count < SearchIndexer.entriesMax / 2
+        let link = IndexLink(parameter: name, type: type)
+        let mark = SearchEntry(fits ? link.embeddedName : link.skippedName, IndexLink.embeddedMark)
+        if embedded.insert(mark.parameter).inserted {
+            entries.append(mark)
+            outward?.append(mark)
+        }
+        if fits { embed(target, as: mark.parameter, isEntry: !isContained, inside) }
         return true
     }
 
@@ -111,5 +112,29 @@ extension EntryCollector {
         }
         entries += leaving
         outward? += leaving
+    }
+}
+
+extension IndexLink {
+    /// Marks a resource with an embedded target of this step that was beyond the budget.
+    fileprivate var skippedName: String { embeddedName + ":skipped" }
+}
+
+extension IndexClause {
+    /// One of these holds where a chain of this clause leads to a target that was not indexed.
+    package var skippedTargets: [IndexClause] {
+        func step(_ inner: IndexClause, _ wrap: (IndexClause) -> IndexClause) -> [IndexClause] {
+            let further = inner.skippedTargets
+            return further.isEmpty ? [] : [wrap(.anyOf(further))]
+        }
+        switch self {
+        case .chain(let link, let inner):
+            return [.token(parameter: link.skippedName, anyOf: [.noSystem(code: "#")])]
+                + step(inner) { .chain(link, $0) }
+        case .reverseChain(let link, let inner): return step(inner) { .reverseChain(link, $0) }
+        case .not(let inner): return inner.skippedTargets
+        case .any(let parts), .all(let parts): return parts.flatMap(\.skippedTargets)
+        default: return []
+        }
     }
 }

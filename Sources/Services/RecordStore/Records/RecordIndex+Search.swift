@@ -60,6 +60,28 @@ extension RecordIndex {
         try reader.noteNamed(try page([narrow], in: reader.scope).linked.map(\.row))
     }
 
+    /// Refuses a query whose chains lead to embedded resources that were too many to index.
+    ///
+    /// - Parameter audit: gets the record that the refusal is about.
+    package func requireIndexedChains(
+        _ query: IndexQuery, in scope: IndexScope, audit: (FoundRecord) throws -> Void = { _ in }
+    ) throws {
+        let skipped = query.clauses.flatMap(\.skippedTargets)
+        guard !skipped.isEmpty else { return }
+        let others = query.clauses.filter(\.skippedTargets.isEmpty)
+        let probe = IndexQuery(type: query.type, clauses: others + [.anyOf(skipped)], limit: 1)
+        let first: FoundRecord?
+        do { first = try rows(probe, in: scope).first } catch IndexError.queryTooLarge {
+            throw NodeError(.badRequest, "the search has too many values", hint: "split it")
+        }
+        guard let found = first else { return }
+        try audit(found)
+        let text = "a chain leads to more contained resources or Bundle entries than are indexed"
+        throw NodeError(
+            .badRequest, text, hint: "shorten the chain, or narrow the search by other parameters",
+            issues: [Issue(.tooCostly, text)])
+    }
+
     /// A search that can be tested on one resource alone.
     package func condition(
         type: String, _ pairs: @autoclosure () throws -> SearchQuery.Pairs, base: ServerBase?
@@ -83,6 +105,7 @@ extension RecordIndex {
         plan.limit = limit
         plan.wantsTotal = false
         plan.countOnly = false
+        try requireIndexedChains(plan, in: scope)
         // Read all pages: one that ended early could miss matches.
         let found = try rows(plan, in: scope).map(\.row)
         guard found.count > 1, prefersInUse else { return found }

@@ -50,6 +50,12 @@ import Testing
         let contained = (0..<40).map { panel("c\($0)") }.joined(separator: ",")
         try await SharedServer.server.store([panel("knot", #""contained":[\#(contained)],"#)])
         try await SharedServer.server.expectResults(["Observation?has-member.code=c39": "knot"])
+        let deep = "Observation?has-member:Observation.has-member.code=c39"
+        for method in ["GET", "DELETE"] {
+            let answer = try await SharedServer.server.send(method, "/fhir/" + deep)
+            #expect(answer.status == 400 && answer.text.contains("too-costly"), "\(answer.text)")
+        }
+        try await SharedServer.server.expectResults([deep + "&code:not=knot": ""])
     }
 
     @Test func chainsFollowTheEntriesOfADocumentOrMessage() async throws {
