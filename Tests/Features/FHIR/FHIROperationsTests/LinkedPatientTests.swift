@@ -154,8 +154,11 @@ struct LinkedPatientTests {
                 let section = try await doctor.section("Medication Summary", of: "m")
                 #expect(section.items("entry").count == 1)
                 #expect(section.at("text.div")?.contains("Unavailable. \(sentence)") == true)
-                let codes = try await doctor.json("/fhir/Patient/m/$summary").resources
-                    .flatMap { $0.codes("medicationCodeableConcept") }
+                let summary = try await doctor.get("/fhir/Patient/m/$summary")
+                #expect(summary.shows("no-allergy-info") && !summary.shows("No known"))
+                let codes = try summary.json.resources.flatMap {
+                    $0.codes("medicationCodeableConcept")
+                }
                 #expect(codes == ["no-medication-info", "unavailable"])
                 let page = try await doctor.page("/patients/m")
                 #expect(page.contains(sentence) && !page.contains("No current medication"))

@@ -19,7 +19,13 @@ extension OperationHandler {
         let reader = try reader
         let stored = try await reader.read(type: "Patient", id: try call.resourceID(0))
         let person = try reader.combined(stored.row.record)
-        let (listed, conflicts) = try await Self.sectionEntries(of: person, reader)
+        let missing = try await reader.missingMembers(asking: stored.row.record)
+        var gaps = missing.map(\.sentence)
+        if reader.withheldCopies != nil {
+            gaps.append("Some records shared by other members were unavailable.")
+        }
+        let (listed, conflicts) = try await Self.sectionEntries(
+            of: person, reader, hasGaps: !gaps.isEmpty)
         let patient = try Record(stored)
         var set = RecordSet()
         try set.append(patient)
@@ -36,12 +42,11 @@ extension OperationHandler {
         try await set.append(referenced.map(\.row), reader)
         try await set.reserve(reader)
         let records = try set.records.map { try $0.referring(to: patient, for: person.ids) }
-        let missing = try await reader.missingMembers(asking: patient.row.record)
         let isPartial = SummarySection.all.flatMap(\.types).contains(where: reader.rolesHide)
         var document = SummaryDocument(
             patient: patient, records: records, base: call.fhirBase,
             timeMs: Int64(clamping: clock()),
-            missing: missing.map(\.sentence)
+            missing: gaps
                 + (isPartial ? ["The reader's role shows only part of the record."] : []))
         if !missing.isEmpty || records.contains(where: { $0.custodian != nil }) {
             for member in try node.peers.members() {
@@ -51,17 +56,23 @@ extension OperationHandler {
         for (section, rows) in zip(SummarySection.all, listed) {
             document.add(section, rows, conflicts: conflicts)
         }
-        return document.json(lacksCopies: reader.withheldCopies != nil)
+        return document.json()
     }
 
+    /// "No known problems" in IPS and SNOMED CT.
+    private static let noProblems: Set = ["no-known-problems", "160245001"]
+
     /// The records of each of `SummarySection.all`, and the allergy statements that disagree.
+    ///
+    /// - Parameter hasGaps: whether other members' records may be missing.
     private static func sectionEntries(
-        of person: CombinedPatient, _ reader: RecordReader
+        of person: CombinedPatient, _ reader: RecordReader, hasGaps: Bool
     ) async throws -> (rows: [[VersionRow]], conflicts: [[VersionRow]]) {
         let sections = SummarySection.all
         var rows = sections.map { _ in [VersionRow]() }
         var latest = sections.map { _ in LatestByCode() }
         var allergies = AllergyComparison<VersionRow>()
+        var denials: Set<VersionRow> = []
         var used: Set<String?> = []
         var medicines: Set<String?> = []
         let nowMs = Int64(clamping: reader.records.clock())
@@ -85,7 +96,9 @@ extension OperationHandler {
                     guard SummarySection.lists(entry, beside: medicines) else { return true }
                     if let given = entry.substitute { substitute = [given.stored.row] }
                     medicines.insert(record.row.reference)
+                    if entry.state == .absence { denials.insert(record.row) }
                 }
+                if record.resource.has("code", in: noProblems) { denials.insert(record.row) }
                 if type == "DeviceUseStatement" {
                     used.insert(record.resource.reference("device")?.literal)
                 }
@@ -107,6 +120,12 @@ extension OperationHandler {
         for index in sections.indices where sections[index].types == ["AllergyIntolerance"] {
             rows[index] =
                 conflicts.joined() + rows[index].filter { !conflicts.joined().contains($0) }
+        }
+        // Receivers act on the codes, so "none known" must not stand for an incomplete list.
+        denials.formUnion(allergies.denials)
+        for (index, section) in sections.enumerated()
+        where hasGaps || section.types.contains(where: reader.rolesHide) {
+            if rows[index].allSatisfy(denials.contains) { rows[index] = [] }
         }
         return (sections.indices.map { rows[$0] + latest[$0].latest(1) }, conflicts)
     }

@@ -57,13 +57,11 @@ struct SummaryDocument {
             ]))
     }
 
-    /// - Parameter lacksCopies: whether records shared by other members are unavailable for now.
-    mutating func json(lacksCopies: Bool) -> [UInt8] {
+    mutating func json() -> [UInt8] {
         let software = JSONObject(["name": "Cairn", "type": "manufacturer-name"])
         let author = compose(JSONObject(["resourceType": "Device", "deviceName": [software]]))
         let remark =
             "Patient summary generated from stored records at \(time), not reviewed by a clinician."
-            + (lacksCopies ? " Some records shared by other members were unavailable." : "")
             + missing.map { " \($0)" }.joined()
         let composition = JSONObject([
             "resourceType": "Composition", "text": SummaryNarrative.paragraph(remark),
