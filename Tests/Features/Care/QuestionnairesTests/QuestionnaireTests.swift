@@ -185,6 +185,16 @@ extension FormStage {
             let values = try await doctor.find("Observation?derived-from=QuestionnaireResponse/r")
             #expect(values.map { $0.at("valueQuantity.value") } == [kg])
         }
+        let unanswered = members.replacing(#","answer":[{"valueDecimal":80}]"#, with: "")
+        for (corrected, subjects) in [(members, ["Patient/ada"]), (unanswered, [])] {
+            try await hospital.put(
+                "QuestionnaireResponse", "r", corrected.replacing("/ben", with: "/ada"))
+            let bundle = try await doctor.page("/fhir/QuestionnaireResponse/r/$extract")
+            #expect(try await doctor.post("/fhir", json: bundle).status == 200)
+            let values = try await doctor.find(
+                "Observation?derived-from=QuestionnaireResponse/r&status=final")
+            #expect(values.compactMap { $0.at("subject.reference") } == subjects)
+        }
     }
 
     fileprivate func eachTypeHasItsAnswer() async throws {

@@ -66,9 +66,9 @@ struct ExtractionRule {
         ])
         var members = JSONObject(["code": code])
         guard let (element, value) = answer.choiceValue else { return members }
-        let unit = ["unit", "unitOption"].compactMap {
-            item.setting(JSONView.core + "questionnaire-\($0)")
-        }.first
+        let options = item.extensions(JSONView.core + "questionnaire-unitOption")
+        let fixed = item.setting(JSONView.core + "questionnaire-unit")
+        let unit = fixed ?? options.first?["valueCoding"]
         let type = item["type"]?.string ?? ""
         let expected = ["text": "string", "url": "uri"][type] ?? type.lowercased()
         guard type.hasSuffix("choice") || element.lowercased() == "value" + expected else {
@@ -76,6 +76,9 @@ struct ExtractionRule {
         }
         switch element {
         case "valueInteger" where unit != nil, "valueDecimal":
+            guard fixed != nil || options.count < 2 else {
+                throw item.unsupported("only a quantity can have several units")
+            }
             members.add("valueQuantity", JSONObject.measure(value, in: unit))
         case "valueCoding": members.add("valueCodeableConcept", JSONObject(["coding": [value]]))
         case "valueDate": members.add("valueDateTime", value)
@@ -99,7 +102,7 @@ struct Extraction {
     private static let survey = JSONObject.concept(
         "http://terminology.hl7.org/CodeSystem/observation-category", "survey")
     /// Bounds the work of one request.
-    private static let observationsMax = 1_000
+    static let observationsMax = 1_000
 
     /// - Parameter reference: of the response, if it has one.
     init(_ response: JSONView, reference: String?, _ questionnaire: JSONView) throws {

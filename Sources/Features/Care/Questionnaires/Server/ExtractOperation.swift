@@ -91,17 +91,44 @@ struct ExtractOperation: RouteHandler {
                     "PUT", "\(type)?\(condition)", resource: JSONObject.resource(type, members),
                     fullURL: url)
             }
-            return JSONObject.transaction(entries).bytes
+            let retracted = try await retractions(of: row, beside: entries)
+            return JSONObject.transaction(entries + retracted).bytes
         } catch let error as FormError {
             throw NodeError(.unprocessable, error.sentence)
         }
+    }
+
+    /// Entries that retract what earlier versions gave: removed answers, or another patient's.
+    private func retractions(of row: VersionRow?, beside entries: [JSONObject]) async throws
+        -> [JSONObject]
+    {
+        guard let row, row.version > 1 else { return [] }
+        func key(_ observation: JSONView) -> [String?] {
+            observation.identifiers.compactMap { $0.value(in: Extraction.answerSystem) }
+                + [observation.reference("subject")?.id(ofType: "Patient")]
+        }
+        let current = Set(try entries.compactMap { try $0.parsed()["resource"] }.map(key))
+        let criteria = [
+            ("derived-from", row.reference), ("identifier", Extraction.answerSystem + "|"),
+            ("status:not", "entered-in-error"),
+        ]
+        return try await QuestionnaireHandler(context: context)
+            .search("Observation", criteria, atMost: 2 * Extraction.observationsMax)
+            .compactMap { stored in
+                let observation = try stored.parsed()
+                guard !current.contains(key(observation)) else { return nil }
+                return JSONObject.entry(
+                    "PUT", stored.row.reference,
+                    resource: observation.setting(["status": "entered-in-error"]),
+                    ifMatch: stored.row.etag)
+            }
     }
 }
 
 extension Extraction {
     /// Of the identifier of a response that was saved from a form.
     static let formSystem = "urn:cairn:form"
-    private static let answerSystem = "urn:cairn:answer"
+    fileprivate static let answerSystem = "urn:cairn:answer"
 
     /// A transaction's entries, with critical values flagged and implausible ones noted.
     ///
