@@ -9,8 +9,9 @@ import RecordStore
 
 /// GET metadata, for anyone.
 extension FHIRHandler {
-    func capabilities() throws -> Response {
+    func capabilities() async throws -> Response {
         try call.body.requireNone()
+        let profiles = try await services.all((any ProfileSource).self).first?.supportedProfiles()
         return try handlers.capabilityResponse(call) {
             CapabilityStatement.json(
                 baseURL: call.fhirBase, softwareVersion: handlers.configuration.version,
@@ -19,7 +20,8 @@ extension FHIRHandler {
                     of: FHIRDefinitions.shared.resourceTypes.filter { $0 != "Subscription" }),
                 formats: ["json", "xml"],
                 signIn: handlers.authenticator.address.base(call.head).map { "\($0)/oauth" },
-                topics: node.features.all((any TopicProvider.Type).self).flatMap { $0.topics })
+                topics: node.features.all((any TopicProvider.Type).self).flatMap { $0.topics },
+                profiles: profiles ?? [:])
         }
     }
 
@@ -47,4 +49,10 @@ extension Handlers {
 package protocol TopicProvider: Feature {
     /// Their canonical URLs.
     static var topics: [String] { get }
+}
+
+/// A service with profiles, which the CapabilityStatement lists.
+package protocol ProfileSource: Sendable {
+    /// Their canonicals, by resource type.
+    func supportedProfiles() async throws -> [String: [String]]
 }

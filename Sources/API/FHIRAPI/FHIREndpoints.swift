@@ -33,7 +33,7 @@ package enum FHIREndpoints: EndpointProvider {
         Endpoint(
             .get, "/fhir/metadata", name: "capabilities", permission: .open, traits: [.anyOrigin],
             documentation: .read("The CapabilityStatement.", problems: [406])
-        ) { try FHIRHandler($0).capabilities() },
+        ) { try await FHIRHandler($0).capabilities() },
         Endpoint(
             .post, "/fhir", name: "bundle", permission: authors, traits: writingOne,
             documentation: .write("A transaction or batch.", statuses: [200])

@@ -7,14 +7,15 @@ package enum CapabilityStatement {
     ///   - formats: the supported formats, such as `json`.
     ///   - signIn: the base URL of the OAuth endpoints, if any.
     ///   - topics: the subscription topics.
+    ///   - profiles: the canonicals of the supported profiles, by type.
     package static func json(
         baseURL: String, softwareVersion: String, dateMs: Int64, routes: RESTRoutes,
         search: SearchCapabilities = SearchCapabilities(), formats: [String] = ["json"],
-        signIn: String? = nil, topics: [String] = []
+        signIn: String? = nil, topics: [String] = [], profiles: [String: [String]] = [:]
     ) -> [UInt8] {
         document(
             baseURL, softwareVersion, dateMs, formats, patches: routes.has("PATCH *", on: "*"),
-            rest: rest(routes, search, signIn: signIn, topics))
+            rest: rest(routes, search, signIn: signIn, topics, profiles))
     }
 
     /// The CapabilityStatement of a directory at `baseURL` that only reads and searches `types`.
@@ -54,10 +55,12 @@ package enum CapabilityStatement {
     }
 
     private static func rest(
-        _ routes: RESTRoutes, _ search: SearchCapabilities, signIn: String?, _ topics: [String]
+        _ routes: RESTRoutes, _ search: SearchCapabilities, signIn: String?, _ topics: [String],
+        _ profiles: [String: [String]]
     ) -> JSONObject {
         let resources = FHIRDefinitions.shared.resourceTypes.map {
-            $0 == "Subscription" ? subscription(routes, topics) : resource($0, routes, search)
+            $0 == "Subscription"
+                ? subscription(routes, topics) : resource($0, routes, search, profiles[$0])
         }
         let compartments = SearchTables.shared.compartments.keys.sorted()
             .filter { routes.has("GET * *", on: $0) }
@@ -127,11 +130,11 @@ package enum CapabilityStatement {
     }
 
     private static func resource(
-        _ type: String, _ routes: RESTRoutes, _ search: SearchCapabilities
+        _ type: String, _ routes: RESTRoutes, _ search: SearchCapabilities, _ profiles: [String]?
     ) -> JSONObject {
         var resource = JSONObject([
             "type": type, "profile": "http://hl7.org/fhir/StructureDefinition/" + type,
-            "documentation": type == "Binary" ? binary : nil,
+            "supportedProfile": profiles, "documentation": type == "Binary" ? binary : nil,
             "interaction": codes(routes.interactions(on: type)), "versioning": "versioned",
             "readHistory": routes.has("GET * _history *", on: type),
             "updateCreate": routes.has("PUT *", on: type),

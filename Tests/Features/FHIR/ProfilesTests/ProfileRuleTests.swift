@@ -88,16 +88,32 @@ import Testing
             ])
     }
 
+    @Test func additionalBindings() throws {
+        for (purpose, words) in [
+            "'required'": "error", "'extensible'": "should be", "'candidate'": nil,
+            "'required'},{url:'any',valueBoolean:true": "Not checked",
+        ] {
+            try expect(
+                """
+                {id:'Patient.meta.tag',binding:{strength:'example',extension:[{
+                url:'http://hl7.org/fhir/tools/StructureDefinition/additional-binding',extension:[
+                {url:'valueSet',valueCanonical:'a:v'},{url:'purpose',valueCode:\(purpose)}]}]}}
+                """, ["meta:{tag:[{system:'a:s',code:'d'}]}": words])
+        }
+    }
+
     @Test func invariants() throws {
         let rules = [
             "name": "family.matches(`^[A-Z]+$`)", "address": "city or line", "gender": "nothing(",
             "maritalStatus": "memberOf(`a:v`)", "photo": "title.matches(`(a+)+b`)",
+            "telecom": "use.empty() implies (rank or period)",
             "managingOrganization": "resolve().conformsTo(`http://x/named`)",
         ].map { "{id:'Patient.\($0)',constraint:[{key:'pat-1',human:'No',expression:'\($1)'}]}" }
         try expect(
             rules.joined(separator: ","),
             [
                 "name:[{family:'A'}],address:[{line:['a','b']}]": nil,
+                "telecom:[{rank:2},{use:'home'}]": nil, "telecom:[{system:'fax'}]": "error",
                 "name:[{family:'a'}]": "error Patient.name[0]: No (pat-1)",
                 "name:[{text:'a'}]": "Not checked", "address:[{state:'A'}]": "error",
                 "gender:'male'": "Not checked", "photo:[{title:'aa'}]": "exponential",

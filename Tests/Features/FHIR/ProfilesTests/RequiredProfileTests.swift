@@ -130,6 +130,7 @@ import Vault
         try await send(archive(Self.profile), 200, #""missing":["y#2"]"#)
         try await send(first, 200, "replaced")
         try await send(first, 200, "unchanged")
+        try await admin.expect("GET /fhir/metadata", nil, 200, #"Profile":["http://x/p"]"#)
         try await admin.expect("GET /fhir/ValueSet/$expand?url=a:v", nil, 200, "listed")
         try await admin.expect("PUT /fhir/Patient/a", Self.bad, 201)
         try await admin.expect(

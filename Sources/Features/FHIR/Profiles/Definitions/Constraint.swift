@@ -16,7 +16,11 @@ struct Constraint: Sendable {
         let names = text.split(separator: " or ")
         let isList = names.count > 1 && names.joined().allSatisfy(\.isLetter)
         let meant = names.map { "\($0).exists($this != false)" }.joined(separator: " or ")
-        expression = Result { try FHIRPathExpression(isList ? meant : text) }
+        // As a conclusion, such a pair is false and not empty if neither exists.
+        let decided = text.replacing(/implies \((\w+) or (\w+)\)$/) {
+            "\($0.0) and (\($0.1).exists() or \($0.2).exists())"
+        }
+        expression = Result { try FHIRPathExpression(isList ? meant : decided) }
     }
 
     /// Those of an element, without the invariants of R4 that a snapshot repeats.

@@ -134,19 +134,41 @@ final class ElementRule: Sendable {
         }
     }
 
+    /// How profiles of R4 state R5's `binding.additional`.
+    private static let additionalBindingURLs = [
+        "http://hl7.org/fhir/tools/StructureDefinition/additional-binding",
+        "http://hl7.org/fhir/5.0/StructureDefinition/"
+            + "extension-ElementDefinition.binding.additional",
+    ]
+
     private static func bindings(of tree: ElementTree, _ gaps: inout [String]) -> [Binding] {
         guard let layer = tree.layer(with: "binding"), let binding = tree["binding"] else {
             return []
         }
-        let widest = binding.coreExtensions("elementdefinition-maxValueSet")
+        var further = binding.coreExtensions("elementdefinition-maxValueSet")
             .map { Binding(valueSet: layer.link($0), isRequired: true) }
+        for added in additionalBindingURLs.flatMap({ binding.extensions($0) }) {
+            func part(_ name: String) -> JSONView? {
+                added.extensions(name).first?.choiceValue?.value
+            }
+            let purpose = part("purpose")?.string
+            guard ["required", "maximum", "extensible"].contains(purpose),
+                let valueSet = part("valueSet")?.string
+            else { continue }
+            if part("usage") != nil || part("any")?.bool == true {
+                gaps.append("its binding to \(valueSet) applies only in some cases")
+            } else {
+                further.append(
+                    Binding(valueSet: layer.link(valueSet), isRequired: purpose != "extensible"))
+            }
+        }
         let strength = binding["strength"]?.string
-        guard strength == "required" || strength == "extensible" else { return widest }
+        guard strength == "required" || strength == "extensible" else { return further }
         let named = tree.layers.compactMap {
             $0.element["binding"]?["valueSet"]?.string.map($0.link)
         }
         if named.isEmpty { gaps.append("its binding names no value set") }
         return named.prefix(1).map { Binding(valueSet: $0, isRequired: strength == "required") }
-            + widest
+            + further
     }
 }

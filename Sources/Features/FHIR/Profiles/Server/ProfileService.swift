@@ -1,5 +1,6 @@
 import Contracts
 import FHIR
+import FHIRAPI
 import FeatureKit
 import HTTPKit
 import LedgerCore
@@ -12,7 +13,7 @@ import Terminology
 import Threads
 
 /// Keeps the installed packages, and the library of those and of stored definitions.
-final class ProfileService: CanonicalSource {
+final class ProfileService: CanonicalSource, ProfileSource {
     static let settingsStore = StoreDeclaration("profiles")
     static let packageStore = StoreDeclaration("packages")
     /// Well below the limit of a store's value.
@@ -73,6 +74,18 @@ final class ProfileService: CanonicalSource {
         guard try !settings().packages.isEmpty else { return nil }
         let entry = try await library().find(type, Profile.Link(canonical: "\(wanted)"))
         return entry?.origin == nil ? nil : entry?.resource
+    }
+
+    /// Those of installed packages. Anyone may ask, so stored definitions stay out.
+    func supportedProfiles() async throws -> [String: [String]] {
+        let installed = try settings().packages.indices
+        guard !installed.isEmpty else { return [:] }
+        let profiles = try await library().resourceProfiles.filter {
+            $0.origin.map(installed.contains) == true && $0.resource["abstract"]?.bool != true
+                && $0.resource["derivation"]?.string != "specialization"
+        }
+        return Dictionary(grouping: profiles) { $0.resource["type"]?.string ?? "" }
+            .mapValues { Set($0.map(\.canonical.url)).sorted() }
     }
 
     /// This member's own definitions. Findings quote them to any caller, so labelled ones stay out.
