@@ -33,6 +33,12 @@ struct ClaimInterfaceTests {
                 + #""entry":[{"resource":\#(Stage.claim(Stage.line(code, "1")))}]}"#
             #expect(try await stage.clerk.status("/fhir/Claim/$submit?return=bundel", body) == 400)
             let bundle = try await stage.clerk.step("/fhir/Claim/$submit" + query, body)
+            guard !query.isEmpty else {
+                // As in release 0.5.0, whatever profile the request declares.
+                #expect(bundle.resourceType == "ClaimResponse")
+                ids.append(try #require(bundle.at("id")))
+                continue
+            }
             #expect(ResourceValidator().validate(bundle, expectedType: "Bundle").isEmpty)
             let types = bundle.items("entry").map { $0.at("resource.resourceType") }
             #expect(types == ["ClaimResponse", "Claim", "Patient"])

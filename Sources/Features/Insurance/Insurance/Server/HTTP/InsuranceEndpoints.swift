@@ -25,8 +25,8 @@ extension InsuranceFeature: EndpointProvider {
         name: "insurer", summary: "An insurer's name or id.", schema: APISchema.string)
     private static let form = APIOperation.Parameter(
         name: "return",
-        summary: "`bundle` for a Bundle with the responses and what they refer to, which is the "
-            + "default for a Da Vinci PAS request; else `resource`.",
+        summary: "`bundle` for a Bundle with the responses and what they refer to, as in "
+            + "Da Vinci PAS; `resource` by default.",
         schema: APISchema.string)
     private static let status = APIOperation.Parameter(
         name: "status",

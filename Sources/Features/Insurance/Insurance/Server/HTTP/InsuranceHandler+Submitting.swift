@@ -8,10 +8,6 @@ import RecordStore
 
 /// `Claim/$submit`.
 extension InsuranceHandler {
-    /// Da Vinci Prior Authorization Support, whose clients expect a Bundle in return.
-    private static let pasRequest =
-        "http://hl7.org/fhir/us/davinci-pas/StructureDefinition/profile-pas-request-bundle"
-
     func submit() async throws -> Response {
         let form = try call.fhirParameters().value("return")
         guard [nil, "bundle", "resource"].contains(form) else {
@@ -22,13 +18,10 @@ extension InsuranceHandler {
                 reader, body: body, insurer: insurer, idempotencyKey: call.header(.idempotencyKey),
                 base: call.serverBase
             ).map { try $0.claimResponse() }
-            let root = try JSONDocument(input: body).root
-            let sent = ([root] + root.items("parameter").compactMap { $0["resource"] })
-                .first { $0.resourceType == "Bundle" }
-            let isPAS = sent?["meta"]?.strings("profile").contains {
-                $0.prefix { $0 != "|" } == Self.pasRequest
-            }
-            if form == "bundle" || form == nil && isPAS == true {
+            if form == "bundle" {
+                let root = try JSONDocument(input: body).root
+                let sent = ([root] + root.items("parameter").compactMap { $0["resource"] })
+                    .first { $0.resourceType == "Bundle" }
                 return try await bundle(of: responses, identifier: sent?["identifier"])
             }
             guard responses.count > 1 else { return responses.flatMap(\.bytes) }
