@@ -48,6 +48,7 @@ extension RecordReader {
         if found.row.type == "DetectedIssue" {
             return (try decide(issue: found, operation), found.data.subject)
         }
+        if mayHide, found.isUnfiled { return (try decide(unfiled: found, operation), nil) }
         guard found.row.type == "Binary" else {
             return (try decide(found.data, operation), found.data.subject)
         }

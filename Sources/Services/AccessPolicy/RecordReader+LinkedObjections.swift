@@ -29,7 +29,7 @@ extension RecordReader {
         return nil
     }
 
-    private static let stepsOverObjections: [AccessStep] = [.emergency, .duty, .own, .order]
+    static let stepsOverObjections: [AccessStep] = [.emergency, .duty, .own, .order]
 
     /// The subjects of this member's linked Patients that may forbid the caller something.
     func objectingSubjects(linkedTo data: AccessedData) throws -> [Identifier] {

@@ -20,7 +20,7 @@ extension RecordReader {
             // Copies depend on their shares, and files on the records that reference them.
             let isLabelled =
                 found.data.share == nil && row.type != "Binary" && found.row.followedUp == nil
-                && row.type != "DetectedIssue"
+                && row.type != "DetectedIssue" && !(mayHide && found.isUnfiled)
             let known = isLabelled ? filter.verdicts.withLock { $0[label] } : .byRecord
             if case .all(let isPermitted) = known { return isPermitted }
             let isPermitted = try judge(found, .read).decision.isPermitted

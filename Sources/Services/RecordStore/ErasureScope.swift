@@ -26,7 +26,7 @@ extension Records {
         switch target {
         case .record(let text):
             let named = try row(named: text, type: nil)
-            rows = try [named] + issues(quoting: named)
+            rows = try withProvenances([named] + issues(quoting: named))
         case .subject(let text):
             let patient = try row(named: text, type: "Patient")
             guard let subject = try index.subject(of: patient.record) else {
@@ -44,6 +44,23 @@ extension Records {
             (rows + attached + following).map { ($0.record, $0) },
             uniquingKeysWith: { first, _ in first })
         return found.values.sorted { $0.record < $1.record }
+    }
+
+    /// Adds the Provenances that would have no target left. An import's go with its original.
+    private func withProvenances(_ rows: [VersionRow]) throws -> [VersionRow] {
+        var (all, pending) = (rows, rows)
+        while let row = pending.popLast() {
+            let subjects = [nil, try index.subject(of: row.record)]
+            for found in try provenances("target", row)
+            where !found.row.isImportNote && subjects.contains(found.data.subject) {
+                let targets = try references("target", of: found.row.record)
+                    .compactMap { try index.current(type: $0.type, fhirID: $0.id) }
+                guard !all.contains(found.row), targets.allSatisfy(all.contains) else { continue }
+                all.append(found.row)
+                pending.append(found.row)
+            }
+        }
+        return all
     }
 
     /// The patient's DetectedIssues that implicate a record: their text repeats it.

@@ -102,6 +102,13 @@ package final class UnfiledRecords: Sendable {
     }
 }
 
+extension FoundRecord {
+    /// Whether it is this member's, has no patient, and could get one through another record.
+    package var isUnfiled: Bool {
+        data.subject == nil && data.share == nil && UnfiledRecords.types.contains(row.type)
+    }
+}
+
 extension RecordIndex {
     /// This member's records that have no patient and could get one through another record.
     package func unfiled() throws -> [FoundRecord] {

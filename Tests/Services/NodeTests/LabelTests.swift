@@ -156,9 +156,12 @@ struct LabelTests {
             let named = try await stage.create(
                 "Observation",
                 finding + #","subject":{"identifier":{"system":"urn:mrn","value":"G-1"}}"#)
+            // A second target keeps the Provenance from being erased with the first.
+            let ward = try await stage.create("Location", #","name":"Ward""#)
             let making =
                 #","recorded":"2021-06-11T08:00:00Z","agent":[{"who":{"display":"x"}}],"#
-                + #""target":[{"reference":"Observation/\#(named)"}]"#
+                + #""target":[{"reference":"Observation/\#(named)"},"#
+                + #"{"reference":"Location/\#(ward)"}]"#
             let origin = try await stage.create("Provenance", making)
             let contained = try await stage.create(
                 "Observation",

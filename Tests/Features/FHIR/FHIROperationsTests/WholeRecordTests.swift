@@ -44,6 +44,9 @@ struct WholeRecordTests {
             let outer = try await doctor.get("/fhir/Provenance/outer")
             #expect(outer.header("cairn-sensitivity")?.contains("hiv") == true)
 
+            let scope = try await member.node.records.erasureScope(.record("Observation/o"))
+            #expect(scope.map(\.fhirID).sorted() == ["o", "outer", "p"])
+
             // As an earlier release left it: an erasure covers it, and the next start files it.
             member.node.records.unfiled.watch(false)
             try await member.put(
@@ -87,6 +90,11 @@ struct WholeRecordTests {
         try await member.settle()
         #expect(try await nurse.json("/fhir/Provenance/guess").at("meta.versionId") == "1")
         #expect(try await member.erasable("b").contains("guess"))
+        let colleague = try await member.enrol(.nurse)
+        #expect(try await colleague.ids("Provenance") == ["guess", "q", "typo"])
+        try member.object(to: colleague, patient: "b")
+        #expect(try await colleague.ids("Provenance") == ["typo"])
+        #expect(try await colleague.get("/fhir/Provenance/guess").status == 404)
 
         let patient = try await member.enrolPatient("c")
         member.node.records.unfiled.watch(false)
@@ -172,6 +180,10 @@ struct WholeRecordTests {
             let clerk = try await member.enrol(.nurse)
             try member.object(to: clerk, patient: "b")
             #expect(try await clerk.exported("Patient/$export?patient=Patient/b") == [])
+            // It is filed under the other patient.
+            #expect(try await clerk.exported("$export?_type=Appointment") == [])
+            #expect(
+                try await member.node.records.erasureScope(.record("Observation/oa")).count == 1)
             try await changes(since: finished, nurse)
 
             try member.object(to: nurse, patient: "b")

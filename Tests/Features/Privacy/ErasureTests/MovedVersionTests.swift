@@ -22,6 +22,12 @@ struct MovedVersionTests {
                             + #""subject":{"reference":"Patient/\#(patient)"}"#)
                 }
             }
+            try await hospital.put(
+                "Appointment", "joint",
+                #","status":"proposed","participant":["#
+                    + #"{"actor":{"reference":"Patient/ben"},"status":"accepted"},"#
+                    + #"{"actor":{"reference":"Patient/cy"},"status":"accepted"}]"#)
+            let joint = try hospital.node.records.row(named: "Appointment/joint", type: nil)
             func outcome(ofErasing patient: String) async throws -> String {
                 let rows = try await hospital.node.records.erasureScope(.subject(patient))
                 let act = ErasureContractCommand.request(
@@ -31,7 +37,9 @@ struct MovedVersionTests {
                 return try await officer.page("/api/v1/erasures/\(id)/outcome")
             }
             #expect(try await outcome(ofErasing: "ada").contains("versions of 2 moved records"))
-            #expect(try await !outcome(ofErasing: "cy").contains("earlier versions"))
+            let second = try await outcome(ofErasing: "cy")
+            #expect(!second.contains("earlier versions"))
+            #expect(second.contains("cairn erase \(joint.record)"))
         }
     }
 }

@@ -44,10 +44,6 @@ extension RecordReader {
         try judge(found, .read).decision.isPermitted
     }
 
-    func mayExport(_ found: FoundRecord) throws -> Bool {
-        try judge(found, .export).decision.isPermitted
-    }
-
     /// Decides again on every record of a file, and audits their export.
     ///
     /// - Returns: the versions that the file consists of.
@@ -74,7 +70,7 @@ extension RecordReader {
 
     private func note(_ exported: ExportedVersion, isDeletion: Bool) async throws -> Bool {
         guard let found = try records.index.found(record: exported.record), try mayRead(found),
-            try note(.export, found, .export)
+            try mayExport(found), try note(.export, found, .export)
         else { return false }
         guard found.row.version != exported.version, !isDeletion else { return true }
         // The exported version may be more sensitive than the newest, or about another patient.

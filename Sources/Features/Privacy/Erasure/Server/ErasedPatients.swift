@@ -1,4 +1,5 @@
 import AccessPolicy
+import FHIR
 import FHIRSearch
 import FeatureKit
 import LedgerCore
@@ -15,6 +16,8 @@ struct ErasedPatients: Codable, Sendable {
     private var recordIDs: [String] = []
     private var subjectIDs: [String] = []
     private var linkedIDs: [String] = []
+    /// Release 0.5.0 saved none.
+    private var mentionIDs: [String]?
 
     /// Their records. None if the erasure took no Patient that was here.
     var records: Set<Identifier> { Set(recordIDs.compactMap { Identifier(hex: $0) }) }
@@ -22,19 +25,37 @@ struct ErasedPatients: Codable, Sendable {
     var subjects: Set<Identifier> { Set(subjectIDs.compactMap { Identifier(hex: $0) }) }
     /// The records of the Patients that were linked to them: duplicates here, and other members'.
     var linked: Set<Identifier> { Set(linkedIDs.compactMap { Identifier(hex: $0) }) }
+    /// This member's records that are in their compartments, and filed under somebody else.
+    var mentions: Set<Identifier> { Set((mentionIDs ?? []).compactMap { Identifier(hex: $0) }) }
 
     /// Reads them from the index.
     init(of erasure: WireErasureState, _ index: RecordIndex, _ services: FeatureServices) throws {
         for record in erasure.records.compactMap({ Identifier($0) }) {
-            guard try index.current(record: record)?.type == "Patient",
+            guard let row = try index.current(record: record), row.type == "Patient",
                 let subject = try index.subject(of: record)
             else { continue }
             recordIDs.append("\(record)")
             subjectIDs.append("\(subject)")
+            let others = try Self.compartment(of: row, index)
+                .filter { $0.data.subject != subject && $0.data.share == nil }
+            mentionIDs = (mentionIDs ?? []) + others.map { "\($0.row.record)" }
             for source in services.all((any PatientLinkSource).self) {
                 linkedIDs += try source.linked(to: record).map { "\($0.record)" }
             }
         }
+    }
+
+    private static func compartment(of patient: VersionRow, _ index: RecordIndex) throws
+        -> [FoundRecord]
+    {
+        let names = (SearchTables.shared.compartments["Patient"] ?? [:]).flatMap { type, codes in
+            codes.flatMap { SearchParameters.standard.parameter($0, of: type)?.entryNames ?? [] }
+        }
+        return try Set(names).flatMap { name in
+            try index.ask {
+                try $0.resources(naming: patient.fhirID, type: "Patient", parameter: name)
+            }
+        }.map(index.found)
     }
 }
 

@@ -20,7 +20,9 @@ extension ErasureOutcomes {
         var own: [Identifier?: [VersionRow]] = [:]
         var copies = Set<Identifier>()
         var going = 0
+        var mentions = try patients.mentions.filter { try state.erasure(of: $0) == nil }
         for found in try eraser.records(about: patients) {
+            mentions.remove(found.row.record)
             guard let entry = try state.record(found.row.record) else { continue }
             if !entry.erasure.isEmpty {
                 going += 1
@@ -33,6 +35,12 @@ extension ErasureOutcomes {
         var here: [Remainder] = []
         if going > 0 { here.append(Remainder(Counted.text(going, "record"), isHeld: false)) }
         for rows in own.values { here.append(try await remainder(rows, ground: erasure.ground)) }
+        here += mentions.map {
+            Remainder(
+                "record \($0), which names the patient",
+                because: "it is filed under somebody else, and is erased only as a whole "
+                    + "(cairn erase \($0))")
+        }
         let moved = try records(movedFrom: patients.subjects)
         if !moved.isEmpty {
             here.append(
