@@ -1,7 +1,8 @@
+import AccessAudit
 import Contracts
 package import FHIRSearch
 import Identity
-import LedgerCore
+package import LedgerCore
 package import RecordStore
 package import SearchIndex
 
@@ -57,5 +58,26 @@ extension RecordReader {
         var reader = self
         reader.steps.removeAll { $0 == .emergency }
         return reader
+    }
+}
+
+extension RecordReader {
+    fileprivate static let receiverPrefix = "subscription to "
+
+    /// A listener whose audit events name the host that gets the records.
+    package func sending(to host: String) throws -> RecordReader {
+        var request = request
+        request.workstation = Self.receiverPrefix + host
+        return try access.reader(request, trail, records)
+    }
+}
+
+extension WireAccessReceipt {
+    /// The host to which a subscription sent the records. Clients name their own workstations, but
+    /// their requests have evidence.
+    package var receiver: String? {
+        guard workstation.hasPrefix(RecordReader.receiverPrefix), Digest(evidence) == .zero
+        else { return nil }
+        return String(workstation.trimmingPrefix(RecordReader.receiverPrefix))
     }
 }

@@ -29,11 +29,9 @@ import Testing
             try await stage.aTopicFiresOnItsTransition()
             try await stage.copiesAreReportedOnce()
             try await stage.anOutageAndARestartLoseNothing()
+            try await stage.aBacklogIsDeliveredWhole()
             try await stage.accessIsDecidedAtDelivery()
-            let nurse = try await network[0].enrol(.nurse)
-            let his = try await stage.subscribe(stage.resource("Flag?patient=ben", "no"), as: nurse)
-            try await network[0].erase(patient: "ben")
-            #expect(try await nurse.get(his).status == 404)
+            try await stage.erasureAndRestoreCleanCriteria()
         }
     }
 
@@ -42,11 +40,13 @@ import Testing
             ("patient=Patient/7&code=7", nil), ("subject:Patient.identifier=urn:x%7CA1", nil),
             ("patient=7,77&code=a%26b", "patient=77&code=a%26b"),
             ("code=7&identifier=A1", "code=7&identifier=A1"),
+            ("_filter=code eq 7 or patient re Patient/7", ""),
+            ("_filter=code eq 7", "_filter=code eq 7"),
         ] as [(String, String?)])
     func erasureTakesThePatientOutOfCriteria(query: String, rest: String?) throws {
         let search = SubscriptionSearch(type: "Observation", query: query)
-        #expect(
-            try search.forgetting(patient: "7", identifiers: ["A1", "urn:x|A1"])?.query == rest)
+        let gone = ["7", "A1", "urn:x|A1"]
+        #expect(try search.forgetting { gone.contains($0[0].value) }?.query == rest)
     }
 }
 
@@ -117,6 +117,19 @@ private struct Stage {
         }
     }
 
+    func consent(of person: TestPerson, _ id: String, _ provision: String) async throws {
+        let prepared = try await person.post(
+            "/api/v1/consents",
+            json: #"{"resourceType":"Consent","patient":{"reference":"Patient/\#(id)"},"#
+                + #""provision":{\#(provision)}}"#)
+        var command = WireBasisCommand()
+        command.open = try Wire.decode(
+            WireOpenBasis.self,
+            from: try #require(try prepared.json.at("command").flatMap(Hex.decode)),
+            what: "command", limitBytes: WireLimit.intentBytes)
+        try await person.stamp("basis", Wire.encode(command))
+    }
+
     func eachPayloadHasItsForm() async throws {
         try await write("before", "k")
         let search = "Observation?code=k&patient.family=reed"
@@ -148,6 +161,10 @@ private struct Stage {
                 JSONDocument(parsing: Array(body.utf8)).root, expectedType: "Bundle"
             ).isEmpty)
         #expect(try await logged("k1") == 5)
+        let sent = try await ada.find("AuditEvent?patient=ada&_count=200")
+            .map { $0.items("entity")[0].items("detail").compactMap { $0.at("valueString") } }
+            .filter { $0.contains("127.0.0.1 (by subscription)") }
+        #expect(sent.count == 5 && sent.count { $0.contains("export") } == 2)
         #expect(try await doctor.get(plain).shows(search, #""status":"active""#))
         #expect(try await doctor.get(plain + "/$events").shows("Observation/k1"))
         #expect(try await !doctor.page("/fhir/Subscription").contains("s3cret"))
@@ -211,14 +228,69 @@ private struct Stage {
     }
 
     func copiesAreReportedOnce() async throws {
-        try await network[1].put("Patient", "cy")
+        let cy = try await network[1].enrolPatient("cy")
         try await write("old", "c", of: "cy", at: 1)
-        try await subscribe(resource("Observation?code=c", "copies", json))
+        try await subscribe(resource("Observation?code=c", "copies", content("full-resource")))
+        let plain = try await subscribe(resource("Observation?code=c", "own", json))
         try await write("c1", "c", of: "cy", at: 1)
-        try await network[1].share(patient: "cy", with: network[0])
-        #expect(try await values("copies", until: "c1") == ["c1"])
+        try await consent(
+            of: cy, "cy",
+            #""type":"permit","purpose":[{"code":"TREAT"}],"actor":[{"reference":{"identifier":"#
+                + #"{"system":"urn:cairn:member","value":"\#(network[0].id)"}}}]"#)
+        _ = try await requests("copies", until: "/fhir/Observation/")
         try await write("c2", "c", of: "cy", at: 1)
-        #expect(try await values("copies", until: "c2") == ["c1", "c2"])
+        _ = try await requests("copies", until: #"event-number","valueString":"2""#)
+        // The consent permits no export, so only this member's own record is sent in full.
+        try await write("c3", "c")
+        for path in ["copies", "own"] { #expect(try await values(path, until: "c3") == ["c3"]) }
+        #expect(try await doctor.get(plain).shows("not export", #""status":"active""#))
+        #expect(try await doctor.get(plain + "/$events").json.items("entry").count == 4)
+        #expect(try await !doctor.put(plain, json: doctor.page(plain)).shows("not export"))
+    }
+
+    /// More than a subscription keeps waiting, so the last one is found only after a delivery.
+    func aBacklogIsDeliveredWhole() async throws {
+        let active = resource("Location", "backlog", content("full-resource"))
+        let path = try await subscribe(active.replacing("requested", with: "off"))
+        let names = (0..<1_020).map { "n\($0)" }
+        for first in stride(from: 0, to: names.count, by: 340) {
+            let entries = names[first...].prefix(340).map {
+                #"{"request":{"method":"POST","url":"Location"},"#
+                    + #""resource":{"resourceType":"Location","name":"is-\#($0)"}}"#
+            }.joined(separator: ",")
+            let bundle = #"{"resourceType":"Bundle","type":"transaction","entry":[\#(entries)]}"#
+            try #require(try await doctor.post("/fhir", json: bundle).status == 200)
+        }
+        try await doctor.wait(path + "/$status", for: #"start","valueString":"1020""#)
+        try await network[0].put("Location", "last", #","name":"is-last""#)
+        #expect(try await doctor.put(path, json: active).status == 200)
+        #expect(try await values("backlog", until: "last").sorted() == (names + ["last"]).sorted())
+    }
+
+    func erasureAndRestoreCleanCriteria() async throws {
+        let nurse = try await network[0].enrol(.nurse)
+        try await network[0].put(
+            "Patient", "ben", #","name":[{"family":"Reed","given":["Benno"]}]"#)
+        func flags(_ query: String) async throws -> String {
+            try await subscribe(resource("Flag?" + query, "no"), as: nurse)
+        }
+        let (his, family) = (try await flags("patient=ben"), try await flags("patient.family=reed"))
+        var stopped = [
+            try await flags("patient.given=benno"),
+            try await flags("_filter=patient re Patient/ben"),
+        ]
+        try await network[0].erase(patient: "ben")
+        #expect(try await nurse.get(his).status == 404)
+        #expect(try await !nurse.page("/fhir/Subscription").contains("ben"))
+        // As a backup has them.
+        stopped += [try await flags("patient=ben"), try await flags("patient.given=benno")]
+        let both = try await flags("patient=ada,ben")
+        try network[0].node.subscriptions.removeFromSearches(nil)
+        for path in stopped {
+            #expect(try await nurse.get(path).shows(#""criteria":"Flag""#, #""status":"error""#))
+        }
+        #expect(try await nurse.get(both).shows(#"patient=ada""#, "removed from the criteria"))
+        #expect(try await nurse.get(family).shows("family=reed", #""status":"active""#))
     }
 
     func anOutageAndARestartLoseNothing() async throws {
@@ -247,7 +319,7 @@ private struct Stage {
         #expect(
             all[1].contains("corrected") && all[2].contains("Patient/ben")
                 && all[3].contains("s3cret:2"))
-        #expect(try await values("copies", until: "c2") == ["c1", "c2"])
+        #expect(try await requests("copies", until: "is-c3").count == 3)
         try await doctor.wait(path, for: #""status":"active""#)
     }
 
@@ -258,16 +330,7 @@ private struct Stage {
         try await write("o1", "o")
         try await write("o2", "o", of: "ben")
         try await doctor.wait(path + "/$status", for: #"start","valueString":"2""#)
-        let prepared = try await ada.post(
-            "/api/v1/consents",
-            json: #"{"resourceType":"Consent","patient":{"reference":"Patient/ada"},"#
-                + #""provision":{"type":"deny"}}"#)
-        var command = WireBasisCommand()
-        command.open = try Wire.decode(
-            WireOpenBasis.self,
-            from: try #require(try prepared.json.at("command").flatMap(Hex.decode)),
-            what: "command", limitBytes: WireLimit.intentBytes)
-        try await ada.stamp("basis", Wire.encode(command))
+        try await consent(of: ada, "ada", #""type":"deny""#)
         let resumed = try await doctor.page(path).replacing(#""off""#, with: #""requested""#)
         #expect(try await doctor.put(path, json: resumed).status == 200)
         #expect(try await values("late", until: "o2") == ["o2"])

@@ -282,7 +282,7 @@ package enum SubscriptionDocument {
         return JSONObject([
             "resourceType": "Subscription", "id": Hex.encode(kept.id), "status": status(known),
             "reason": "Notices", "criteria": shown,
-            "_criteria": isFiltered ? criteria : nil, "error": known.problem,
+            "_criteria": isFiltered ? criteria : nil, "error": known.error,
             "channel": channel,
             "end": kept.untilMs > 0 ? Instant.format(Int64(clamping: kept.untilMs)) : nil,
         ]).bytes
@@ -335,7 +335,7 @@ extension SubscriptionDocument {
         ]
         all.append(
             .parameter(
-                "error", "valueCodeableConcept", known.problem.map { JSONObject(["text": $0]) }))
+                "error", "valueCodeableConcept", known.error.map { JSONObject(["text": $0]) }))
         for one in events {
             let time = Instant.format(Int64(clamping: one.event.atMs))
             let parts: [JSONObject?] = [

@@ -52,7 +52,7 @@ extension Subscriptions {
             if kept.once, !kept.active { countDroppedMail() }
             return
         }
-        guard !kept.once else { return }
+        guard !kept.once, entry.options.search?.isErased != true else { return }
         guard kept.newest - kept.confirmed < Subscriptions.waitingMax else { return }
         if let search = entry.options.search {
             do {

@@ -22,6 +22,23 @@ struct SubscriptionOptions: Codable, Equatable, Sendable {
     var isPaused = false
     /// The ids of the subscriber's keys when they last wrote it.
     var keys: Set<String> = []
+    /// What the receiver has missed. The subscriber acknowledges it with a PUT.
+    var omissions: Set<Omission> = []
+
+    enum Omission: String, Codable {
+        case unexportable, oldCopies, patients
+
+        var message: String {
+            switch self {
+            case .unexportable:
+                "matches that you may read but not export were not sent; $events lists them"
+            case .oldCopies:
+                "other members' records are not reported if they arrive after "
+                    + "\(Subscriptions.copiesMax) newer ones"
+            case .patients: "patients whom this node does not have were removed from the criteria"
+            }
+        }
+    }
 }
 
 /// A subscription's file: JSON around the wire message, or that alone if no option is set.

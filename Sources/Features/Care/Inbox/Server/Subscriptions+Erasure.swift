@@ -1,6 +1,7 @@
 import AccessPolicy
 import Contracts
 import Erasure
+import FHIRSearch
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -21,9 +22,8 @@ extension Subscriptions {
             try records.filter { try index.current(record: $0)?.type == "Patient" }
                 .compactMap { try index.subject(of: $0) })
         guard !subjects.isEmpty else { return }
-        for row in try records.compactMap(index.current(record:)) where row.type == "Patient" {
-            try removeFromSearches(row)
-        }
+        try removeFromSearches(
+            records.compactMap(index.current(record:)).filter { $0.type == "Patient" })
         for id in ids {
             guard let kept = entry(id)?.kept, !kept.once else { continue }
             if Identifier(kept.subject).map(subjects.contains) == true {
@@ -47,22 +47,40 @@ extension Subscriptions {
         }
     }
 
-    /// Takes a Patient's id and identifiers out of all criteria.
-    private func removeFromSearches(_ patient: VersionRow) throws {
-        var identifiers = Set<String>()
-        for entry in try access.records.index.ask({ try $0.entries(patient.record) }) {
-            guard entry.parameter == "identifier", case .token(let system, let code) = entry.value
-            else { continue }
-            identifiers.formUnion([code, "\(system ?? "")|\(code)"])
-        }
+    /// Takes erased Patients out of all criteria.
+    ///
+    /// - Parameter erased: `nil` after a restore, which knows only who is left.
+    func removeFromSearches(_ erased: [VersionRow]?) throws {
+        let going = Set(erased?.map(\.record) ?? [])
         for id in ids {
             guard let search = entry(id)?.options.search else { continue }
-            if let rest = try search.forgetting(patient: patient.fhirID, identifiers: identifiers) {
-                try change(id, saves: rest != search) { $0.options.search = rest }
-            } else {
-                try end(id)
+            var isCertain = true
+            let rest = try search.forgetting { terms in
+                if let erased, terms.count == 1, terms[0].name == "_id" {
+                    return erased.contains { $0.fhirID == terms[0].value }
+                }
+                guard let found = try patients(terms, limit: going.count + 1) else { return false }
+                guard found.isEmpty else { return found.allSatisfy(going.contains) }
+                // The index does not know what a deleted Patient said either.
+                guard erased?.contains(where: \.deleted) ?? true else { return false }
+                isCertain = false
+                return true
+            }
+            if rest == nil, isCertain { try end(id) }
+            guard rest != search else { continue }
+            try change(id, saves: true) {
+                $0.options.search = rest ?? search.erased
+                if !isCertain, rest?.isErased == false { $0.options.omissions.insert(.patients) }
             }
         }
+    }
+
+    /// The records of matching Patients; `nil` if the terms are no valid search for Patients.
+    private func patients(_ terms: [SubscriptionSearch.Term], limit: Int) throws -> [Identifier]? {
+        guard let search = try? SearchQuery(type: "Patient", parameters: terms) else { return nil }
+        let query = IndexQuery(
+            type: "Patient", clauses: search.criteria.map(\.clause), limit: limit)
+        return try access.records.index.rows(query, in: .whole).map(\.row.record)
     }
 
     private func subjects(of person: Identifier) throws -> [Identifier] {

@@ -88,6 +88,7 @@ package final class Subscriptions: Sendable {
             if isPartial, try hasLostItsPatient(entry.kept) { try end(id) }
             try change(id, saves: true) { $0.kept.beginAgain() }
         }
+        if isPartial { try removeFromSearches(nil) }
         try FileSystem.remove(marker)
     }
 
@@ -126,13 +127,22 @@ package final class Subscriptions: Sendable {
         package let kept: WireSubscription
         package let problem: String?
         var options = SubscriptionOptions()
+
+        /// All that the subscriber should know of; `nil` if nothing is wrong.
+        var error: String? {
+            let all = [problem].compactMap(\.self) + options.omissions.map(\.message).sorted()
+            return all.isEmpty ? nil : all.joined(separator: ". ")
+        }
     }
 
     private func known(_ entry: Entry) -> Known {
         var options = entry.options
         if entry.kept.isOver(atMs: access.clock()) { options.isPaused = true }
-        return Known(
-            kept: entry.kept, problem: entry.problem ?? entry.searchProblem, options: options)
+        let problem =
+            options.search?.isErased == true
+            ? "the criteria named a patient who is erased or missing; create a new Subscription"
+            : entry.problem ?? entry.searchProblem
+        return Known(kept: entry.kept, problem: problem, options: options)
     }
 
     /// Begins one for who asks.

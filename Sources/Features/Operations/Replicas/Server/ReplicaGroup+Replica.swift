@@ -34,6 +34,8 @@ extension ReplicaGroup {
                 guard view.term?.session == session else { continue }
                 try becomePrimary()
                 log("took over as the member's primary")
+                standing.withLock { $0.logger }?.warning(
+                    "subscriptions made at the former primary deliver nothing until it returns")
             } catch {
                 note(problem: error)
                 try? await Task.sleep(for: ReplicaGroup.pause)

@@ -72,6 +72,8 @@ struct AccessTrace {
     /// for what was read here.
     func place(of receipt: WireAccessReceipt) throws -> String? {
         if let recipient = recipient(of: receipt) { return recipient }
+        // A host's name can tell what somebody is treated for.
+        if let host = receipt.receiver, unseen.isEmpty { return "\(host) (by subscription)" }
         guard let member = Identifier(receipt.member), member != node.identity.member else {
             return nil
         }

@@ -13,6 +13,8 @@ struct SubscriptionSearch: Codable, Equatable, Sendable {
     var topic: SiteTopic?
     /// The FHIR base at which it was made.
     var base = ""
+    /// Whether an erasure has taken its query. It then matches nothing.
+    var isErased = false
 
     /// Types that the search index does not hold, or not with their content.
     private static let unsearchable = ["AuditEvent", "Binary", "Subscription"]
@@ -57,30 +59,5 @@ struct SubscriptionSearch: Codable, Equatable, Sendable {
                 .unprocessable, "the Subscription's criteria are invalid: \(error.message)",
                 hint: "use a search such as Observation?category=laboratory")
         }
-    }
-
-    /// The search without the values that name a Patient; `nil` if it could then match nothing.
-    func forgetting(patient id: String, identifiers: Set<String>) throws -> SubscriptionSearch? {
-        var (parts, isChanged) = ([String](), false)
-        for (name, value) in try QueryString.pairs(query) {
-            let takesID =
-                name.wholeMatch(of: /(patient|subject|beneficiary|actor|.*:Patient)(\._id)?/) != nil
-                || type == "Patient" && name == "_id"
-            let takesNumber =
-                name.contains(/(patient|subject|beneficiary|actor|Patient)[.:]identifier/)
-                || type == "Patient" && name.hasPrefix("identifier")
-            let all = value.split(separator: ",").map(String.init)
-            let kept = all.filter {
-                !($0.hasSuffix("Patient/\(id)") || takesID && $0 == id
-                    || takesNumber && identifiers.contains($0))
-            }
-            isChanged = isChanged || kept != all
-            if kept.isEmpty, name.hasSuffix(":not") { continue }
-            if kept.isEmpty { return nil }
-            parts.append(name + "=" + kept.map(SearchLinks.encoded).joined(separator: ","))
-        }
-        var rest = self
-        if isChanged { rest.query = parts.joined(separator: "&") }
-        return rest
     }
 }

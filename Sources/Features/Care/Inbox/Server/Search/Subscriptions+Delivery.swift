@@ -2,6 +2,7 @@ import AccessAudit
 import AccessPolicy
 import Contracts
 import FHIR
+import FoundationEssentials
 import Identity
 import LedgerCore
 import LedgerRuntime
@@ -32,7 +33,10 @@ extension Subscriptions {
         async throws
     {
         let (kept, options) = (entry.kept, entry.options)
-        guard let reader = try listener(for: kept) else { return try end(id) }
+        // The rest of the address may hold a secret.
+        let host = URLComponents(string: kept.endpoint)?.encodedHost ?? "an unknown host"
+        guard let reader = try listener(for: kept)?.sending(to: host) else { return try end(id) }
+        if let hold = access.hold(on: reader.request.caller.person) { throw hold }
         // Whoever stole the key may have made this subscription.
         guard try options.keys.isSubset(of: keys(of: kept)) else {
             throw NodeError(
@@ -53,6 +57,13 @@ extension Subscriptions {
                 withheld.insert(event.number)
             }
         }
+        // A plain notification cannot name a resource without its content.
+        if options.isPlain, options.content == .fullResource,
+            told.contains(where: { $0.resource == nil })
+        {
+            told = []
+            changeInMemory(id) { $0.options.omissions.insert(.unexportable) }
+        }
         if !told.isEmpty {
             // An outage must not fill the patient's log: it has the first attempt and the last.
             let numbers = Set(told.map(\.event.number))
@@ -72,7 +83,8 @@ extension Subscriptions {
     }
 
     /// What a reader may be told of a match now, noted in their audit trail. `nil` if the record is
-    /// hidden, deleted or erased, or the version was filed under the wrong patient.
+    /// hidden, deleted or erased, or the version was filed under the wrong patient. Sending the
+    /// resource is an export: without that permission, they get its reference alone.
     func reveal(
         _ event: WireNoticeEvent, _ content: SubscriptionOptions.Content, to reader: RecordReader
     ) async throws -> SubscriptionDocument.Event? {
@@ -84,18 +96,32 @@ extension Subscriptions {
             let found = try access.records.index.found(record: record), !found.row.deleted,
             try reader.heard.judge(found, .read).decision.isPermitted
         else { return nil }
-        do {
-            let stored = try await reader.read(
-                type: found.row.type, id: found.row.fhirID, version: parts[1])
-            let patient = stored.sidecar.patient
-            guard stored.row == found.row || patient == nil || patient == found.data.subject else {
+        func version(to operation: AccessOperation, by reader: RecordReader) async throws
+            -> StoredVersion?
+        {
+            do {
+                let stored = try await reader.read(
+                    type: found.row.type, id: found.row.fhirID, version: parts[1], to: operation)
+                let patients = [nil, found.data.subject]
+                return stored.row == found.row || patients.contains(stored.sidecar.patient)
+                    ? stored : nil
+            } catch let error as NodeError where [.notFound, .gone].contains(error.code) {
                 return nil
             }
-            return SubscriptionDocument.Event(
-                event: event, reference: found.row.reference, version: stored.row,
-                resource: content == .fullResource ? try stored.served() : nil)
-        } catch let error as NodeError where [.notFound, .gone].contains(error.code) {
-            return nil
+        }
+        var isExport = try content == .fullResource && reader.heard.mayExport(found)
+        if isExport, parts[1] != "\(found.row.version)" {
+            // An earlier version may be hidden although the newest is not.
+            let unaudited = try access.reader(reader.request, access.trail(), access.records)
+            isExport = try await version(to: .read, by: unaudited.unattended) != nil
+        }
+        let name = found.row.reference
+        if isExport, let stored = try await version(to: .export, by: reader) {
+            return .init(
+                event: event, reference: name, version: stored.row, resource: try stored.served())
+        }
+        return try await version(to: .read, by: reader).map {
+            .init(event: event, reference: name, version: $0.row)
         }
     }
 

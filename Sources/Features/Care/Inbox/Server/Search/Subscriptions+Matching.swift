@@ -1,6 +1,7 @@
+import AccessAudit
 import AccessPolicy
-import CivilTime
 import FeatureKit
+import Identity
 import LedgerCore
 import NodeSupport
 import Notifications
@@ -17,9 +18,8 @@ extension Subscriptions {
     private static let lookMax = 4_000
     /// Records in one query of the index.
     private static let candidatesMax = 500
-    /// Copies arrive in any order, so those already reported are remembered: for this long, and at
-    /// least this many.
-    private static let (copyWindowMs, copiesMax) = (Duration.days(30).ms, 2_000)
+    /// Copies arrive in any order, so at least this many of those already reported are remembered.
+    static let copiesMax = 10_000
 
     /// - Parameter writes: shared by the subscriptions of one look.
     func match(
@@ -32,14 +32,18 @@ extension Subscriptions {
         guard let reader = try listener(for: entry.kept)?.unattended.heard else {
             return try end(id)
         }
+        // A suspension is temporary, so what is written meanwhile must not count as hidden.
+        if let hold = access.hold(on: reader.request.caller.person) { throw hold }
         let (current, previous) = try await search.matchers(reader)
         let first = min(entry.kept.height, newest)
         let (records, last) = try writes[first] ?? written(after: first, upTo: newest)
         writes[first] = (records, last)
         var found = try await versions(of: records, in: first + 1..<last + 1, current)
-        var progress = entry.kept
+        var (progress, hasMore) = (entry.kept, false)
         if entry.arrivals != arrivals, access.shares.mayHaveCopies {
-            found += try newCopies(current, &progress)
+            let copies = try newCopies(current, &progress)
+            found += copies
+            hasMore = copies.count == Self.lookMax
         }
         var matches = [Match]()
         for match in found where try await triggers(match.row, search.topic, previous) {
@@ -47,7 +51,8 @@ extension Subscriptions {
         }
         try change(id, saves: !found.isEmpty || last >= entry.savedHeight + Self.savedBlocks) {
             $0.kept.height = last
-            ($0.arrivals, $0.searchProblem) = (arrivals, nil)
+            ($0.arrivals, $0.searchProblem) = (hasMore ? nil : arrivals, nil)
+            if progress.seenMs > $0.kept.seenMs { $0.options.omissions.insert(.oldCopies) }
             ($0.kept.copies, $0.kept.seenMs) = (progress.copies, progress.seenMs)
             for (row, subject) in matches {
                 let notice = Notice(
@@ -56,7 +61,7 @@ extension Subscriptions {
                 $0.kept.append(PatientNotification(notice: notice, subject: subject))
             }
         }
-        if last < newest { work.step() }
+        if last < newest || hasMore { work.step() }
     }
 
     private func written(after first: UInt64, upTo newest: UInt64) throws -> Writes.Value {
@@ -107,14 +112,17 @@ extension Subscriptions {
         let all = try matcher.matches([.lastUpdated(anyOf: [recent]), .not(CopyMark.absent)])
             .sorted { $0.row.lastUpdatedMs < $1.row.lastUpdatedMs }
         let told = Set(kept.copies)
-        let new = all.filter { !told.contains(WireToldCopy($0.row)) }
+        let new = all.filter { !told.contains(WireToldCopy($0.row)) }.prefix(Self.lookMax)
         kept.copies += new.map { WireToldCopy($0.row) }
-        kept.seenMs = max(kept.seenMs, max(access.clock(), Self.copyWindowMs) - Self.copyWindowMs)
         if kept.copies.count > 2 * Self.copiesMax {
-            let oldest = all.dropLast(Self.copiesMax).last?.row.lastUpdatedMs ?? since
-            kept.seenMs = max(kept.seenMs, UInt64(clamping: oldest))
-            kept.copies = all.map(\.row).filter { $0.lastUpdatedMs >= oldest }
-                .map { WireToldCopy($0) }
+            let told = Set(kept.copies)
+            let rows = all.map(\.row).filter { told.contains(WireToldCopy($0)) }
+            // Those that wait for the next look must stay in reach.
+            let waiting = all.first { !told.contains(WireToldCopy($0.row)) }?.row.lastUpdatedMs
+            let oldest = min(
+                rows.dropLast(Self.copiesMax).last?.lastUpdatedMs ?? since, waiting ?? .max)
+            kept.seenMs = UInt64(clamping: oldest)
+            kept.copies = rows.filter { $0.lastUpdatedMs >= oldest }.map { WireToldCopy($0) }
         }
         return new.map { ($0.row, $0.data.subject) }
     }
