@@ -15,7 +15,10 @@ extension FHIRHandler {
         let preference = Preference(call)
         let base = call.fhirBase
         return try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) { body in
-            let outcome = try await records.bundle(body, request)
+            // A batch's operations apply the site's rules as they do outside one.
+            let outcome = try await services.withWriteRules {
+                try await records.bundle(body, request)
+            }
             var headers = HTTPFields()
             headers[.cairnTransaction] = outcome.transaction
             if outcome.isReplay { headers[.idempotencyReplayed] = "true" }

@@ -37,7 +37,7 @@ package enum FHIREndpoints: EndpointProvider {
         Endpoint(
             .post, "/fhir", name: "bundle", permission: authors, traits: writingOne,
             documentation: .write("A transaction or batch.", statuses: [200])
-        ) { try await FHIRHandler($0).checked { try await $0.bundle() } },
+        ) { try await FHIRHandler($0).bundle() },
         Endpoint(
             .post, "/fhir/Binary", name: "createBinary", permission: authors, traits: writingOne,
             documentation: .upload("Uploads a file.")

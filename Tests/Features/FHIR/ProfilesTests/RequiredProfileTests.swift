@@ -185,6 +185,15 @@ import Vault
         try await admin.expect(
             "POST /fhir/Patient/a/$meta-add", "{resourceType:'Parameters',\(meta)}", 422, "gender")
         try await admin.expect("POST /api/v1/profiles/require", "{profiles:['p']}", 200)
+        for (verb, words) in [("add", "200 OK"), ("delete", "Patient.gender")] {
+            let batch = """
+                {resourceType:'Bundle',type:'batch',entry:[{
+                request:{method:'POST',url:'Patient/a/$meta-\(verb)'},
+                resource:{resourceType:'Parameters',
+                parameter:[{name:'meta',valueMeta:{security:[{system:'a:s',code:'c'}]}}]}}]}
+                """
+            try await admin.expect("POST /fhir", batch, 200, words)
+        }
         try await admin.expect("DELETE /fhir/StructureDefinition/p", nil, 204)
         try await admin.expect("POST /fhir/Patient", Self.good, 422, "is missing")
     }
