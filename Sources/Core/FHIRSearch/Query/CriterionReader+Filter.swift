@@ -61,14 +61,14 @@ extension CriterionReader {
         case (.date, _), (.number, _), (.quantity, _):
             guard Terms.prefixes[comparison.rawValue] != nil else { break }
             return try plain(nil, comparison.rawValue + term)
-        case (_, .ne), (.token, .ni):
-            let opposite = try clause(
-                parameter, of: type, comparison == .ne ? .eq : .in, value, name: name)
-            return .all([try plain("missing", "false"), opposite.negated])
         case (.string, _) where parameter.code != "phonetic":
             _ = try Terms(term, name: name).parts()
             guard let matches = comparison.matches(value) else { break }
             return .string(parameter: parameter.entryNames[0], anyOf: matches)
+        case (_, .ne), (.token, .ni):
+            let opposite = try clause(
+                parameter, of: type, comparison == .ne ? .eq : .in, value, name: name)
+            return .all([try plain("missing", "false"), opposite.negated])
         case (_, .eq), (.reference, .re): return try plain(nil, term)
         case (.token, .in): return try plain("in", term)
         case (.token, .ss), (.uri, .sw): return try plain("below", term)
@@ -97,6 +97,7 @@ extension FilterOperator {
     fileprivate func matches(_ text: String) -> [StringMatch]? {
         switch self {
         case .eq: [.equal(text)]
+        case .ne: [.before(text), .after(text)]
         case .co: [.contains(text)]
         case .sw: [.prefix(text)]
         case .ew: [.suffix(text)]

@@ -37,6 +37,7 @@ import Testing
     @Test func eachOperatorFindsItsMatches() async throws {
         try await loaded().expectResults([
             "Patient?_filter=family eq ost": "a", "Patient?_filter=family ne ost": "b",
+            "Patient?_filter=name ne ost": "a b",
             "Patient?_filter=given sw ANN": "a b", "Patient?_filter=given ew nn": "a",
             "Patient?_filter=name co ter": "b", #"Patient?_filter=family eq "oster, (jr)""#: "b",
             "Patient?_filter=given gt ann": "b", "Patient?_filter=given le ann": "a",
