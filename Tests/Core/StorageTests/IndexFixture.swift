@@ -235,6 +235,10 @@ struct IndexFixture {
             return Array(folded(text).utf8).starts(with: folded(wanted).utf8)
         case .contains(let wanted), .word(let wanted):
             return wanted.isEmpty || folded(text).contains(folded(wanted))
+        case .equal(let wanted): return folded(text) == folded(wanted)
+        case .suffix(let wanted): return folded(text).hasSuffix(folded(wanted))
+        case .before(let wanted): return folded(text) < folded(wanted)
+        case .after(let wanted): return folded(text) > folded(wanted)
         }
     }
 }
