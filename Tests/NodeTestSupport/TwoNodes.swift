@@ -323,7 +323,7 @@ final class TwoNodes: Sendable {
             submit: { bytes in
                 guard let leader = try? known() else { return .unreachable }
                 if link.drops > 0 {
-                    link.drops -= 1
+                    link.drops = max(0, link.drops - 1)  // Two may get here at once.
                     return .uncertain
                 }
                 do {

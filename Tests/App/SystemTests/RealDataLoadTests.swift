@@ -103,8 +103,8 @@ struct RealDataLoadTests {
             "ProvenanceHeader.json: Provenance.target is required",
             // A line that is no JSON.
             "Import-InvalidPatient.ndjson:4: invalid JSON at line 4",
-            // An operation inside a bundle.
-            "does not support this method on this url",
+            // An operation inside a transaction.
+            "An operation can be an entry of a batch, but not of a transaction",
             // Another file, loaded at the same time, may replace the Patient that this one patches.
             "Bundle-FhirPatch.json: Bundle.entry[2]",
             // Invalid by their names.
