@@ -269,6 +269,7 @@ let system: [Target] = [
     .target(
         name: "CSealedVFS", path: "Sources/System/CSealedVFS",
         linkerSettings: [.linkedLibrary("sqlite3")]),
+    .target(name: "CCatalogs", path: "Sources/System/CCatalogs", exclude: ["po"]),
     .target(name: "CPKCS11", path: "Sources/System/CPKCS11"),
     .target(
         name: "CDCMTK", path: "Sources/System/CDCMTK",
@@ -280,6 +281,7 @@ let core: [Target] = [
     target(.core, "FHIR", ["CivilTime"], settings: alwaysOptimised),
     target(.core, "FHIRXML", ["CLibXML2", "FHIR"], settings: alwaysOptimised),
     target(.core, "FHIRPath", ["FHIR"]),
+    target(.core, "Localization", ["CCatalogs", "FHIR"], settings: sizeOptimised),
     target(.core, "Compression", ["CZstd"]),
     target(.core, "Threads", [nioCore, nioPosix]),
     target(.core, "ChildProcess", [nioPosix]),
@@ -339,7 +341,8 @@ let api: [Target] = [
             "CZlib", "FHIRXML", "FeatureKit", coreMetrics, hummingbird, hummingbirdCore, logging,
             nioHTTPTypes,
         ]),
-    target(.api, "ConsoleKit", ["ConsoleAssets", "FHIRAPI"], settings: sizeOptimised),
+    target(
+        .api, "ConsoleKit", ["ConsoleAssets", "FHIRAPI", "Localization"], settings: sizeOptimised),
     target(.api, "FHIRAPI", ["HTTPKit"]),
     target(.api, "LedgerAPI", ["HTTPKit"], settings: sizeOptimised),
     target(.api, "PeerAPI", ["HTTPKit", "MemberCalls", hummingbirdTLS, lifecycle, nioSSL, nioTLS]),

@@ -21,6 +21,7 @@ enum Imports {
         "EtcdOrdering": ["Etcd", "LedgerCore", "Ordering"],
         "FHIRXML": ["FHIR", "CLibXML2"],
         "FHIRPath": ["FHIR"],
+        "Localization": ["CCatalogs", "FHIR"],
         "FHIRSearch": ["FHIR", "FHIRPath", "SearchIndex"],
         "KeyValue": ["CRocksDB"],
         "Compression": ["CZstd"],

@@ -4,16 +4,22 @@ import FeatureKit
 import HTTPKit
 import HTTPTypes
 import Hummingbird
+import Localization
 import NodeSupport
 
 extension ConsoleHandler {
+    private static func catalog(_ name: String) -> Asset.File? {
+        Language.allCases.first { name == "messages-\($0.rawValue).js" }
+            .map { Asset.File($0.messagesScript, Asset.script) }
+    }
+
     /// GET /assets/{name}: the same for everyone, and so without credentials.
     func asset() throws -> Response {
         let name = call.argument(0)
         let contributed = node.features.all((any PageContributor.Type).self).lazy.compactMap {
             $0.assets[name]
         }
-        guard let file = Asset.files[name] ?? contributed.first else {
+        guard let file = Asset.files[name] ?? contributed.first ?? Self.catalog(name) else {
             throw NodeError(.notFound, "nothing exists at this path")
         }
         var headers = HTTPFields()

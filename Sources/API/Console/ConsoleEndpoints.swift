@@ -1,8 +1,8 @@
-import NodeSupport
 import ConsoleKit
 package import HTTPKit
 import HTTPTypes
 import Hummingbird
+import NodeSupport
 import SignIn
 
 /// The console's own pages.
@@ -12,9 +12,10 @@ package enum ConsoleEndpoints: EndpointProvider {
         Endpoint(
             .get, "/", name: "home", permission: .everyone, traits: [.page],
             documentation: .start("The console's start page.")
-        ) { try await $0.handlers.home($0.call) },
+        ) { try await $0.handlers.home($0.call) }.translated,
         Endpoint(
-            .get, "/home", name: "homePage", permission: .ownPeople, traits: [.page, .onRecords],
+            .get, "/home", name: "homePage", permission: .ownPeople,
+            traits: [.page, .onRecords, .translatedForPatients],
             documentation: .start("The work that waits for the caller's roles.")
         ) { try await ConsoleHandler($0).homePage() },
         Endpoint(
@@ -23,12 +24,12 @@ package enum ConsoleEndpoints: EndpointProvider {
         Endpoint(
             .get, "/patients", name: "findPatients", permission: .roles(Permissions.authors),
             traits: [.page, .onRecords, .inEmergencies], documentation: .page("Finds patients.")
-        ) { try await $0.findPatients() },
+        ) { try await $0.findPatients() }.translated,
         Endpoint(
             .get, "/patients/{id}", name: "patientPage", permission: ofPatient,
             traits: [.page, .onRecords, .inEmergencies],
             documentation: .page("A patient's page.", problems: [404, 410])
-        ) { try await ConsoleHandler($0).patientPage() },
+        ) { try await ConsoleHandler($0).patientPage() }.translated,
         Endpoint(
             .get, "/patients/{id}/timeline", name: "patientTimeline", permission: ofPatient,
             traits: [.onRecords, .inEmergencies],
@@ -40,14 +41,14 @@ package enum ConsoleEndpoints: EndpointProvider {
                         schema: APISchema.string)
                 ],
                 problems: [404, 410])
-        ) { try await ConsoleHandler($0).patientTimeline() },
+        ) { try await ConsoleHandler($0).patientTimeline() }.translated,
         Endpoint(
             .get, "/patients/{id}/records/{type}/{rid}", name: "patientRecord",
             permission: ofPatient, traits: onOneRecord,
             documentation: .one(
                 "One record of a patient.", APIOperation.json, APISchema.of(RecordPanel.self),
                 problems: [404, 410])
-        ) { try await ConsoleHandler($0).patientRecord() },
+        ) { try await ConsoleHandler($0).patientRecord() }.translated,
         Endpoint(
             .get, "/patients/{id}/records/{type}/{rid}/proof", name: "patientProof",
             permission: ofPatient, traits: onOneRecord, documentation: .patientProof
@@ -63,7 +64,7 @@ package enum ConsoleEndpoints: EndpointProvider {
         Endpoint(
             .get, "/keys", name: "ownKeys", permission: .everyone, traits: [.page],
             documentation: .page("The current user's keys.")
-        ) { try await ConsoleHandler($0).ownKeys() },
+        ) { try await ConsoleHandler($0).ownKeys() }.translated,
         Endpoint(
             .get, "/network", name: "network", permission: .everyone, traits: [.page],
             documentation: .page("The network's members, blocks and storage.")

@@ -1,15 +1,19 @@
-package import ConsoleKit
+import ConsoleKit
+import FeatureKit
 package import HTTPKit
 import HTTPTypes
 package import Hummingbird
-package import Identity
+import Identity
+import LedgerCore
+import LedgerRuntime
+import Localization
 import NodeSupport
 import SignIn
 
 /// Renders errors as console pages.
 package enum ConsoleProblem {
     /// Whether a browser is requesting a page, and so should get HTML instead of JSON.
-    package static func isPage(_ request: Request, _ target: RequestTarget, _ routes: RouteTable)
+    static func isPage(_ request: Request, _ target: RequestTarget, _ routes: RouteTable)
         -> Bool
     {
         isPage(request, target, routes, isStart: false)
@@ -48,7 +52,7 @@ package enum ConsoleProblem {
     /// The page in place of an answer that an API's client would get.
     ///
     /// - Parameter sections: other ways to get access.
-    package static func page(
+    static func page(
         _ error: any Error, _ answer: Response, _ outcome: Authenticator.Outcome?,
         network: String, accountLink: String?, sections: [PageSection], requestID: String,
         nowMs: UInt64
@@ -64,21 +68,29 @@ package enum ConsoleProblem {
                 network: network, problem: problem, accountLink: accountLink, sections: sections)
         } else {
             let page = ConsolePage(
-                title: "Request failed", kind: "problem", guardToken: outcome?.session?.guardToken,
+                title: localized("Request failed"), kind: "problem",
+                guardToken: outcome?.session?.guardToken,
                 caller: outcome?.caller, network: network, nowMs: nowMs)
             let html = page.html { html in
                 html.element("section", [("class", "notice")]) { html in
-                    html.element("h1", ConsolePage.sentence(problem.message))
-                    if let hint = problem.hint {
-                        html.element("p", ConsolePage.sentence(hint))
+                    let text = ProblemText(problem)
+                    html.element("h1", text.heading)
+                    if let advice = text.advice { html.element("p", advice) }
+                    if let english = text.english {
+                        html.element("p", [("lang", "en"), ("dir", "ltr")], english)
                     }
                     if !sections.isEmpty, problem.code == .notFound {
                         html.element(
                             "p",
-                            "This message also appears if you are not allowed to "
-                                + "see the records.")
+                            localized(
+                                """
+                                This message also appears if you are not allowed to \
+                                see the records.
+                                """))
                     }
-                    html.element("p") { $0.element("a", [("href", "/")], "Back to the home page") }
+                    html.element("p") {
+                        $0.element("a", [("href", "/")], localized("Back to the home page"))
+                    }
                 }
                 for section in sections { section(&html) }
             }
@@ -92,12 +104,47 @@ package enum ConsoleProblem {
 extension Handlers {
     /// The sections of a refused patient page. They depend only on the URL, so they do not reveal
     /// whether the patient exists.
-    package func refusalSections(at target: RequestTarget, for caller: Caller?) -> [PageSection] {
+    private func refusalSections(at target: RequestTarget, for caller: Caller?) -> [PageSection] {
         guard case .found(let route, let arguments) = routes.match(.get, path: target.path),
             route.operation == "patientPage", let id = arguments.first
         else { return [] }
         return FailureLog.attempt("reading the sections of a refusal") {
             try sections(.refusedPatient(id: id), for: caller)
         } ?? []
+    }
+
+    /// An error's response as the console shows it: as a page if a browser asked for one, and in
+    /// the reader's language. Other routes' responses are unchanged.
+    package func consoleResponse(
+        _ error: any Error, _ answer: Response, to request: Request, _ target: RequestTarget,
+        _ outcome: Authenticator.Outcome?, requestID: String
+    ) async -> Response {
+        let traits: Endpoint.Traits? =
+            if case .found(let route, _) = routes.match(request.method, path: target.path) {
+                route.traits
+            } else { nil }
+        guard ConsoleProblem.isPage(request, target, routes) else {
+            guard let traits, traits.contains(.translated), let error = error as? NodeError else {
+                return answer
+            }
+            return await PageLanguage(request.head, traits: traits, caller: outcome?.caller).respond
+            {
+                Language.current == .english
+                    ? answer : ProblemResponse.response(error.inPageLanguage, isFHIR: false)
+            }
+        }
+        let isLogIn = answer.status == .unauthorized
+        let language = PageLanguage(
+            request.head, traits: traits?.union(.translatedForPatients) ?? .translated,
+            caller: isLogIn ? nil : outcome?.caller)
+        return await language.respond {
+            ConsoleProblem.page(
+                error, answer, outcome, network: node.identity.genesis.body.name,
+                accountLink: accountLink(from: target),
+                sections: isLogIn
+                    ? logInSections(for: request.head)
+                    : refusalSections(at: target, for: outcome?.caller),
+                requestID: requestID, nowMs: clock())
+        }
     }
 }

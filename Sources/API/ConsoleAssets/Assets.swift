@@ -24,6 +24,7 @@ package enum Asset {
         "ask.js": File(PackageResources.ask_js, script),
         "browserkey.js": File(PackageResources.browserkey_js, script),
         "forms.js": File(PackageResources.forms_js, script),
+        "localized.js": File(PackageResources.localized_js, script),
         "login.js": File(PackageResources.login_js, script),
         "keys.js": File(PackageResources.keys_js, script),
         "passkey.js": File(PackageResources.passkey_js, script),

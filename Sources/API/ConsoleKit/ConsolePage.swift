@@ -6,6 +6,7 @@ package import Hummingbird
 package import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 
 /// The frame of every page: head, header with the live head of the chain, content, help.
@@ -63,32 +64,37 @@ package struct ConsolePage {
     package func html(_ content: (inout HTML) throws -> Void) rethrows -> [UInt8] {
         var html = HTML()
         html.raw("<!doctype html>")
-        try html.element("html", [("lang", "en")]) { html in
+        try html.element("html", Language.current.attributes) { html in
             html.element("head") { head(&$0) }
             try html.element("body", [("data-page", kind)]) { html in
-                html.element("a", [("class", "skip"), ("href", "#main")], "Skip to content")
+                html.element(
+                    "a", [("class", "skip"), ("href", "#main")], localized("Skip to content"))
                 header(&html)
                 html.navigation(links, current: path)
+                html.translationNotice()
                 if hasWaitingKey {
                     html.element("p", [("class", "waiting")]) { html in
-                        html.text("Others have registered a new key for you. To reject it, ")
-                        html.element("a", [("href", "/keys")], "remove it")
-                        html.text(" before it becomes valid.")
+                        html.localizedText(
+                            """
+                            Others have registered a new key for you. To reject it, \
+                            <a>remove it</a> before it becomes valid.
+                            """, links: "/keys")
                     }
                 }
                 if hasDoubtedKey {
                     html.element("p", [("class", "waiting")]) { html in
-                        html.text(
-                            "One of your passkeys may have been copied. Add another "
-                                + "key, and ")
-                        html.element("a", [("href", "/keys")], "remove the copied one")
-                        html.text(".")
+                        html.localizedText(
+                            """
+                            One of your passkeys may have been copied. Add another key, and \
+                            <a>remove the copied one</a>.
+                            """, links: "/keys")
                     }
                 }
                 try html.element("main", [("id", "main"), ("tabindex", "-1")]) { html in
                     banner?(&html)
                     try content(&html)
                 }
+                html.languageSwitcher()
                 if caller != nil { ConsolePage.help(&html) }
             }
         }
@@ -118,6 +124,10 @@ package struct ConsolePage {
                     ("crossorigin", "anonymous"),
                 ])
         }
+        if Language.current != .english {
+            let source = "/assets/messages-\(Language.current.rawValue).js"
+            html.element("script", [("defer", ""), ("src", source)], "")
+        }
         html.element("script", [("type", "module"), ("src", "/assets/\(script).js")], "")
     }
 
@@ -132,7 +142,7 @@ package struct ConsolePage {
             }
             guard let caller else { return }
             if caller.roles.contains(where: Permissions.authors.contains) { search(&html) }
-            html.element("nav", [("aria-label", "Console")]) { html in
+            html.element("nav", [("aria-label", localized("Console"))]) { html in
                 navigation(&html, caller)
             }
         }
@@ -140,12 +150,12 @@ package struct ConsolePage {
 
     private func search(_ html: inout HTML) {
         html.element("form", [("role", "search"), ("action", "/patients"), ("class", "find")]) {
-            $0.element("label", [("class", "hidden"), ("for", "q")], "Find a patient")
+            $0.element("label", [("class", "hidden"), ("for", "q")], localized("Find a patient"))
             $0.void(
                 "input",
                 [
                     ("id", "q"), ("name", "q"), ("type", "search"), ("value", query),
-                    ("placeholder", "Find a patient"), ("autocomplete", "off"),
+                    ("placeholder", localized("Find a patient")), ("autocomplete", "off"),
                     ("spellcheck", "false"), ("aria-keyshortcuts", "/"), ("maxlength", "100"),
                 ])
         }
@@ -153,55 +163,69 @@ package struct ConsolePage {
 
     private func navigation(_ html: inout HTML, _ caller: Caller) {
         if let who {
-            let title = "\(who.roles) at \(who.member)"
+            let title = localized("\(who.roles) at \(who.member)")
             html.element("span", [("class", "me"), ("title", title)]) { html in
                 html.element("span", who.person)
                 html.element("span", [("class", "quiet")], who.member)
             }
         }
         if !caller.roles.isEmpty {
-            html.element("a", [("class", "inbox"), ("href", "/inbox")], "Inbox")
+            html.element("a", [("class", "inbox"), ("href", "/inbox")], localized("Inbox"))
         }
         // Others need no block numbers, only the mark and a word when the connection is lost.
         let style = caller.holds(.administrator) || caller.holds(.auditor) ? "head" : "head brief"
         html.element(
             "a",
-            [("class", style), ("href", "/network"), ("title", "Latest block, updated live")]
+            [
+                ("class", style), ("href", "/network"),
+                ("title", localized("Latest block, updated live")),
+            ]
         ) { html in
             html.raw("<span class=\"mark half\" data-live=\"mark\" aria-hidden=\"true\"></span>")
-            html.raw("<span class=\"wide\">Block </span><span data-live=\"height\">…</span>")
+            html.element("span", [("class", "wide")], localized("Block", context: "ledger") + " ")
+            html.raw("<span data-live=\"height\">…</span>")
             html.raw("<span class=\"wide\" data-live=\"signers\"></span>")
         }
         html.element("button", [("type", "button"), ("class", "quiet"), ("data-do", "help")]) {
-            $0.raw("<span aria-hidden=\"true\">?</span><span class=\"hidden\">Help</span>")
+            $0.raw("<span aria-hidden=\"true\">?</span>")
+            $0.element("span", [("class", "hidden")], localized("Help"))
         }
         if guardToken != nil {
             html.element(
-                "button", [("type", "button"), ("class", "quiet"), ("data-do", "leave")], "Log out")
+                "button", [("type", "button"), ("class", "quiet"), ("data-do", "leave")],
+                localized("Log out"))
         }
     }
 
     private static func help(_ html: inout HTML) {
         html.element("dialog", [("id", "help"), ("aria-labelledby", "help-title")]) { html in
-            html.element("h2", [("id", "help-title")], "Keyboard shortcuts")
+            html.element("h2", [("id", "help-title")], localized("Keyboard shortcuts"))
             html.element("dl", [("class", "keys")]) { html in
                 for (key, what) in [
-                    ("/", "find a patient"), ("j", "next record"), ("k", "previous record"),
-                    ("Enter", "open the record"), ("v", "verify the open record"),
-                    ("+ −", "zoom the timeline"), ("← →", "move the timeline"),
-                    ("0", "show the whole timeline"), ("Esc", "close"), ("?", "this help"),
+                    ("/", localized("find a patient")), ("j", localized("next record")),
+                    ("k", localized("previous record")),
+                    ("Enter", localized("open the record")),
+                    ("v", localized("verify the open record")),
+                    ("+ −", localized("zoom the timeline")),
+                    ("← →", localized("move the timeline")),
+                    ("0", localized("show the whole timeline")), ("Esc", localized("close")),
+                    ("?", localized("this help")),
                 ] {
                     html.element("dt") { $0.element("kbd", key) }
                     html.element("dd", what)
                 }
             }
             html.element("p", [("class", "legend")]) { html in
-                html.raw("<span class=\"mark hollow\" aria-hidden=\"true\"></span> stored ")
-                html.raw("<span class=\"mark half\" aria-hidden=\"true\"></span> on the ledger ")
+                html.raw("<span class=\"mark hollow\" aria-hidden=\"true\"></span> ")
+                html.text(localized("stored") + " ")
+                html.raw("<span class=\"mark half\" aria-hidden=\"true\"></span> ")
+                html.text(localized("on the ledger") + " ")
                 html.raw("<span class=\"mark full\" aria-hidden=\"true\"></span> ")
-                html.text("verified in this browser")
+                html.text(localized("verified in this browser"))
             }
-            html.raw("<form method=\"dialog\"><button class=\"plain\">Close</button></form>")
+            html.element("form", [("method", "dialog")]) {
+                $0.element("button", [("class", "plain")], localized("Close"))
+            }
         }
     }
 }
@@ -288,6 +312,7 @@ extension RouteHandler {
 extension ConsolePage {
     /// A message of an error as a sentence.
     package static func sentence(_ message: String) -> String {
-        message.prefix(1).uppercased() + message.dropFirst() + "."
+        let isHindi = Language.current == .hindi && !message.allSatisfy(\.isASCII)
+        return message.prefix(1).uppercased() + message.dropFirst() + (isHindi ? "।" : ".")
     }
 }

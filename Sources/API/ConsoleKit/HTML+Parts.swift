@@ -1,4 +1,4 @@
-import FHIR
+import Localization
 
 /// A line of a worklist.
 package struct WorkItem: Sendable {
@@ -39,7 +39,7 @@ extension HTML {
 
     /// A moment, which the page's script shows in the reader's time zone.
     package mutating func time(ms: Int64) {
-        element("time", [("data-ms", "\(ms)")], FHIRTime.minute(ms))
+        element("time", [("data-ms", "\(ms)")], Local.minute(ms))
     }
 
     /// A link that looks like a button.

@@ -3,6 +3,7 @@ import HTTPKit
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 
 /// An entry of the navigation bar.
@@ -22,9 +23,9 @@ extension Handlers {
         guard let caller, caller.member == node.identity.member, !caller.roles.isEmpty else {
             return []
         }
-        var links = [PageLink("Home", "/home")]
+        var links = [PageLink(localized("Home"), "/home")]
         if caller.roles.contains(where: Permissions.authors.contains) {
-            links.append(PageLink("Patients", "/patients"))
+            links.append(PageLink(localized("Patients"), "/patients"))
         }
         for feature in node.features.all((any PageContributor.Type).self) {
             do { links += try feature.navigation(for: caller, self) } catch {
@@ -32,7 +33,7 @@ extension Handlers {
             }
         }
         if caller.holds(.administrator) || caller.holds(.auditor) {
-            links.append(PageLink("Network", "/network"))
+            links.append(PageLink(localized("Network"), "/network"))
         }
         var paths: Set<String> = []
         return links.filter { paths.insert($0.path).inserted }
@@ -42,10 +43,10 @@ extension Handlers {
 extension HTML {
     mutating func navigation(_ links: [PageLink], current: String) {
         guard !links.isEmpty else { return }
-        element("nav", [("class", "pages"), ("aria-label", "Pages")]) { html in
+        element("nav", [("class", "pages"), ("aria-label", localized("Pages"))]) { html in
             for link in links {
                 let mark: [Attribute] = link.path == current ? [("aria-current", "page")] : []
-                html.element("a", [("href", link.path)] + mark, link.label)
+                html.element("a", [("href", link.path)] + mark, localized(key: link.label))
             }
         }
     }

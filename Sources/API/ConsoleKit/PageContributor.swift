@@ -2,6 +2,7 @@ package import ConsoleAssets
 import FeatureKit
 package import HTTPKit
 package import Identity
+import Localization
 package import NodeSupport
 package import RecordStore
 
@@ -81,7 +82,7 @@ extension Handlers {
                     sections.append(section)
                 }
             } catch let error as NodeError where [.damaged, .unavailable].contains(error.code) {
-                let words = "Part of this page is missing: \(error.message)."
+                let words = localized("Part of this page is missing: \(error.message).")
                 sections.append { $0.element("p", [("class", "alert"), ("role", "alert")], words) }
             }
         }

@@ -6,6 +6,7 @@ import HTTPTypes
 package import Hummingbird
 import Identity
 package import LedgerCore
+import Localization
 import NodeSupport
 package import RecordStore
 
@@ -21,7 +22,8 @@ extension RouteHandler {
     ) async throws -> Response {
         guard call.head.method == .post else { return await page(form: form) }
         let takesFile = form.fields.contains { if case .file = $0.kind { true } else { false } }
-        let values = try await FormValues(call, takesFile: takesFile)
+        let values = try await FormValues(call, takesFile: takesFile).withASCIIDigits(
+            in: form.fields)
         let errors = values.errors(in: form.fields)
         guard errors.isEmpty else {
             return await page(form: form, draft: values, errors: errors)
@@ -62,8 +64,8 @@ extension RouteHandler {
             where error.code == .unprocessable && error.message.contains("Idempotency-Key")
         {
             throw NodeError(
-                .conflict, "this form was already saved",
-                hint: "check the record, and open a new form to add another entry")
+                .conflict, translatable("this form was already saved"),
+                hint: translatable("check the record, and open a new form to add another entry"))
         }
     }
 

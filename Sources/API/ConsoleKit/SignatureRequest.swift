@@ -2,6 +2,7 @@ import FeatureKit
 package import HTTPKit
 package import Hummingbird
 import LedgerCore
+import Localization
 
 /// Ledger commands that the server has prepared, for the caller to sign in the browser.
 ///
@@ -47,7 +48,7 @@ package struct SignatureRequest: Sendable {
     ///   - detail: consequences to know before signing.
     ///   - commands: signed and submitted in order; the first refusal stops the rest.
     ///   - next: the path to open afterwards.
-    ///   - back: where "Cancel" leads; by default to `next`.
+    ///   - back: where localized("Cancel") leads; by default to `next`.
     package init(
         title: String, sentence: String, detail: String? = nil, commands: [Command],
         followUp: FollowUp? = nil, next: String, back: String? = nil
@@ -80,16 +81,19 @@ package struct SignatureRequest: Sendable {
                 html.void("input", [("type", "hidden"), ("name", name), ("value", value)])
             }
             html.raw(#"<button type="button" class="first" id="sign" disabled>"#)
-            html.raw("Sign and save</button> ")
-            html.element("a", [("href", back)], "Cancel")
+            html.text(localized("Sign and save"))
+            html.raw("</button> ")
+            html.element("a", [("href", back)], localized("Cancel"))
         }
         html.element("p", [("role", "status"), ("id", "state")], "")
         html.element("p", [("id", "no-key"), ("hidden", "")]) { html in
-            html.text("You have no signing key for this browser yet. Create one under ")
-            html.element("a", [("href", "/keys")], "Your keys")
-            html.text(", then come back to sign.")
+            html.localizedText(
+                """
+                You have no signing key for this browser yet. Create one under \
+                <a>Your keys</a>, then come back to sign.
+                """, links: "/keys")
         }
-        html.raw("<noscript><p>Signing needs JavaScript.</p></noscript>")
+        html.element("noscript") { $0.element("p", localized("Signing needs JavaScript.")) }
     }
 }
 

@@ -5,6 +5,7 @@ import Hummingbird
 import Identity
 package import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 package import RecordStore
 
@@ -20,8 +21,7 @@ package struct WhoIsIn: Sendable {
 
 extension Handlers {
     func whoIsIn(_ caller: Caller) async -> WhoIsIn {
-        let roles = caller.roles.map { $0.rawValue.replacing("-", with: " ") }
-            .joined(separator: ", ")
+        let roles = Local.joined(caller.roles.map(\.localizedName))
         let members =
             FailureLog.attempt("listing the members") { try node.reader.directory.members() } ?? []
         let isHere = caller.member == node.identity.member
@@ -29,6 +29,28 @@ extension Handlers {
         return WhoIsIn(
             person: name ?? WhoIsIn.capitalised(roles), roles: roles,
             member: members.first { $0.id == node.identity.member }?.name ?? "")
+    }
+}
+
+extension Role {
+    /// In the page's language, in lower case.
+    package var localizedName: String {
+        switch self {
+        case .administrator: localized("administrator", context: "role")
+        case .practitioner: localized("practitioner", context: "role")
+        case .nurse: localized("nurse", context: "role")
+        case .registrationClerk: localized("registration clerk", context: "role")
+        case .laboratoryTechnician: localized("laboratory technician", context: "role")
+        case .radiographer: localized("radiographer", context: "role")
+        case .pharmacist: localized("pharmacist", context: "role")
+        case .insurerOfficer: localized("insurer officer", context: "role")
+        case .researcher: localized("researcher", context: "role")
+        case .auditor: localized("auditor", context: "role")
+        case .privacyOfficer: localized("privacy officer", context: "role")
+        case .patient: localized("patient", context: "role")
+        case .guardian: localized("guardian", context: "role")
+        case .supplyChainOfficer: localized("supply chain officer", context: "role")
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 import AccessAudit
 import AccessPolicy
 import Console
+import ConsoleKit
 import FeatureKit
 package import HTTPKit
 import HTTPTypes
@@ -80,15 +81,9 @@ package final class GatewayResponder: HTTPResponder {
                 error, isFHIR: target.isFHIR, requestID: requestID, observer: observer)
             if let problem = handlers.routes.standardAPI(at: target.path)?.problem {
                 response = problem(error, response, request.method)
-            } else if ConsoleProblem.isPage(request, target, handlers.routes) {
-                response = ConsoleProblem.page(
-                    error, response, outcome,
-                    network: handlers.node.identity.genesis.body.name,
-                    accountLink: handlers.accountLink(from: target),
-                    sections: response.status == .unauthorized
-                        ? handlers.logInSections(for: request.head)
-                        : handlers.refusalSections(at: target, for: outcome?.caller),
-                    requestID: requestID, nowMs: clock())
+            } else if !target.isFHIR {
+                response = await handlers.consoleResponse(
+                    error, response, to: request, target, outcome, requestID: requestID)
             }
             if response.status == .unauthorized,
                 let challenge = Authenticator.challenge(request.head)
@@ -197,7 +192,13 @@ package final class GatewayResponder: HTTPResponder {
     private func settled(_ call: Call) async throws -> Response {
         let response: Response
         do {
-            response = try await handlers.answer(call)
+            let traits = call.endpoint.traits
+            if traits.contains(.page) || traits.contains(.translated) {
+                response = try await PageLanguage(call.head, traits: traits, caller: call.caller)
+                    .respond { try await handlers.answer(call) }
+            } else {
+                response = try await handlers.answer(call)
+            }
         } catch {
             try await call.accessContext.settle()
             await call.accessContext.waitForStep(since: call.body.arrived)

@@ -120,6 +120,11 @@ package struct MediaRange {
         all(field).filter { $0.weight > 0 }
     }
 
+    /// The accepted values by descending `q`. `Accept-Language` has the same syntax.
+    package static func byPreference(_ field: String) -> [String] {
+        list(field).sorted { $0.weight > $1.weight }.map(\.type)
+    }
+
     /// All entries, in order.
     static func all(_ field: String) -> [MediaRange] {
         // Nearly every write has this type, and asks for it more than once.

@@ -38,6 +38,10 @@ package final class Endpoint: Sendable {
         package static let applicationOrigins = Traits(rawValue: 1 << 9)
         /// In a console session, a signature in `Cairn-Own-Key` counts as the person's own key.
         package static let ownKeyInSession = Traits(rawValue: 1 << 10)
+        /// Answered in the reader's language (docs/guides/languages.md).
+        package static let translated = Traits(rawValue: 1 << 11)
+        /// The same, but only for patients and guardians: staff see other things there.
+        package static let translatedForPatients = Traits(rawValue: 1 << 12)
     }
 
     package let method: HTTPRequest.Method

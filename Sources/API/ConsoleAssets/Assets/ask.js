@@ -1,5 +1,7 @@
 // Asking the node, in words for whoever looks at the page: its errors speak to programs.
 
+import { localized } from "./localized.js";
+
 const patienceMs = 30_000;
 
 /** The node could not be asked: that says nothing about what it keeps. */
@@ -7,7 +9,7 @@ export class Unanswered extends Error {}
 
 /** A message as a sentence. */
 export const sentence = (text) =>
-  `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? "" : "."}`;
+  `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?।؟]\u2069?$/.test(text) ? "" : "."}`;
 
 /** The answer, if it is a good one. A large file may take long, as long as more of it comes. */
 export async function ask(place, options = {}) {
@@ -22,7 +24,7 @@ export async function ask(place, options = {}) {
   try {
     answer = await fetch(place, { ...options, signal: patience.signal });
   } catch {
-    throw new Unanswered("The node is not responding. Check the connection, then try again.");
+    throw new Unanswered(localized("The node is not responding. Check the connection, then try again."));
   }
   if (answer.ok) {
     // What is done without an answer (204) has no body that could be watched.
@@ -33,10 +35,19 @@ export async function ask(place, options = {}) {
     };
     return new Response(answer.body?.pipeThrough(new TransformStream({ transform })), answer);
   }
-  if (answer.status === 401) throw new Unanswered("Your session has ended. Reload this page to log in.");
+  if (answer.status === 401) {
+    throw Object.assign(new Unanswered(localized("Your session has ended. Reload this page to log in.")), { status: 401 });
+  }
+  throw await failure(answer);
+}
+
+/** The error in a response. The API writes English, which a translated page introduces. */
+export async function failure(answer) {
   const error = (await answer.json().catch(() => null))?.error;
-  const words = [error?.message ?? "the request failed", error?.hint].filter(Boolean);
-  throw Object.assign(new Error(words.map(sentence).join(" ")), { status: answer.status });
+  const words = [error?.message ?? "the request failed", error?.hint].filter(Boolean).map(sentence).join(" ");
+  const isEnglish = (answer.headers.get("content-language") ?? "en") === "en";
+  const message = isEnglish && globalThis.catalog ? localized("The request failed: {0}", words) : words;
+  return Object.assign(new Error(message), { status: answer.status });
 }
 
 /** All of an answer. */
@@ -44,7 +55,7 @@ export async function bytes(answer) {
   try {
     return new Uint8Array(await answer.arrayBuffer());
   } catch {
-    throw new Unanswered("The node's response was interrupted. Try again.");
+    throw new Unanswered(localized("The node's response was interrupted. Try again."));
   }
 }
 
@@ -70,8 +81,8 @@ export async function logIn(token) {
     location.replace("/");
     return null;
   } catch (error) {
-    return error instanceof Unanswered && /session/.test(error.message)
-      ? "This log-in link was already used, is older than ten minutes, or is for another node. Create a new one: cairn link."
+    return error.status === 401
+      ? localized("This log-in link was already used, is older than ten minutes, or is for another node. Create a new one: cairn link.")
       : error.message;
   }
 }

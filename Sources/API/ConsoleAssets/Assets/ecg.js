@@ -1,25 +1,28 @@
 // Signals from EDF files (Kemp et al. 1992, EDF+), drawn as paper has them: 25 mm a second,
 // 10 mm a millivolt, lines every 1 and 5 mm. Only what the file says is drawn.
 
+import { localized } from "./localized.js";
+
 const bytesMax = 64 * 1024 * 1024;
+const paper = "25 mm/s, 10 mm/mV";
 const mm = 96 / 25.4; // CSS's millimetre in pixels
 
 export class EDF {
   constructor(bytes) {
-    if (bytes.length > bytesMax) throw new Error("the file is larger than 64 MiB; download it instead");
+    if (bytes.length > bytesMax) throw new Error(localized("the file is larger than 64 MiB; download it instead"));
     const ascii = (from, length) => new TextDecoder("latin1").decode(bytes.subarray(from, from + length)).trim();
     const number = (from, length) => {
       const value = Number(ascii(from, length));
-      if (!Number.isFinite(value)) throw new Error("the file header contains an invalid number");
+      if (!Number.isFinite(value)) throw new Error(localized("the file header contains an invalid number"));
       return value;
     };
-    if (bytes.length < 256 || ascii(0, 8) !== "0") throw new Error("the file is not in EDF format");
+    if (bytes.length < 256 || ascii(0, 8) !== "0") throw new Error(localized("the file is not in EDF format"));
     const head = number(184, 8);
     this.start = `${ascii(168, 8)} ${ascii(176, 8)}`;
     const records = number(236, 8);
     const seconds = number(244, 8);
     const count = number(252, 4);
-    if (count < 1 || count > 256 || head !== 256 + count * 256 || !(seconds >= 0)) throw new Error("the file header is inconsistent");
+    if (count < 1 || count > 256 || head !== 256 + count * 256 || !(seconds >= 0)) throw new Error(localized("the file header is inconsistent"));
     const field = (offset, size, index) => 256 + offset * count + index * size;
     this.signals = Array.from({ length: count }, (_, index) => ({
       label: ascii(field(0, 16, index), 16), unit: ascii(field(96, 8, index), 8),
@@ -56,7 +59,7 @@ const millivolts = (unit) => ({ mV: 1, uV: 0.001, "µV": 0.001, V: 1000 })[unit]
 
 export function drawECG(area, file) {
   const leads = file.signals.filter((signal) => millivolts(signal.unit) > 0 && signal.values.length > 1);
-  if (!leads.length) throw new Error("the file contains no voltage signals");
+  if (!leads.length) throw new Error(localized("the file contains no voltage signals"));
   const shown = Math.min(file.seconds, 10);
   const width = Math.ceil((shown * 25 + 10) * mm);
   const rowMm = 25;
@@ -68,15 +71,15 @@ export function drawECG(area, file) {
   canvas.style.width = `${width}px`;
   canvas.style.height = `${height}px`;
   canvas.setAttribute("role", "img");
-  canvas.setAttribute("aria-label", `${leads.length} leads: ${leads.map((lead) => lead.label).join(", ")}; ${shown} seconds at 25 mm/s, 10 mm/mV`);
+  canvas.setAttribute("aria-label", localized("{0} leads: {1}; {2} seconds at {3}", leads.length, leads.map((lead) => lead.label).join(", "), shown, paper));
   const frame = document.createElement("div");
   frame.className = "ecg";
   frame.tabIndex = 0;
   frame.append(canvas);
   const note = document.createElement("p");
   note.className = "ecg-note";
-  note.textContent = `25 mm/s, 10 mm/mV. ${leads.length} of ${file.signals.length} signals, ${shown} of ${file.seconds} seconds, from ${file.start}.`
-    + (file.isTorn ? " The file is truncated." : "");
+  note.textContent = localized("{0}. {1} of {2} signals, {3} of {4} seconds, from {5}.", paper, leads.length, file.signals.length, shown, file.seconds, file.start)
+    + (file.isTorn ? ` ${localized("The file is truncated.")}` : "");
   area.replaceChildren(frame, note);
   const paint = () => {
     const pen = canvas.getContext("2d");

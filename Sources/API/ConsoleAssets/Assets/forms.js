@@ -1,6 +1,7 @@
 // Submits forms with the session's CSRF token. What was typed stays on the page until it is saved.
 
-import { sentence } from "./ask.js";
+import { failure } from "./ask.js";
+import { localized } from "./localized.js";
 
 const guard = document.querySelector("meta[name=guard]")?.content ?? "";
 const two = (number) => String(number).padStart(2, "0");
@@ -24,7 +25,7 @@ function enhanceFields() {
 const base64url = (file) => new Promise((resolve, reject) => {
   const reader = new FileReader();
   reader.onload = () => resolve(reader.result.replace(/^.*,/, "").replace(/[+/=]/g, (sign) => ({ "+": "-", "/": "_", "=": "" })[sign]));
-  reader.onerror = () => reject(new Error("The file could not be read. Choose it again."));
+  reader.onerror = () => reject(new Error(localized("The file could not be read. Choose it again.")));
   reader.readAsDataURL(file);
 });
 
@@ -32,10 +33,10 @@ async function body(form) {
   const pairs = new URLSearchParams();
   for (const input of form.querySelectorAll("[name]")) {
     const { name, type, value } = input;
-    if (input.validity?.badInput) throw new Error(`${input.labels[0].firstChild.textContent}: complete this field or clear it.`);
+    if (input.validity?.badInput) throw new Error(localized("{0}: complete this field or clear it.", input.labels[0].firstChild.textContent));
     if (type === "file" && input.files.length) {
       const [file, limit] = [input.files[0], Number(input.dataset.bytesMax)];
-      if (file.size > limit) throw new Error(`The file is larger than ${limit / 2 ** 20} MiB. Choose a smaller one.`);
+      if (file.size > limit) throw new Error(localized("The file is larger than {0} MiB. Choose a smaller one.", limit / 2 ** 20));
       pairs.append(name, await base64url(file));
       pairs.append(`${name}.name`, file.name);
       pairs.append(`${name}.type`, file.type);
@@ -48,8 +49,9 @@ async function body(form) {
 
 /** Shows the page that came back. Chosen files stay chosen. */
 function replacePage(text) {
-  const next = new DOMParser().parseFromString(text, "text/html").getElementById("main");
-  const main = document.getElementById("main");
+  const page = new DOMParser().parseFromString(text, "text/html");
+  const [main, next] = [document, page].map((one) => one.getElementById("main"));
+  for (const name of ["lang", "dir"]) main[name] = page.documentElement[name];
   const files = [...main.querySelectorAll("input[type=file]")];
   main.replaceChildren(...next.childNodes);
   for (const { id, files: chosen } of files) {
@@ -72,13 +74,12 @@ function go(place) {
 async function submit(form) {
   const options = { method: "POST", headers: { "x-cairn-guard": guard }, body: await body(form) };
   const answer = await fetch(form.getAttribute("action"), options).catch(() => {
-    throw new Error("The node is not responding. Check the connection, then try again.");
+    throw new Error(localized("The node is not responding. Check the connection, then try again."));
   });
   if (answer.status === 204) return go(answer.headers.get("location"));
   if (answer.headers.get("content-type")?.startsWith("text/html")) return replacePage(await answer.text());
-  if (answer.status === 401) throw new Error("Your session has ended. Copy what you typed, then reload this page to log in.");
-  const error = (await answer.json().catch(() => null))?.error;
-  throw new Error([error?.message ?? "the request failed", error?.hint].filter(Boolean).map(sentence).join(" "));
+  if (answer.status === 401) throw new Error(localized("Your session has ended. Copy what you typed, then reload this page to log in."));
+  throw await failure(answer);
 }
 
 document.addEventListener("submit", async (event) => {

@@ -1,12 +1,13 @@
 // What every page has: the live head, keys, help, log-out, and links that log somebody else in.
 
 import { ask, linkSecret, logIn, sentence } from "./ask.js";
+import { locale, localized, localizedIn } from "./localized.js";
 
 const all = (name) => document.querySelectorAll(`[data-live=${name}]`);
 const set = (nodes, words) => nodes.forEach((node) => { node.textContent = words; });
-const number = new Intl.NumberFormat("en-GB");
+const number = new Intl.NumberFormat(locale);
 const moment = (ms) =>
-  new Date(ms).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "medium" });
+  new Date(ms).toLocaleString(locale, { dateStyle: "medium", timeStyle: "medium" });
 
 export const live = { height: -1, size: 0, members: [], root: "" };
 
@@ -30,12 +31,12 @@ function checkpoint(data) {
   const signed = data.members.filter((member) => member.atMs);
   const isFinal = signed.length >= data.required;
   Object.assign(live, { size: data.size, root: data.root, members: data.members });
-  const count = `${signed.length} of ${data.members.length} signed`;
+  const count = localized("{0} of {1} signed", signed.length, data.members.length);
   set(all("signers"), `· ${count}`);
   document.querySelectorAll(".head [data-live=mark]").forEach((mark) => {
     mark.className = `mark ${isFinal ? "full" : "half"}`;
-    mark.parentElement.title =
-      `Block ${data.height}, ${count}: ${data.members.map((m) => `${m.name} ${m.atMs ? "signed" : "not yet"}`).join(", ")}`;
+    const states = data.members.map((m) => (m.atMs ? localized("{0} signed", m.name) : localized("{0} not yet", m.name)));
+    mark.parentElement.title = localized("Block {0}, {1}: {2}", data.height, count, states.join(", "));
   });
   set(all("sentence"), `The ledger is at block ${number.format(data.height)}. `
     + (isFinal ? `It is final: ${count.replace("signed", data.members.length === 1 ? "member" : "members")} signed it.`
@@ -68,7 +69,7 @@ function follow() {
   stream.addEventListener("open", () => document.body.classList.remove("cut-off"));
   stream.addEventListener("error", async () => {
     document.body.classList.add("cut-off");
-    set(all("signers"), "· reconnecting");
+    set(all("signers"), `· ${localized("reconnecting")}`);
     if (own.readyState !== EventSource.CLOSED) return;
     // A refusal is final: sessions end when nobody uses them, and when the node starts anew. Where it
     // is none, more pages are open than the node tells at once, and some of them close.
@@ -80,7 +81,7 @@ function follow() {
     }
     // Nor does a screen that somebody left go on showing a record.
     if (/inactive/.test(await answer.text())) return location.reload();
-    set(all("signers"), "· log in again");
+    set(all("signers"), `· ${localized("log in again")}`);
     document.querySelector(".head")?.setAttribute("href", "/");
   });
 }
@@ -102,8 +103,8 @@ async function leave() {
     return;
   }
   document.getElementById("main").replaceChildren(notice(answer
-    ? "This session has not ended. Reload the page and log out again."
-    : "The node is not responding, so this session has not ended. Try again, or close the browser."));
+    ? localized("This session has not ended. Reload the page and log out again.")
+    : localized("The node is not responding, so this session has not ended. Try again, or close the browser.")));
 }
 
 /** When this page came to the front: another site can have that happen between two clicks. */
@@ -177,8 +178,17 @@ document.addEventListener("keydown", (event) => {
   }
 });
 
-const inWords = (at) =>
-  `${at.toLocaleDateString("en-GB", { dateStyle: "long" })}, ${at.toLocaleTimeString("en-GB", { timeStyle: "short" })}`;
+const months = [
+  localized("January"), localized("February"), localized("March"), localized("April"),
+  localized("May"), localized("June"), localized("July"), localized("August"),
+  localized("September"), localized("October"), localized("November"), localized("December"),
+];
+const written = (day, month, year, time) =>
+  localizedIn("date, time", "{0}, {1}", localizedIn("day month year", "{0} {1} {2}", day, month, year), time)
+    .replace(/[\u200f\u2068\u2069]/g, "");
+const inWords = (at) => written(at.getDate(), months[at.getMonth()], at.getFullYear(), at.toTimeString().slice(0, 5));
+const inUTC = new RegExp(
+  written("\\b(?<day>\\d\\d?)", `(?<month>${months.join("|")})`, "(?<year>\\d{4})", "(?<time>\\d\\d:\\d\\d) UTC\\b"), "g");
 
 /** The node has no time zone: it writes "3 March 2021, 14:02 UTC", and this shows the reader's time. */
 function showLocalTimes(main) {
@@ -187,9 +197,9 @@ function showLocalTimes(main) {
   while (texts.nextNode()) {
     const node = texts.currentNode;
     if (!node.data.includes(" UTC") || node.parentElement.matches("textarea, script")) continue;
-    node.data = node.data.replace(/\b(\d\d? [A-Z][a-z]+ \d{4}), (\d\d:\d\d) UTC\b/g, (written, day, time) => {
-      const at = new Date(`${day} ${time} UTC`);
-      return Number.isNaN(at.getTime()) ? written : inWords(at);
+    node.data = node.data.replace(inUTC, (...match) => {
+      const { day, month, year, time } = match.at(-1);
+      return inWords(new Date(Date.UTC(year, months.indexOf(month), day, ...time.split(":"))));
     });
   }
 }

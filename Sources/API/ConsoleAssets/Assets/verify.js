@@ -6,27 +6,31 @@ import {
   signed, utf8,
 } from "./wire.js";
 import { linesOf, rootOver } from "./elements.js";
+import { locale, localized, localizedIn, localizedPlural } from "./localized.js";
 
 const magics = [utf8("cairn-proof-1\n"), utf8("cairn-proof-2\n")];
 const schemes = { 1: "Ed25519", 2: "P-256", 3: "ML-DSA-65", 4: "WebAuthn" };
 const purposes = {
-  1: "author's signature", 2: "signed by the node on the author's behalf", 3: "handed over", 4: "accepted",
-  5: "approved",
+  1: localized("author's signature"), 2: localized("signed by the node on the author's behalf"), 3: localized("handed over"), 4: localizedIn("signature", "accepted"),
+  5: localizedIn("signature", "approved"),
 };
 
-/** What the checks are called, in their order. */
-export const names = [
-  "Proof file", "Network", "Content", "Shown here", "Signatures", "Node", "Inclusion", "Block",
-  "Membership", "Cosignatures",
-];
+/** The checks in their order, each with its name in the page's language. */
+export const titles = {
+  "Proof file": localized("Proof file"), Network: localized("Network"), Content: localized("Content"),
+  "Shown here": localized("Shown here"), Signatures: localized("Signatures"), Node: localized("Node"),
+  Inclusion: localized("Inclusion"), Block: localizedIn("ledger", "Block"), Membership: localized("Membership"),
+  Cosignatures: localized("Cosignatures"),
+};
+export const names = Object.keys(titles);
 
 export const unchecked = [
-  "That the record's content is true: only who signed it, and when.",
-  "That there is no later version.",
-  "Which file a URL in the record refers to: the server resolves it.",
-  "The id, the version, the time and resolved references, which the server fills in.",
-  "That each member and person was admitted by the rules: cairn verify checks that.",
-  "That your first visit reached the right network: confirm its digest with someone you trust.",
+  localized("That the record's content is true: only who signed it, and when."),
+  localized("That there is no later version."),
+  localized("Which file a URL in the record refers to: the server resolves it."),
+  localized("The id, the version, the time and resolved references, which the server fills in."),
+  localized("That each member and person was admitted by the rules: cairn verify checks that."),
+  localized("That your first visit reached the right network: confirm its digest with someone you trust."),
 ];
 
 class Failure extends Error {}
@@ -49,21 +53,21 @@ export async function verify(file, { network, record, shown, version }, told, c 
     } catch (error) {
       // Older browsers have no Ed25519: that says nothing about the record.
       if (error.name === "NotSupportedError") {
-        told(name, "open", "this browser cannot check such signatures; cairn verify does");
+        told(name, "open", localized("this browser cannot check such signatures; cairn verify does"));
         return;
       }
       good = false;
-      told(name, "bad", error instanceof Failure ? error.message : `cannot be read (${error.message})`);
+      told(name, "bad", error instanceof Failure ? error.message : localized("cannot be read ({0})", error.message));
     }
   };
   await step("Proof file", async () => {
     const end = file.length - 32;
     const magic = magics.find((one) => end > one.length && equal(file.subarray(0, one.length), one));
-    require(magic, "this is not a proof file");
+    require(magic, localized("this is not a proof file"));
     require(equal(await sha256(file.subarray(0, end)), file.subarray(end)),
-      "the file does not match its digest");
+      localized("the file does not match its digest"));
     read(c, new Message(file.subarray(magic.length, end)));
-    return `${file.length} bytes, digest ${short(file.subarray(end))}`;
+    return localized("{0} bytes, digest {1}", file.length, short(file.subarray(end)));
   });
   if (!c.subject) return false;
   await step("Network", () => checkNetwork(c, network));
@@ -88,12 +92,12 @@ export async function verifyFile(file, { network, record, bytes }) {
   let open = "";
   const c = {};
   const told = (name, state, words) => {
-    if (state === "bad") bad.push(`${name}: ${words}`);
+    if (state === "bad") bad.push(`${titles[name]}: ${words}`);
     if (state === "open") open = words;
   };
   await verify(file, { network, record, shown: bytes, version: null }, told, c);
   if (bad.length) throw new Error(bad.join("; "));
-  const words = `${bytes.length} bytes, as this page shows them, match what was signed as record ${record.slice(0, 8)}`;
+  const words = localized("{0} bytes, as this page shows them, match what was signed as record {1}", bytes.length, record.slice(0, 8));
   return open ? { open: `${words}; ${open}` } : words;
 }
 
@@ -217,24 +221,24 @@ const keyId = (key) => domainDigest("public-key", [key.scheme], key.bytes);
 async function checkNetwork(c, network) {
   c.network = await domainDigest("genesis", c.genesis);
   require(hex(c.network) === network,
-    `the proof is for network ${short(c.network)}, not the one this browser knows`);
-  require(equal(c.subject.intent.bytes(1), c.network), "the record was signed for another network");
+    localized("the proof is for network {0}, not the one this browser knows", short(c.network)));
+  require(equal(c.subject.intent.bytes(1), c.network), localized("the record was signed for another network"));
   require(c.note.origin === `cairn/${network}/${c.subject.intent.string(2)}`,
-    "the checkpoint belongs to another log");
-  return `${c.body.string(2)}, genesis ${short(c.network)}`;
+    localized("the checkpoint belongs to another log"));
+  return localized("{0}, genesis {1}", c.body.string(2), short(c.network));
 }
 
 async function checkContent(c, record) {
-  require(c.opening, "the proof does not include the content");
-  require(c.write < c.writes.length, "the transaction has no such write");
+  require(c.opening, localized("the proof does not include the content"));
+  require(c.write < c.writes.length, localized("the transaction has no such write"));
   const write = c.writes[c.write];
   require(hex(write.bytes(1)) === record && equal(c.record, write.bytes(1)),
-    "the transaction writes another record");
+    localized("the transaction writes another record"));
   const made = await commitment(c.opening, write.message(3).number(1));
   const committed = write.message(3).bytes(2);
   require(equal(made, committed),
-    `the content gives the commitment ${short(made)}, but ${short(committed)} was signed`);
-  return `${c.opening.bytes(2).length} bytes match the signed commitment ${short(committed)}`;
+    localized("the content gives the commitment {0}, but {1} was signed", short(made), short(committed)));
+  return localized("{0} bytes match the signed commitment {1}", c.opening.bytes(2).length, short(committed));
 }
 
 /** What an opened content comes to: over its bytes (scheme 1), or over its elements as well. */
@@ -250,31 +254,31 @@ async function commitment(opening, scheme) {
 }
 
 function checkShown(c, shown, version) {
-  require(c.writes[c.write]?.number(2) + 1 === version, "the proof is for another version");
+  require(c.writes[c.write]?.number(2) + 1 === version, localized("the proof is for another version"));
   const content = JSON.parse(new TextDecoder().decode(c.opening.bytes(2)));
   const place = difference(content, shown, "");
-  require(place === null, `what this page shows is not what was signed: ${place} differs`);
-  return `version ${version} as this page shows it is what was signed`;
+  require(place === null, localized("what this page shows is not what was signed: {0} differs", place));
+  return localized("version {0} as this page shows it is what was signed", version);
 }
 
 /** A file is stored as it is, or as base64 inside of a Binary resource. */
 function checkBytes(c, shown) {
   const content = c.opening.bytes(2);
-  if (equal(content, shown)) return "the bytes are the same";
+  if (equal(content, shown)) return localized("the bytes are the same");
   let inside = null;
   try {
     const binary = JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(content));
     if (binary.resourceType === "Binary") inside = atob(binary.data.replace(/\s/g, ""));
   } catch { /* It is no resource, then. */ }
   require(inside !== null && equal(Uint8Array.from(inside, (one) => one.charCodeAt(0)), shown),
-    "what this page shows is not what was signed");
-  return "the bytes match the data in the signed resource";
+    localized("what this page shows is not what was signed"));
+  return localized("the bytes match the data in the signed resource");
 }
 
 /** Where two resources differ, apart from what the server fills in; null where they do not. */
 function difference(a, b, place) {
   if (typeof a !== "object" || a === null || typeof b !== "object" || b === null) {
-    return a === b ? null : place || "the whole record";
+    return a === b ? null : place || localized("the whole record");
   }
   for (const key of new Set([...Object.keys(a), ...Object.keys(b)])) {
     if (place === "" && (key === "id" || key === "meta")) continue;
@@ -289,25 +293,25 @@ function difference(a, b, place) {
 
 async function checkStamps(c) {
   const id = await domainDigest("intent", c.subject.intentBytes);
-  require(c.subject.stamps.length > 0, "the transaction has no signature");
+  require(c.subject.stamps.length > 0, localized("the transaction has no signature"));
   const said = [];
   let open = false;
   for (const stamp of c.subject.stamps) {
     const scheme = stamp.number(1);
     const key = await findKey(c, stamp.bytes(3));
-    require(key && key.scheme === scheme, `the proof names no owner of the key ${short(stamp.bytes(3))}`);
+    require(key && key.scheme === scheme, localized("the proof names no owner of the key {0}", short(stamp.bytes(3))));
     require(!c.revoked.has(key.id) && !c.ended.has(hex(key.bytes)),
-      `the key ${key.id.slice(0, 16)}… had already been revoked`);
+      localized("the key {0}… had already been revoked", key.id.slice(0, 16)));
     // Who else approves or accepts is the ledger's question.
     const owner = { 1: c.subject.intent.bytes(3), 2: c.subject.wire.bytes(2) }[stamp.number(2)];
-    require(!owner || key.owner === hex(owner), "the signing key belongs to someone else");
+    require(!owner || key.owner === hex(owner), localized("the signing key belongs to someone else"));
     const holds = await signed(scheme, key.bytes, stamp.bytes(4), await stampMessage(stamp, id));
-    require(holds !== false, `the ${schemes[scheme]} signature is invalid`);
+    require(holds !== false, localized("the {0} signature is invalid", schemes[scheme]));
     open ||= holds === null;
-    said.push(`${purposes[stamp.number(2)] ?? "additional signature"}, ${schemes[scheme]}`
+    said.push(`${purposes[stamp.number(2)] ?? localized("additional signature")}, ${schemes[scheme]}`
       + ` ${key.id.slice(0, 16)}…`);
   }
-  return open ? { open: `this browser cannot check: ${said.join("; ")}` } : said.join("; ");
+  return open ? { open: localized("this browser cannot check: {0}", said.join("; ")) } : said.join("; ");
 }
 
 /** The bytes that a stamp signs. */
@@ -316,7 +320,7 @@ async function stampMessage(stamp, id) {
   if (stamp.has(7)) {
     const place = stamp.message(7);
     const root = await rootOf(id, place.number(1), place.number(2), place.all(3));
-    require(root, "the signature's Merkle path is invalid");
+    require(root, localized("the signature's Merkle path is invalid"));
     return concat(domain("stamp-batch"), purpose, big32(place.number(2)), root);
   }
   const zero = new Uint8Array(32);
@@ -329,17 +333,17 @@ async function checkNode(c) {
   const { wire } = c.subject;
   c.leafDigest = await domainDigest("transaction", c.subject.bytes);
   const root = await rootOf(c.leafDigest, wire.number(3), wire.number(4), wire.all(5));
-  require(root, "the Merkle path in the node's submission is invalid");
+  require(root, localized("the Merkle path in the node's submission is invalid"));
   const node = hex(wire.bytes(2));
   const message = concat(
     domain("submission"), c.network, wire.bytes(2), big32(wire.number(4)), root);
   const inForce = (one) => one.owner === node && !c.ended.has(hex(one.bytes));
   for (const key of c.keys.filter(inForce)) {
     if (await signed(key.scheme, key.bytes, wire.bytes(6), message)) {
-      return `submitted by node ${node.slice(0, 8)}, whose signature is valid`;
+      return localized("submitted by node {0}, whose signature is valid", node.slice(0, 8));
     }
   }
-  throw new Failure(`the signature of node ${node.slice(0, 8)} is invalid`);
+  throw new Failure(localized("the signature of node {0} is invalid", node.slice(0, 8)));
 }
 
 async function inLog(c, digest, leaf, path) {
@@ -350,8 +354,8 @@ async function inLog(c, digest, leaf, path) {
 async function checkInclusion(c) {
   const { leaf, path } = c.subject;
   require(await inLog(c, c.leafDigest ?? await domainDigest("transaction", c.subject.bytes),
-    leaf, path), `leaf ${leaf} does not lead to the checkpoint's root ${short(c.note.root)}`);
-  return `leaf ${leaf} of ${c.note.size} leads by ${path.length} steps to root ${short(c.note.root)}`;
+    leaf, path), localized("leaf {0} does not lead to the checkpoint's root {1}", leaf, short(c.note.root)));
+  return localized("leaf {0} of {1} leads by {2} steps to root {3}", leaf, c.note.size, path.length, short(c.note.root));
 }
 
 async function checkBlock(c) {
@@ -359,25 +363,25 @@ async function checkBlock(c) {
   const header = new Message(bytes);
   const hash = await sha256(await domainDigest("header", bytes));
   const leaf = c.seal.big(2);
-  require(await inLog(c, hash, leaf, c.seal.all(3)), `block ${header.big(4)} is not in this log`);
-  require(equal(header.bytes(2), c.network), "the block belongs to another network");
+  require(await inLog(c, hash, leaf, c.seal.all(3)), localized("block {0} is not in this log", header.big(4)));
+  require(equal(header.bytes(2), c.network), localized("the block belongs to another network"));
   require(header.big(11) === leaf && c.subject.leaf < leaf
-    && c.subject.leaf >= leaf - BigInt(header.number(8)), "the block does not contain this record");
+    && c.subject.leaf >= leaf - BigInt(header.number(8)), localized("the block does not contain this record"));
   c.time = header.number(5);
-  return `block ${header.big(4)}, ${new Date(c.time).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "medium" })}, hash ${short(hash)}`;
+  return localized("block {0}, {1}, hash {2}", header.big(4), new Date(c.time).toLocaleString(locale, { dateStyle: "medium", timeStyle: "medium" }), short(hash));
 }
 
 async function checkMembership(c) {
   for (const { bytes, leaf, path } of c.membership) {
     require(await inLog(c, await domainDigest("transaction", bytes), leaf, path),
-      `a membership transaction is not in the log at leaf ${leaf}`);
+      localized("a membership transaction is not in the log at leaf {0}", leaf));
   }
   const seal = new Message(c.genesis);
-  require(seal.messages(2).length > 0, "the genesis is not signed");
-  const count = (many, what) => `${many} ${what}${many === 1 ? "" : "s"}`;
-  const words = `${count(c.members.size, "member")}, ${count(c.membership.length, "change")} since the founding`;
+  require(seal.messages(2).length > 0, localized("the genesis is not signed"));
+  const words = `${localizedPlural("{0} member", "{0} members", c.members.size)}, `
+    + localizedPlural("{0} change since the founding", "{0} changes since the founding", c.membership.length);
   if (!c.proposals) return words;
-  return { open: `${words}; use cairn verify to check whether ${count(c.proposals, "proposal")} took effect` };
+  return { open: localized("{0}; use cairn verify to check whether {1} took effect", words, localizedPlural("{0} proposal", "{0} proposals", c.proposals)) };
 }
 
 async function checkCosignatures(c) {
@@ -397,7 +401,7 @@ async function checkCosignatures(c) {
       if (!c.members.has(id)) proposed += 1;
     }
     require(found !== null && !signers.includes(signature.name),
-      `a signature on the checkpoint of ${c.note.size} leaves is not from a member`);
+      localized("a signature on the checkpoint of {0} leaves is not from a member", c.note.size));
     signers.push(signature.name);
     signers.words = [...(signers.words ?? []), found];
   }
@@ -405,10 +409,11 @@ async function checkCosignatures(c) {
   const gone = [...c.leaving].filter((id) => c.members.has(id)).length;
   const reaches = (all, twoThirds) => signers.length * (twoThirds ? 3 : 2) > all * (twoThirds ? 2 : 1);
   const isStrict = c.twoThirds && !c.quorumOpen;
-  require(reaches(members - gone, isStrict),
-    `${signers.length} of ${members} members signed: not ${isStrict ? "more than two thirds" : "a majority"}`);
-  const words = `${signers.words.join(", ")}: ${signers.length} of ${members} signed ${c.note.size} leaves`;
+  require(reaches(members - gone, isStrict), isStrict
+    ? localized("{0} of {1} members signed: not more than two thirds", signers.length, members)
+    : localized("{0} of {1} members signed: not a majority", signers.length, members));
+  const words = localized("{0}: {1} of {2} signed {3} leaves", signers.words.join(", "), signers.length, members, c.note.size);
   if (reaches(members, c.twoThirds || c.quorumOpen)) return words;
-  if (reaches(members, isStrict)) return { open: `${words}; use cairn verify to check which quorum applies` };
-  return { open: `${words}; use cairn verify to check whether ${gone} of the others were removed` };
+  if (reaches(members, isStrict)) return { open: localized("{0}; use cairn verify to check which quorum applies", words) };
+  return { open: localized("{0}; use cairn verify to check whether {1} of the others were removed", words, gone) };
 }

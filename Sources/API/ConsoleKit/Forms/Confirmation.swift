@@ -1,6 +1,7 @@
 package import HTTPKit
 package import Hummingbird
 import LedgerCore
+import Localization
 
 extension Form {
     /// The box that confirms warnings; `nil` if there are none, or it was ticked for these values.
@@ -8,8 +9,8 @@ extension Form {
         let shown = [[action], warnings] + fields.map { values.list($0.name) }
         let digest = "\(Digest.sha256(Array("\(shown)".utf8)))"
         guard !warnings.isEmpty, values["confirmed"] != digest else { return nil }
-        let option = (digest, "I have checked this. Save it as entered.")
-        return Field("confirmed", "Confirmation", .checkboxes([option]))
+        let option = (digest, localized("I have checked this. Save it as entered."))
+        return Field("confirmed", localized("Confirmation"), .checkboxes([option]))
     }
 }
 
@@ -28,7 +29,8 @@ extension RouteHandler {
             form.introduction?(&html)
             details?(&html)
         }
-        let sentences = details == nil ? warnings : ["Read the warnings above, then confirm."]
+        let sentences =
+            details == nil ? warnings : [localized("Read the warnings above, then confirm.")]
         return await page(form: asking, draft: values, errors: sentences.map { FormError(nil, $0) })
     }
 }

@@ -1,3 +1,5 @@
+import Localization
+
 /// How a field looks.
 extension Field {
     private var id: String { "field-\(name)" }
@@ -27,8 +29,8 @@ extension Field {
     }
 
     private func caption(_ html: inout HTML) {
-        html.text(label)
-        if isRequired { html.element("span", [("class", "quiet")], " (required)") }
+        html.text(Local.isolated(label))
+        if isRequired { html.element("span", [("class", "quiet")], " " + localized("(required)")) }
     }
 
     private func notes(_ html: inout HTML, _ error: String?) {
@@ -46,7 +48,7 @@ extension Field {
         if values.list(name).contains(option.value) { attributes.append(("checked", "")) }
         html.element("label", [("class", "option")]) { html in
             html.void("input", attributes)
-            html.text(option.label)
+            html.text(Local.isolated(option.label))
         }
     }
 
@@ -63,13 +65,15 @@ extension Field {
                 if initial.isEmpty { html.element("option", [("value", "")], "") }
                 for option in options {
                     let selected: [HTML.Attribute] = option.value == value ? [("selected", "")] : []
-                    html.element("option", [("value", option.value)] + selected, option.label)
+                    html.element(
+                        "option", [("value", option.value)] + selected, Local.isolated(option.label)
+                    )
                 }
             }
         case .number(_, let unit), .integer(_, let unit):
             html.element("span", [("class", "measure")]) { html in
                 html.void("input", common + [("inputmode", "decimal"), ("value", value)])
-                html.text(unit)
+                html.text(Local.isolated(unit))
             }
         case .date: html.void("input", common + [("type", "date"), ("value", value)])
         case .dateTime:

@@ -1,4 +1,5 @@
 import FHIR
+import Localization
 
 /// One question of a form.
 package struct Field: Sendable {
@@ -61,14 +62,14 @@ package struct Field: Sendable {
         guard let value = values.first else {
             guard isRequired else { return nil }
             switch kind {
-            case .select, .radio, .checkboxes: return "Choose an option."
-            case .checkbox: return "Tick this box to continue."
-            case .file: return "Choose a file that is not empty."
-            default: return "Fill in this field."
+            case .select, .radio, .checkboxes: return localized("Choose an option.")
+            case .checkbox: return localized("Tick this box to continue.")
+            case .file: return localized("Choose a file that is not empty.")
+            default: return localized("Fill in this field.")
             }
         }
         if case .checkboxes(let options) = kind { return Field.problem(values, among: options) }
-        return values.count == 1 ? problem(with: value) : "Enter only one value."
+        return values.count == 1 ? problem(with: value) : localized("Enter only one value.")
     }
 
     private func problem(with value: String) -> String? {
@@ -77,23 +78,34 @@ package struct Field: Sendable {
         case .lines: return Field.problem(text: value, allowsLines: true)
         case .number(let range, let unit):
             if let number = DecimalText(typed: value), range.contains(number.value) { return nil }
+            if Language.current != .english, DecimalText(typed: value) == nil,
+                value.wholeMatch(of: /[0-9]+[.,][0-9]{3}/) != nil
+            {
+                return localized(
+                    """
+                    This could be thousands or decimals. Write thousands without a separator, \
+                    or add a zero to the decimals.
+                    """)
+            }
             let bounds = [range.lowerBound, range.upperBound].map { bound in
                 Int(exactly: bound).map { "\($0)" } ?? "\(bound)"
             }
-            return "Enter a number from \(bounds[0]) to \(bounds[1])\(Field.after(unit))."
+            return localized(
+                "Enter a number from \(bounds[0]) to \(bounds[1] + Field.after(unit)).")
         case .integer(let range, let unit):
             if let number = Int(value), range.contains(number) { return nil }
-            return "Enter a whole number from \(range.lowerBound) to \(range.upperBound)"
-                + "\(Field.after(unit))."
+            let most = "\(range.upperBound)\(Field.after(unit))"
+            return localized("Enter a whole number from \(range.lowerBound) to \(most).")
         case .date:
             let isDay = value.utf8.count == "2000-01-01".count && FHIRTime.range(value) != nil
-            return isDay ? nil : "Enter a date such as 1980-05-17."
+            return isDay ? nil : localized("Enter a date such as 1980-05-17.")
         case .dateTime:
             let isComplete = value.wholeMatch(of: /[0-9-]{10}T[0-9:]{8}(Z|[+-][0-9:]{5})/) != nil
-            return isComplete && FHIRTime.range(value) != nil ? nil : "Enter a date and a time."
+            return isComplete && FHIRTime.range(value) != nil
+                ? nil : localized("Enter a date and a time.")
         case .url:
             return value.wholeMatch(of: /https:\/\/[A-Za-z0-9][!#-;=?-~]*/) == nil
-                ? "Enter an address that starts with https://."
+                ? localized("Enter an address that starts with https://.")
                 : Field.problem(text: value, allowsLines: false)
         case .select(let options), .radio(let options), .checkboxes(let options):
             return Field.problem([value], among: options)
@@ -105,14 +117,17 @@ package struct Field: Sendable {
 
     private static func problem(_ values: [String], among options: [Option]) -> String? {
         let isOffered = Set(values).isSubset(of: options.map(\.value))
-        return isOffered && Set(values).count == values.count ? nil : "Choose a listed option."
+        return isOffered && Set(values).count == values.count
+            ? nil : localized("Choose a listed option.")
     }
 
     private static func problem(text: String, allowsLines: Bool) -> String? {
         let limit = allowsLines ? linesCharactersMax : lineCharactersMax
-        guard text.unicodeScalars.count <= limit else { return "Use at most \(limit) characters." }
+        guard text.unicodeScalars.count <= limit else {
+            return localized("Use at most \(limit) characters.")
+        }
         let allowed: [UInt8] = allowsLines ? [0x09, 0x0a] : [0x09]
         return text.utf8.contains { $0 < 0x20 && !allowed.contains($0) }
-            ? "Remove the control characters." : nil
+            ? localized("Remove the control characters.") : nil
     }
 }

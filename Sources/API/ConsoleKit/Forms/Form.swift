@@ -1,4 +1,5 @@
 import LedgerCore
+import Localization
 
 /// A form of the console. `forms.js` submits it with the session's CSRF token.
 package struct Form {
@@ -7,13 +8,13 @@ package struct Form {
     package var action: String
     package var fields: [Field]
     package var button: String
-    /// Where "Cancel" leads; `nil` for no such link.
+    /// Where localized("Cancel") leads; `nil` for no such link.
     package var cancel: String?
     /// What stands between the title and the fields, such as the patient's name.
     package var introduction: PageSection?
 
     package init(
-        _ title: String, action: String, fields: [Field], button: String = "Save",
+        _ title: String, action: String, fields: [Field], button: String = translatable("Save"),
         cancel: String? = nil, introduction: PageSection? = nil
     ) {
         (self.title, self.action, self.fields) = (title, action, fields)
@@ -39,18 +40,19 @@ package struct Form {
                 field.write(&html, values, error: errors.first { $0.field == field.name }?.message)
             }
             html.element("p", [("class", "buttons")]) { html in
-                html.element("button", [("class", "first")], button)
-                if let cancel { html.element("a", [("href", cancel)], "Cancel") }
+                html.element("button", [("class", "first")], localized(key: button))
+                if let cancel { html.element("a", [("href", cancel)], localized("Cancel")) }
             }
         }
     }
 
     private func summary(_ html: inout HTML, _ errors: [FormError]) {
         html.element("div", [("class", "alert"), ("role", "alert"), ("tabindex", "-1")]) { html in
-            html.element("strong", "Not saved")
+            html.element("strong", localized("Not saved"))
             for error in errors {
                 let label = fields.first { $0.name == error.field }?.label ?? ""
-                let lead = label.isEmpty ? "" : label + (label.hasSuffix("?") ? " " : ": ")
+                let lead =
+                    label.isEmpty ? "" : Local.isolated(label) + (label.hasSuffix("?") ? " " : ": ")
                 html.element("p", lead + error.message)
             }
         }

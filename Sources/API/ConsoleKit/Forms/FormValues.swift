@@ -2,6 +2,7 @@ import FHIR
 package import HTTPKit
 import HTTPTypes
 import LedgerCore
+import Localization
 import NodeSupport
 
 /// What was typed into a form, without surrounding white space. An empty field has no value.
@@ -61,6 +62,18 @@ package struct FormValues: Sendable {
         return String(decoding: text.utf8.filter { $0 != 0x0d }, as: UTF8.self)
     }
 
+    /// The same values, with ASCII digits in the numeric fields.
+    package func withASCIIDigits(in fields: [Field]) -> FormValues {
+        var values = values
+        for field in fields {
+            switch field.kind {
+            case .number, .integer: values[field.name] = values[field.name]?.map(Local.asciiDigits)
+            default: break
+            }
+        }
+        return FormValues(values)
+    }
+
     /// The value of a field.
     package subscript(name: String) -> String? { values[name]?.first }
 
@@ -91,7 +104,8 @@ package struct FormValues: Sendable {
     package func errors(in fields: [Field]) -> [FormError] {
         fields.compactMap { field in
             if case .file = field.kind, self[field.name] != nil, file(field.name) == nil {
-                return FormError(field.name, "The file could not be read. Choose it again.")
+                return FormError(
+                    field.name, localized("The file could not be read. Choose it again."))
             }
             return field.problem(with: list(field.name)).map { FormError(field.name, $0) }
         }

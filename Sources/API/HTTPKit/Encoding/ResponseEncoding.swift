@@ -119,7 +119,7 @@ package final class RequestedFormat: Sendable {
 
 extension Response {
     /// Adds a request header to `Vary`.
-    mutating func vary(by name: String) {
+    package mutating func vary(by name: String) {
         headers[.vary] = headers.value(.vary).map { "\($0), \(name)" } ?? name
     }
 }

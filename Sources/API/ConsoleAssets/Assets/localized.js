@@ -1,0 +1,31 @@
+// Text in the page's language. A translated page loads its catalogue before any other script.
+
+const { lang, dir } = document.documentElement;
+const { messages = {}, plurals } = globalThis.catalog ?? {};
+
+/** For `Intl` and `toLocaleString`, with the digits, calendar and clock that the node writes. */
+export const locale = lang === "en" ? "en-GB" : `${lang || "en-GB"}-u-ca-gregory-hc-h23-nu-latn`;
+
+/** Keeps right-to-left text around a value from reordering it. */
+export const isolated = (value) => (dir === "rtl" ? `\u2068${value}\u2069` : `${value}`);
+
+const filled = (text, values) =>
+  text.replace(/\{(\d+)\}/g, (written, index) => (index in values ? isolated(values[index]) : written));
+
+/** A message whose placeholders `{0}`, `{1}` … take the values. */
+export const localized = (message, ...values) => filled(messages[message]?.[0] ?? message, values);
+
+/** A message whose English words have several meanings. */
+export const localizedIn = (context, message, ...values) =>
+  filled(messages[`${context}\u0004${message}`]?.[0] ?? message, values);
+
+/** A message that depends on a count, which is `{0}`. The values follow from `{1}`. */
+export const localizedPlural = (singular, plural, count, ...values) => filled(
+  messages[`${singular}\0${plural}`]?.[plurals[count < 100 ? count : 100 + (count % 100)]] ?? (count === 1 ? singular : plural),
+  [count.toLocaleString(locale), ...values]);
+
+document.getElementById("languages")?.addEventListener("click", ({ target }) => {
+  if (!target.value) return;
+  document.cookie = `cairn-language=${target.value}; path=/; max-age=31536000; samesite=lax`;
+  location.reload();
+});
