@@ -18,6 +18,13 @@ package struct SearchMatcher {
         try visible(query.clauses + conditions)
     }
 
+    /// Whether `matches` may miss one, since a chain leads to embedded resources beyond the index.
+    package func mayMiss(_ conditions: [IndexClause]) throws -> Bool {
+        let skipped = query.clauses.flatMap(\.skippedTargets)
+        let others = query.clauses.filter(\.skippedTargets.isEmpty)
+        return try !skipped.isEmpty && !visible(others + conditions + [.anyOf(skipped)]).isEmpty
+    }
+
     /// The visible records of the searched type that meet conditions, whether they match or not.
     package func visible(_ conditions: [IndexClause]) throws -> [FoundRecord] {
         try records.index.rows(

@@ -30,6 +30,7 @@ import Testing
             try await stage.copiesAreReportedOnce()
             try await stage.anOutageAndARestartLoseNothing()
             try await stage.aBacklogIsDeliveredWhole()
+            try await stage.aChainBeyondTheIndexIsReported()
             try await stage.accessIsDecidedAtDelivery()
             try await stage.erasureAndRestoreCleanCriteria()
         }
@@ -265,6 +266,18 @@ private struct Stage {
         try await network[0].put("Location", "last", #","name":"is-last""#)
         #expect(try await doctor.put(path, json: active).status == 200)
         #expect(try await values("backlog", until: "last").sorted() == (names + ["last"]).sorted())
+    }
+
+    func aChainBeyondTheIndexIsReported() async throws {
+        let nurse = try await network[0].enrol(.nurse)
+        let criteria = "Observation?has-member:Observation.has-member.code=c39"
+        let path = try await subscribe(resource(criteria, "deep"), as: nurse)
+        let members = (0..<40).map { ##"{"reference":"#c\##($0)"}"## }.joined(separator: ",")
+        let panel = #","status":"final","code":{"text":"panel"},"hasMember":[\#(members)]"#
+        let all = (0..<40).map { #"{"resourceType":"Observation","id":"c\#($0)"\#(panel)}"# }
+        try await network[0].put(
+            "Observation", "knot", panel + #","contained":[\#(all.joined(separator: ","))]"#)
+        try await nurse.wait(path, for: "too many embedded resources")
     }
 
     func erasureAndRestoreCleanCriteria() async throws {

@@ -26,7 +26,7 @@ struct SubscriptionOptions: Codable, Equatable, Sendable {
     var omissions: Set<Omission> = []
 
     enum Omission: String, Codable {
-        case unexportable, oldCopies, patients
+        case unexportable, oldCopies, patients, chains
 
         var message: String {
             switch self {
@@ -35,6 +35,7 @@ struct SubscriptionOptions: Codable, Equatable, Sendable {
             case .oldCopies:
                 "other members' records are not reported if they arrive after "
                     + "\(Subscriptions.copiesMax) newer ones"
+            case .chains: "a record had too many embedded resources to follow the criteria's chain"
             case .patients: "patients whom this node does not have were removed from the criteria"
             }
         }

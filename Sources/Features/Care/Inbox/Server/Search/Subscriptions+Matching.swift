@@ -39,17 +39,23 @@ extension Subscriptions {
         let (records, last) = try writes[first] ?? written(after: first, upTo: newest)
         writes[first] = (records, last)
         var found = try await versions(of: records, in: first + 1..<last + 1, current)
+        var mayMiss = try stride(from: 0, to: records.count, by: Self.candidatesMax).contains {
+            try current.mayMiss([.record(anyOf: Array(records[$0...].prefix(Self.candidatesMax)))])
+        }
         var (progress, hasMore) = (entry.kept, false)
         if entry.arrivals != arrivals, access.shares.mayHaveCopies {
             let copies = try newCopies(current, &progress)
             found += copies
+            mayMiss = try mayMiss || current.mayMiss(entry.kept.recentCopies)
             hasMore = copies.count == Self.lookMax
         }
         var matches = [Match]()
         for match in found where try await triggers(match.row, search.topic, previous) {
             matches.append(match)
         }
-        try change(id, saves: !found.isEmpty || last >= entry.savedHeight + Self.savedBlocks) {
+        let saves = mayMiss || !found.isEmpty || last >= entry.savedHeight + Self.savedBlocks
+        try change(id, saves: saves) {
+            if mayMiss { $0.options.omissions.insert(.chains) }
             $0.kept.height = last
             ($0.arrivals, $0.searchProblem) = (hasMore ? nil : arrivals, nil)
             if progress.seenMs > $0.kept.seenMs { $0.options.omissions.insert(.oldCopies) }
@@ -108,8 +114,7 @@ extension Subscriptions {
         -> [Match]
     {
         let since = Int64(clamping: kept.seenMs)
-        let recent = DateMatch(.greaterOrEqual, lowMs: since, highMs: since)
-        let all = try matcher.matches([.lastUpdated(anyOf: [recent]), .not(CopyMark.absent)])
+        let all = try matcher.matches(kept.recentCopies)
             .sorted { $0.row.lastUpdatedMs < $1.row.lastUpdatedMs }
         let told = Set(kept.copies)
         let new = all.filter { !told.contains(WireToldCopy($0.row)) }.prefix(Self.lookMax)
@@ -139,5 +144,13 @@ extension Subscriptions {
         }
         guard topic.interactions.contains("update") else { return false }
         return try await previous?.matches(version: before) ?? true
+    }
+}
+
+extension WireSubscription {
+    fileprivate var recentCopies: [IndexClause] {
+        let since = Int64(clamping: seenMs)
+        let recent = DateMatch(.greaterOrEqual, lowMs: since, highMs: since)
+        return [.lastUpdated(anyOf: [recent]), .not(CopyMark.absent)]
     }
 }
