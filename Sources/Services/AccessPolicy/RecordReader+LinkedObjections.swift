@@ -8,7 +8,8 @@ import Synchronization
 /// Denials follow links and permits do not. An objection is a person's, so it must not lapse when
 /// staff merge the Patient that carries it, or when the same person's records arrive as copies.
 extension RecordReader {
-    /// The refusal by an objection on another of this member's Patients of the same person.
+    /// The refusal by an objection on another of this member's Patients of the same person, or on
+    /// another Patient of a joint record.
     ///
     /// - Parameter decision: about the record by its own Patient's rules.
     func linkedRefusal(
@@ -17,7 +18,11 @@ extension RecordReader {
         guard mayHide, decision.isPermitted, steps.contains(.objection),
             let step = decision.step, !RecordReader.stepsOverObjections.contains(step)
         else { return nil }
-        for subject in try objectingSubjects(linkedTo: data) {
+        var subjects = try objectingSubjects(linkedTo: data)
+        for other in access.rules.mayForbid ? try access.otherPatients(of: data) : [] {
+            subjects += try objectingSubjects(linkedTo: other) + [other.subject].compactMap(\.self)
+        }
+        for subject in subjects {
             // As if it were filed there: whatever overrides that objection lifts it here, too.
             var filed = data
             (filed.subject, filed.share) = (subject, nil)

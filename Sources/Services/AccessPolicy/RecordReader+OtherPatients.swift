@@ -30,6 +30,14 @@ extension RecordReader {
         return own
     }
 
+    /// Reads a Group in order to select its members. An objection then removes the patient who
+    /// made it, and not the whole Group.
+    package func readForSelection(group id: String) async throws -> StoredVersion {
+        var reader = self
+        reader.steps.removeAll { $0 == .objection }
+        return try await reader.read(type: "Group", id: id)
+    }
+
     /// Whether a record may go to another system: its patient's rules permit the export, and no
     /// other Patient that it names objects to that.
     package func mayExport(_ found: FoundRecord) throws -> Bool {

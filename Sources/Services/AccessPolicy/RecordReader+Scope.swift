@@ -34,6 +34,7 @@ extension RecordReader {
 
     /// Whether records of one patient, type and label may be decided differently.
     private func tellsRecordsApart(like data: AccessedData) throws -> Bool {
+        if access.rules.mayForbid, JointRecord.parameters[data.type] != nil { return true }
         if isLimitedByRole, !RoleLimits.isAlwaysWithin(data, caller) { return true }
         if request.caller.scope?.grants.contains(where: { $0.query != nil }) == true { return true }
         return try ([data.subject] + objectingSubjects(linkedTo: data)).contains { subject in

@@ -194,9 +194,11 @@ package struct RecordReader: Sendable {
                 data.dataMs = try IndexedVersion.dataMs(of: stored)
             }
         }
-        // It may state a diagnosis that was removed since, or have another author.
-        if isLimitedByRole, stored.row.version < found.row.version {
-            data.entries = try RoleMark.entries(of: stored)
+        // It may state a diagnosis that was removed since, or have another author or participant.
+        if stored.row.version < found.row.version,
+            isLimitedByRole || mayHide && JointRecord.parameters[data.type] != nil
+        {
+            data.entries = try RoleMark.entries(of: stored) + JointRecord.entries(of: stored)
         }
         if !seesAll, let former = try records.formerPatient(shownIn: stored) {
             var theirs = data

@@ -196,6 +196,37 @@ struct WholeRecordTests {
         }
     }
 
+    @Test func anyPatientOfAJointRecordCanHideIt() async throws {
+        try await TestNetwork.with(["Hospital"]) { network in
+            let (member, nurse) = (network[0], try await network[0].enrol(.nurse))
+            func list(_ key: String, _ more: String, _ ids: String) -> String {
+                ids.map { #"{"\#(key)":{"reference":"Patient/\#($0)"}\#(more)}"# }
+                    .joined(separator: ",")
+            }
+            for id in ["a", "b"] { try await member.put("Patient", id, "") }
+            for (id, ids) in [("alone", "a"), ("joint", "ab"), ("left", "ab"), ("left", "a")] {
+                let participants = list("actor", #","status":"accepted""#, ids)
+                try await member.put(
+                    "Appointment", id, #","status":"proposed","participant":[\#(participants)]"#)
+            }
+            try await member.put(
+                "Group", "g",
+                #","type":"person","actual":true,"member":[\#(list("entity", "", "ab"))]"#)
+            try await member.put(
+                "AllergyIntolerance", "nuts",
+                #","patient":{"reference":"Patient/a"},"asserter":{"reference":"Patient/b"}"#)
+            let hidden = ["Appointment/joint", "Appointment/left/_history/1", "Group/g"]
+            for path in hidden { #expect(try await nurse.get("/fhir/" + path).status == 200) }
+
+            try member.object(to: nurse, patient: "b")
+            for path in hidden { #expect(try await nurse.get("/fhir/" + path).status == 404) }
+            #expect(try await nurse.ids("Patient/a/$everything") == ["a", "alone", "left", "nuts"])
+            #expect(
+                try await nurse.page("/fhir/Appointment?_summary=count").contains(#""total":2"#))
+            #expect(try await nurse.exported("Group/g/$export?_type=Patient,Group") == ["a"])
+        }
+    }
+
     private func changes(since status: String, _ nurse: TestPerson) async throws {
         let time = try #require(try await nurse.json(status).at("transactionTime"))
         for id in ["dr", "other"] {

@@ -80,6 +80,40 @@ struct ForbiddenPartTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
+    @Test func anObjectionReachesAJointRecordInAnotherPatientsShare() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        let ada = try await Speaking(.patient, at: hospital)
+        try await hospital.put("Patient", "41", ada.identifier)
+        try await hospital.put("Patient", "42", "")
+        func book(_ patients: String...) async throws -> String {
+            let all = patients.map {
+                #"{"actor":{"reference":"Patient/\#($0)"},"status":"accepted"}"#
+            }
+            let id = try await hospital.create(
+                "Appointment",
+                #","status":"proposed","participant":[\#(all.joined(separator: ","))]"#)
+            return "Appointment/\(id)"
+        }
+        let joint = try await book("42", "41")
+        _ = try await hospital.share("42", with: clinic.member)
+        let doctor = Viewer(clinic.node, [.practitioner])
+        try await LaterConsentTests.wait("he reads it", for: [doctor], [joint], areRead: true)
+
+        var objection = ConsentDraft()
+        (objection.forbids, objection.grantee) = (true, clinic.member)
+        let id = try await LaterConsentTests.give(objection, ada)
+        try await LaterConsentTests.wait("it is hidden", for: [doctor], [joint], areRead: false)
+        let (later, alone) = try await (book("42", "41"), book("42"))
+        try await LaterConsentTests.wait("the rest comes", for: [doctor], [alone], areRead: true)
+        let name = String(later.trimmingPrefix("Appointment/"))
+        #expect(try clinic.records.index.current(type: "Appointment", fhirID: name) == nil)
+
+        _ = try await ada.give(.end(id, reason: "withdrawn"))
+        try await LaterConsentTests.wait("both come", for: [doctor], [joint, later], areRead: true)
+        #expect(try await nodes.stopAndVerify() == [])
+    }
+
     /// A loss of power may take from a node that it need not hold anything back any more.
     private static func itIsToldOnceMore(
         _ hospital: SharingParty, _ clinic: SharingParty

@@ -19,6 +19,8 @@ extension Disclosures {
         guard disclosure.ground != .required else { return nil }
         let (data, member) = (found.data, disclosure.member)
         var rules = try objections(of: data.subject, to: member, for: disclosure.purpose)
+        rules += try access.jointObjections(
+            about: data, to: member, for: Choice([disclosure.purpose]))
         let needsConsent = disclosure.ground == .consent || !data.sensitivity.isEmpty
         if needsConsent, let subject = data.subject {
             rules += try patients(subject).flatMap { access.consents.given(about: $0) }

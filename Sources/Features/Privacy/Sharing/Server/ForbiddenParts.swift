@@ -5,6 +5,7 @@ import Erasure
 import FoundationEssentials
 import LedgerCore
 import NodeSupport
+import RecordStore
 import Vault
 import VaultSharing
 
@@ -30,7 +31,7 @@ struct ForbiddenParts {
     init(_ objections: [AccessRule], of given: ShareSender.Given, tellsParts: Bool) {
         let purposes = given.rule.provision.purposes
         for rule in objections.sorted(by: { $0.source < $1.source }) {
-            if rule.isToAll(for: purposes) {
+            if rule.records.isEmpty, rule.isToAll(for: purposes) {
                 isAll = true
                 continue
             }
@@ -38,10 +39,14 @@ struct ForbiddenParts {
             var provision = rule.provision
             // What is there already is read for none of them, as nothing more of it comes.
             if rule.isToEach(of: purposes) { provision.purposes.bits |= purposes.bits }
-            let part = WireShareTerms(forbidding: provision, but: rule.untouched)
+            var part = WireShareTerms(forbidding: provision, but: rule.untouched)
+            part.records = rule.records.map(\.bytes.field)
             if !parts.contains(part) { parts.append(part) }
         }
-        guard parts.sizeBytes > (tellsParts ? ForbiddenParts.partsBytesMax : 0) else { return }
+        guard
+            parts.filter(\.records.isEmpty).sizeBytes > ForbiddenParts.partsBytesMax
+                || parts.sizeBytes > (tellsParts ? ShareReceiver.forbiddenBytesMax / 2 : 0)
+        else { return }
         // Whoever says so much gets more than they asked for, and nobody else waits for it.
         (isAll, parts) = (true, [])
     }
@@ -69,7 +74,8 @@ extension ShareSender.Given {
     ) -> Bool {
         rule.mayReach(record, in: contexts, sensitivity, dataMs: dataMs)
             && !objections.contains {
-                $0.keepsBack(sensitivity, dataMs: dataMs, for: rule.provision.purposes)
+                ($0.records.isEmpty || $0.records.contains(record))
+                    && $0.keepsBack(sensitivity, dataMs: dataMs, for: rule.provision.purposes)
             }
     }
 
@@ -84,6 +90,25 @@ extension ShareSender.Given {
 }
 
 extension ShareSender {
+    /// The objections to a share's grantee, including those that are not in force yet.
+    func objections(_ given: Given) throws -> [AccessRule] {
+        guard given.yieldsToObjections, let patient = given.patient,
+            let subject = try records.subject(ofPatient: patient), let member = given.grantee
+        else { return [] }
+        let purposes = given.rule.provision.purposes
+        return try rules.objections(of: subject, to: member, for: purposes)
+            + access.jointObjections(beside: subject, to: member, for: purposes)
+            .filter { given.records.isEmpty || $0.records.allSatisfy(given.records.contains) }
+    }
+
+    /// Whether another patient whom a version names objects that the grantee gets it.
+    func isOpposed(_ version: StoredVersion, of data: AccessedData, _ given: Given) throws -> Bool {
+        guard given.yieldsToObjections, let member = given.grantee else { return false }
+        let purposes = given.rule.provision.purposes
+        return try access.jointObjections(about: data, in: version, to: member, for: purposes)
+            .contains { $0.isInForce(atMs: clock()) && $0.isToAll(for: purposes) }
+    }
+
     /// Tells another member's node what a patient forbids there.
     func word(
         of forbidden: ForbiddenParts, _ given: Given, about share: WireShareProgress,
@@ -106,7 +131,7 @@ extension ShareSender {
 }
 
 extension ShareReceiver {
-    private static let forbiddenBytesMax = 64 * 1_024
+    fileprivate static let forbiddenBytesMax = 64 * 1_024
 
     /// Takes note of what the patient behind a share forbids this member.
     func note(forbidden batch: WireShareBatch, of id: Digest, _ earlier: WireKeptShare) throws {

@@ -206,7 +206,8 @@ extension ShareSender {
         // What was filed wrongly goes to nobody once that is mended.
         guard let newest = try records.index.found(record: row.record),
             newest.data.subject == stored.sidecar.patient, try reaches(given, newest),
-            try records.formerPatient(shownIn: stored) == nil
+            try records.formerPatient(shownIn: stored) == nil,
+            try !isOpposed(stored, of: newest.data, given)
         else { return false }
         return try mayReach(given, row, stored, as: newest.data.sensitivity(of: stored.sidecar))
     }

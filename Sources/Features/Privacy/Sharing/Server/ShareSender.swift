@@ -29,7 +29,7 @@ package final class ShareSender: Sendable {
     let reads: AuditEventForwarder
     /// Receipts of what goes out, one for each share.
     let handOvers = KeyedMutex()
-    let rules: RuleTable
+    let access: AccessControl
     let changes: PatientChanges
     let clock: @Sendable () -> UInt64
 
@@ -79,7 +79,7 @@ package final class ShareSender: Sendable {
         emergencies = context.access.emergencies
         self.reads = reads
         table = context.access.shares
-        rules = context.access.rules
+        access = context.access
         changes = records.committer.indexer.changes
         identity = context.identity
         takesX25519 = context.configuration.sealsByX25519
@@ -89,6 +89,7 @@ package final class ShareSender: Sendable {
     }
 
     package var vault: Vault { records.vault }
+    var rules: RuleTable { access.rules }
     var state: LedgerState { records.state }
 
     /// Answers a node of another member that says how far it has come with what is shared with it.
@@ -207,14 +208,6 @@ package final class ShareSender: Sendable {
         guard let patient = given.patient else { return nil }
         return try given.terms.isOfOne
             ? records.index.subject(of: patient) : records.subject(ofPatient: patient)
-    }
-
-    private func objections(_ given: Given) throws -> [AccessRule] {
-        guard given.yieldsToObjections, let patient = given.patient,
-            let subject = try records.subject(ofPatient: patient), let member = given.grantee
-        else { return [] }
-        return try rules.objections(
-            of: subject, to: member, for: given.rule.provision.purposes)
     }
 
     /// Looks at all shares anew: a patient may object to what was quiet.

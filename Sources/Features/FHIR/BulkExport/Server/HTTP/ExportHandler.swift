@@ -135,7 +135,7 @@ extension ExportHandler {
         }
         if let scope = reader.request.caller.scope { try request.restrict(to: scope) }
         if level == .group {
-            let group = try await reader.read(type: "Group", id: try call.resourceID(0))
+            let group = try await reader.readForSelection(group: try call.resourceID(0))
             try request.restrict(toGroup: try group.parsed(), nowMs: Int64(clamping: clock()))
         }
         // An export that finds nothing is audited too.
