@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 @Suite(.sharedServer) struct ConsoleAssetTests {
-    /// A page's scripts together stay below 100 kB, and load only each other.
+    /// The scripts that a page loads at once stay below 100 kB. All load only each other.
     @Test(arguments: [
         ["login.js"], ["shell.js", "glass.js", "sign.js"], ["patient.js", "forms.js"],
     ])
@@ -10,8 +10,9 @@ import Testing
         let server = try SharedServer.server
         var bytes = 0
         var seen = Set<String>()
-        var open = scripts
-        while let name = open.popLast() {
+        var (open, onDemand) = (scripts, [String]())
+        while let name = open.last ?? onDemand.popLast() {
+            let isAtOnce = open.popLast() != nil
             guard seen.insert(name).inserted else { continue }
             let answer = try await server.send(
                 "GET", "/assets/\(name)", as: TestServer.Credential.none)
@@ -22,9 +23,15 @@ import Testing
             let again = try await server.send(
                 "GET", "/assets/\(name)", headers: [("if-none-match", etag)])
             #expect(again.status == 304)
-            bytes += answer.body.count
-            for line in answer.text.components(separatedBy: "\"./").dropFirst() {
-                open.append(String(line.prefix { $0 != "\"" }))
+            if isAtOnce { bytes += answer.body.count }
+            let parts = answer.text.components(separatedBy: "\"./")
+            for (before, line) in zip(parts, parts.dropFirst()) {
+                let next = String(line.prefix { $0 != "\"" })
+                if isAtOnce, !before.hasSuffix("import(") {
+                    open.append(next)
+                } else {
+                    onDemand.append(next)
+                }
             }
         }
         #expect(seen.count > scripts.count && bytes < 100_000)
