@@ -32,4 +32,5 @@ EXPOSE 8080 9443
 ENV CAIRN_SERVER=http://localhost:8080 CAIRN_WALLET=/var/lib/cairn/node/wallets/administrator.wallet
 # As PID 1 the node would ignore signals until it is ready.
 ENTRYPOINT ["tini", "--", "cairn"]
-CMD ["serve", "--data", "/var/lib/cairn/node", "--listen", "0.0.0.0:8080"]
+# For `docker run -p 127.0.0.1:8080:8080`. Any other published address needs its own --public-url.
+CMD ["serve", "--data=/var/lib/cairn/node", "--listen=0.0.0.0:8080", "--public-url=http://localhost:8080"]

@@ -10,6 +10,7 @@ set -euo pipefail
 umask 077
 authority_days=3650
 leaf_days=730
+attribute=CN
 
 fail() {
     echo "error: $1" >&2
@@ -32,7 +33,7 @@ cd "$folder"
 issue() {
     local output
     output=$(openssl req -config /dev/null -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes \
-        -keyout "$1.key" -out "$1.pem" -subj "/CN=$1" -days "$2" "${@:3}" 2>&1) ||
+        -keyout "$1.key" -out "$1.pem" -subj "/$attribute=$1" -days "$2" "${@:3}" 2>&1) ||
         { echo "$output" >&2; exit 1; }
 }
 
@@ -58,6 +59,8 @@ fi
 [ -e ca.pem ] || issue ca "$authority_days" \
     -addext basicConstraints=critical,CA:TRUE -addext keyUsage=critical,keyCertSign,cRLSign
 
+# With `auth enable`, etcd's JSON gateway refuses client certificates that have a common name.
+[ "$kind" != client ] || attribute=OU
 for name in "$@"; do
     [ ! -e "$name.pem" ] || continue
     extensions=(-addext extendedKeyUsage=clientAuth)

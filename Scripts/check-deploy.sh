@@ -4,7 +4,9 @@
 # usage: Scripts/check-deploy.sh            promtool, helm lint, helm template, docker compose config
 #        Scripts/check-deploy.sh --prepare  only install Helm and Compose below .build, which needs
 #                                           micromamba and a network once
-#        Scripts/check-deploy.sh CAIRN      start their commands as local processes, with this program
+#        Scripts/check-deploy.sh CAIRN [CHECK]
+#                                           run Tests/Deployment/CHECK.py with this program: start
+#                                           (the default), etcd, kubernetes, image or openid
 # Exits with 3 where Helm and Compose cannot be installed.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -30,7 +32,7 @@ if [ $# -gt 0 ]; then
     prepare
     [ "$1" != --prepare ] || exit 0
     # Debian's Python, for python3-yaml.
-    exec /usr/bin/python3 -B "$root/Tests/Deployment/start.py" "$1"
+    exec /usr/bin/python3 -B "$root/Tests/Deployment/${2:-start}.py" "$1"
 fi
 
 cd "$root/Deploy"
@@ -45,7 +47,8 @@ for values in helm/founder.yaml helm/joiner.yaml; do
     helm template cairn helm/cairn --values "$values" >/dev/null
 done
 # Values with which a node would found a network by accident, or could not start.
-for wrong in found=false invitationSecret=both etcd.endpoints=null etcd.tlsSecret= member= peerURL=; do
+for wrong in found=false invitationSecret=both etcd.endpoints=null etcd.tlsSecret= member= peerURL= \
+    etcd.user=alone tlsSecret=tls,publicURL=; do
     if helm template cairn helm/cairn --values helm/founder.yaml --set "$wrong" &>/dev/null; then
         echo "error: the chart accepts the founder's values with $wrong" >&2
         exit 1

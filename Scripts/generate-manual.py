@@ -28,6 +28,7 @@ The one program is both the node and its client."""
 ENVIRONMENT = {
     "CAIRN_SERVER": "The node's address, unless --server is given.",
     "CAIRN_WALLET": "The wallet that signs requests, unless --wallet is given.",
+    "CAIRN_CA_FILE": "A PEM file with a private authority of the node's HTTPS certificate.",
     "CAIRN_PASSPHRASE": "The passphrase of a locked wallet.",
     "CAIRN_PIN": "The PIN of a paper wallet.",
     "CAIRN_SECRETS_FROM": "A file with the node's passphrase or PIN, unless --secrets-from is given.",

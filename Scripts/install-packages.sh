@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # Installs the system packages that are missing (Debian, Ubuntu). Says nothing when all are there.
 #
-# usage: Scripts/install-packages.sh [--tests | --ceph | --packaging]
+# usage: Scripts/install-packages.sh [--tests | --ceph | --packaging | --image | --openid]
 #   --tests      also what only the tests use
 #   --ceph       also Ceph, a second S3 service for them: 70 MB
 #   --packaging  also what make install and make package use
+#   --image      also buildah and debootstrap, with which the soak builds the image
+#   --openid     also Glewlwyd, the soak's OpenID provider
 set -euo pipefail
 
 # package:file that it brings. The file is looked for, so that other systems pass, too.
@@ -36,12 +38,19 @@ if [ "${1:-}" = --tests ]; then
         python3-yaml:lib/python3/dist-packages/yaml/__init__.py
         python3-sklearn:lib/python3/dist-packages/sklearn/__init__.py
         python3-lxml:lib/python3/dist-packages/lxml/__init__.py
+        python3-polib:lib/python3/dist-packages/polib.py
+        fonts-lohit-deva:share/fonts/truetype/lohit-devanagari/Lohit-Devanagari.ttf
+        fonts-dejavu-core:share/fonts/truetype/dejavu/DejaVuSans.ttf
     )
 fi
 [ "${1:-}" != --ceph ] || needed+=(
     ceph-mon:bin/ceph-mon ceph-osd:bin/ceph-osd radosgw:bin/radosgw
 )
 [ "${1:-}" != --packaging ] || needed+=(binutils:bin/strip patchelf:bin/patchelf)
+[ "${1:-}" != --image ] || needed+=(
+    buildah:bin/buildah debootstrap:sbin/debootstrap dpkg-dev:bin/dpkg-shlibdeps
+)
+[ "${1:-}" != --openid ] || needed+=(dbconfig-sqlite3:bin/glewlwyd glewlwyd:bin/glewlwyd)
 
 fail() {
     echo "error: $1" >&2
@@ -106,6 +115,7 @@ log=$(mktemp)
 services=()
 [[ " ${missing[*]} " != *" etcd-server "* ]] || services+=(etcd)
 [[ " ${missing[*]} " != *" prometheus "* ]] || services+=(prometheus)
+[[ " ${missing[*]} " != *" glewlwyd "* ]] || services+=(glewlwyd)
 policy=/usr/sbin/policy-rc.d
 owns_policy=
 
@@ -127,6 +137,10 @@ if [ ${#services[@]} -gt 0 ] && [ ! -e "$policy" ]; then
     printf '#!/bin/sh\nexit 101\n' | "${as_root[@]}" tee "$policy" >/dev/null
     "${as_root[@]}" chmod 755 "$policy"
 fi
+
+# Glewlwyd's default would be a database on this machine's PostgreSQL.
+[[ " ${missing[*]} " != *" glewlwyd "* ]] ||
+    "${as_root[@]}" debconf-set-selections <<<"glewlwyd glewlwyd/database-type select sqlite3"
 
 # The package lists of a fresh machine are empty or old: fetch them once where the first try fails.
 if ! install; then

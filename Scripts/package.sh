@@ -2,6 +2,7 @@
 # Makes dist/cairn_VERSION_ARCHITECTURE.deb from the built program, for the Debian release that it
 # was built on. The dependencies are computed from the libraries that the program links to.
 #
+# usage: Scripts/package.sh [FOLDER], for another folder than dist
 # CAIRN_MAINTAINER is the package's "Name <address>"; the default is the last commit's author.
 set -euo pipefail
 umask 022
@@ -42,7 +43,7 @@ control=${control/@SIZE@/"$(du -sk "$tree" | cut -f 1)"}
 control=${control/@DEPENDS@/"${depends#shlibs:Depends=}"}
 echo "$control" >"$tree/DEBIAN/control"
 
-mkdir -p dist
-package=dist/cairn_${version}_$architecture.deb
+mkdir -p "${1:-dist}"
+package=${1:-dist}/cairn_${version}_$architecture.deb
 dpkg-deb --root-owner-group --build "$tree" "$package" >/dev/null
 echo "Made $package"

@@ -82,12 +82,13 @@ services:
       ETCD_PEER_KEY_FILE: /etc/cairn/etcd/etcd3.key
     volumes: ["etcd3:/var/lib/cairn", "certificates:/etc/cairn/etcd:ro"]
 
-  # A node accepts signed requests for the host that it listens on, so each listens on its name.
+  # A node accepts signed requests for the name that it listens on, which other containers use,
+  # and for its --public-url, which must match its published port.
   hospital:
     <<: *member
     command: >-
       serve --data /var/lib/cairn/node --member Hospital
-      --listen hospital:8080 --peer-listen hospital:9443
+      --listen hospital:8080 --peer-listen hospital:9443 --public-url=http://localhost:8080
       --etcd https://etcd1:2379,https://etcd2:2379,https://etcd3:2379
       --etcd-ca /etc/cairn/etcd/ca.pem
       --etcd-cert /etc/cairn/etcd/hospital.pem --etcd-key /etc/cairn/etcd/hospital.key
@@ -102,7 +103,7 @@ services:
     entrypoint: [tini, --, bash, /deploy/compose/join.sh, clinic]
     command: >-
       serve --data /var/lib/cairn/node --member Clinic
-      --listen clinic:8080 --peer-listen clinic:9443
+      --listen clinic:8080 --peer-listen clinic:9443 --public-url=http://localhost:8081
       --etcd-ca /etc/cairn/etcd/ca.pem
       --etcd-cert /etc/cairn/etcd/clinic.pem --etcd-key /etc/cairn/etcd/clinic.key
     environment: {CAIRN_SERVER: "http://clinic:8080"}
@@ -118,7 +119,7 @@ services:
     entrypoint: [tini, --, bash, /deploy/compose/join.sh, laboratory]
     command: >-
       serve --data /var/lib/cairn/node --member Laboratory
-      --listen laboratory:8080 --peer-listen laboratory:9443
+      --listen laboratory:8080 --peer-listen laboratory:9443 --public-url=http://localhost:8082
       --etcd-ca /etc/cairn/etcd/ca.pem
       --etcd-cert /etc/cairn/etcd/laboratory.pem --etcd-key /etc/cairn/etcd/laboratory.key
     environment: {CAIRN_SERVER: "http://laboratory:8080"}

@@ -10,6 +10,7 @@ etcd:
   tlsSecret: etcd-client
 peerURL: https://hospital.example.org:9443
 publicURL: https://records.hospital.example.org
+trustedProxies: [10.42.7.0/24]
 settings:
   quorum: majority
   reserveMiB: 256

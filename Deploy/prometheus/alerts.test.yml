@@ -39,6 +39,17 @@ tests:
         eval_time: 2m
         exp_samples: [{labels: '{alertname="CairnEtcdUnreachable", instance="bad"}', value: 1}]
 
+  - name: CairnEtcdFull
+    interval: 1m
+    input_series:
+      - {series: 'cairn_etcd_connected{job="cairn", instance="bad"}', values: 1 0x19}
+      - {series: 'cairn_etcd_full{job="cairn", instance="good"}', values: 0x20}
+      - {series: 'cairn_etcd_full{job="cairn", instance="bad"}', values: 0 1x19}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="CairnEtcdFull", instance="bad"}', value: 1}]
+
   - name: CairnEtcdRecovering
     interval: 1m
     input_series:

@@ -18,12 +18,19 @@ groups:
           description: The node serves only reads. /readyz names the cause.
 
       - alert: CairnEtcdUnreachable
-        expr: cairn_etcd_connected == 0 unless cairn_etcd_recovering == 1
+        expr: cairn_etcd_connected == 0 unless cairn_etcd_recovering == 1 unless cairn_etcd_full == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: The node reaches no etcd majority
           description: Writes get 503. Check etcd, the network and the certificates.
+
+      - alert: CairnEtcdFull
+        expr: cairn_etcd_full == 1
+        labels: {severity: critical}
+        annotations:
+          summary: etcd has raised its NOSPACE alarm
+          description: Writes get 503. Compact and defragment etcd, then disarm the alarm.
 
       - alert: CairnEtcdRecovering
         expr: cairn_etcd_recovering == 1

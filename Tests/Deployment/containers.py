@@ -10,17 +10,29 @@ import random
 import re
 import shlex
 import socket
+import ssl
 import subprocess
+import sys
+import tempfile
+import threading
 import time
+import urllib.error
+import urllib.request
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Callable, Optional, TypeVar
+from typing import Callable, Iterator, Optional, TypeVar
 
 ROOT = Path(__file__).resolve().parents[2]
 # Generous, because the tests share the machine.
 PATIENCE_SECONDS = 180
 
 T = TypeVar("T")
+
+
+def output(*command: object, **options) -> str:
+    return subprocess.run(
+        list(map(str, command)), check=True, stdout=subprocess.PIPE, text=True, **options).stdout
 
 
 @dataclass
@@ -57,6 +69,31 @@ class Machine:
         self.ports: dict[tuple[str, int], int] = {}
         self.containers: list["Container"] = []
         (self.volume("bin") / "cairn").symlink_to(cairn)
+
+    @staticmethod
+    @contextmanager
+    def temporary() -> Iterator["Machine"]:
+        """For the program that the command line names. Shows the logs after a failure."""
+        with tempfile.TemporaryDirectory(prefix="cairn-deploy-") as folder:
+            machine = Machine(Path(folder), Path(sys.argv[1]).resolve())
+            try:
+                yield machine
+            except Exception:
+                for container in machine.containers:
+                    print(f"== {container.host}\n{container.log.read_text()[-1500:]}", file=sys.stderr)
+                raise
+            finally:
+                machine.kill()
+
+    def container(self, host: str) -> "Container":
+        """One with the image's environment and volume, and the certificates at /pki."""
+        self.hosts.add(host)
+        image = Image.read("cairn")
+        mounts = {path: self.volume(host) for path in image.volumes}
+        return Container(self, host, image.environment, mounts | {"/pki": self.volume("certificates")})
+
+    def issue(self, kind: str, name: str) -> None:
+        output(ROOT / "Deploy/etcd-certificates.sh", self.volume("certificates"), kind, name)
 
     def volume(self, name: str) -> Path:
         path = self.folder / name
@@ -100,6 +137,7 @@ class Container:
     mounts: dict[str, Path]
     # The path and port of each HTTP probe.
     probes: list[tuple[str, int]] = field(default_factory=list)
+    scheme: str = "http"
     command: list[str] = field(init=False)
     process: subprocess.Popen = field(init=False)
 
@@ -109,6 +147,8 @@ class Container:
         def replace(match: re.Match) -> str:
             if match["path"]:
                 return str(self.mounts[match["path"]])
+            if text.startswith("--public-url=http://localhost:"):
+                return self.machine.address(f"published {self.host}", int(match["port"]))
             host = self.host if match["host"] in ("0.0.0.0", "localhost") else match["host"]
             if host == "127.0.0.1":
                 return match[0]
@@ -146,6 +186,49 @@ class Container:
             capture_output=True, timeout=PATIENCE_SECONDS)
         assert result.returncode == 0, f"{self.host}: {arguments}: {result.stderr}"
         return result.stdout.strip()
+
+    def get(self, path: str, token: str = "", port: int = 8080, status: int = 200) -> str:
+        """The body of a response with this status, or nothing."""
+        url = f"{self.scheme}://{self.machine.address(self.host, port)}{path}"
+        request = urllib.request.Request(url, headers={"Authorization": f"Bearer {token}"} if token else {})
+        handlers = [urllib.request.ProxyHandler({})]
+        if self.scheme == "https":
+            trust = ssl.create_default_context(cafile=self.machine.volume("certificates") / "ca.pem")
+            handlers.append(urllib.request.HTTPSHandler(context=trust))
+        try:
+            answer = urllib.request.build_opener(*handlers).open(request, timeout=30)
+        except urllib.error.HTTPError as error:
+            answer = error
+        except OSError:
+            return ""
+        with answer:
+            return answer.read().decode() if answer.status == status else ""
+
+    def wait_for(self, words: str, status: int = 200) -> None:
+        self.machine.eventually(
+            f"{self.host} says {words!r}", lambda: words in self.get("/readyz", status=status))
+
+    def publish(self, outer: int, inner: int) -> str:
+        """Forwards a port as `docker run -p OUTER:INNER` does. Returns its URL."""
+
+        def place(host: str, port: int) -> tuple[str, int]:
+            return "127.0.0.1", int(self.machine.address(host, port).split(":")[1])
+
+        def copy(source: socket.socket, target: socket.socket) -> None:
+            with suppress(OSError):
+                while data := source.recv(65_536):
+                    target.sendall(data)
+                target.shutdown(socket.SHUT_WR)
+
+        def forward() -> None:
+            while True:
+                pair = listener.accept()[0], socket.create_connection(place(self.host, inner))
+                for ends in (pair, pair[::-1]):
+                    threading.Thread(target=copy, args=ends, daemon=True).start()
+
+        listener = socket.create_server(place(f"published {self.host}", outer))
+        threading.Thread(target=forward, daemon=True).start()
+        return "http://%s:%d" % listener.getsockname()
 
     def stop(self) -> None:
         self.process.terminate()

@@ -7,38 +7,22 @@ usage: Scripts/check-deploy.sh CAIRN
 import json
 import re
 import shutil
-import subprocess
-import sys
-import tempfile
-import urllib.error
-import urllib.request
 from pathlib import Path
 from typing import Optional
 
 import yaml
-from containers import PATIENCE_SECONDS, ROOT, Container, Image, Machine
+from containers import PATIENCE_SECONDS, ROOT, Container, Image, Machine, output
 
 DEPLOY = ROOT / "Deploy"
 CAIRN = Image.read("cairn")
 
 
-def output(*command: object) -> str:
-    return subprocess.run(list(map(str, command)), check=True, stdout=subprocess.PIPE, text=True).stdout
-
-
-def get(node: Container, path: str, token: str = "", port: int = 8080) -> str:
-    """The body of a 200 response, or nothing."""
-    url = f"http://{node.machine.address(node.host, port)}{path}"
-    request = urllib.request.Request(url, headers={"Authorization": f"Bearer {token}"} if token else {})
-    try:
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30) as answer:
-            return answer.read().decode()
-    except (urllib.error.URLError, OSError):
-        return ""
-
-
-def wait_for(node: Container, words: str) -> None:
-    node.machine.eventually(f"{node.host} says {words!r}", lambda: words in get(node, "/readyz"))
+def expect_published(node: Container, outer: int, inner: int) -> None:
+    """Signed requests work through the published port, and links lead there."""
+    url = node.publish(outer, inner)
+    node.cairn("head", "--server", url)
+    link = node.cairn("link")
+    assert link.startswith(f"{url}/#login="), link
 
 
 def admit(inviter: Container) -> None:
@@ -58,7 +42,7 @@ def metrics(node: Container) -> set[str]:
     wallet = "/var/lib/cairn/metrics.wallet"
     node.cairn("wallet", "new", "--out", wallet, "--label", "Prometheus")
     node.cairn("person", "enrol", "--wallet-public", wallet, "--role", "auditor")
-    return set(re.findall(r"^\w+", get(node, "/metrics", node.cairn("token", "--wallet", wallet)), re.M))
+    return set(re.findall(r"^\w+", node.get("/metrics", node.cairn("token", "--wallet", wallet)), re.M))
 
 
 def start_service(machine: Machine, name: str, service: dict) -> Container:
@@ -106,7 +90,9 @@ def compose(machine: Machine) -> set[str]:
     machine.eventually("admit ends", lambda: started["admit"].process.poll() == 0)
     members = [started[name] for name in ("hospital", "clinic", "laboratory")]
     for member in members:
-        wait_for(member, "ordering on etcd")
+        member.wait_for("ordering on etcd")
+        (port,) = services[member.host]["ports"]
+        expect_published(member, int(port["published"]), port["target"])
     expect_one_ledger(members)
     exposed = metrics(members[1])
     for member in members:
@@ -121,34 +107,40 @@ def start_pod(machine: Machine, example: str, link: Optional[str] = None) -> Con
     host = re.search(r"//([^:]+)", given["peerURL"])[1]
     machine.hosts.add(host)
     endpoints = ",".join(f"https://etcd{number}:2379" for number in (1, 2, 3))
-    options = [] if link else ["--set", f"etcd.endpoints={{{endpoints}}}"]
+    options = ["--set", f"publicURL=https://{host}:8080" if link else f"etcd.endpoints={{{endpoints}}}"]
     text = output("helm", "template", example, DEPLOY / "helm/cairn", "--values", values, *options)
     objects = {item["kind"]: item for item in yaml.safe_load_all(text)}
     pod = objects["StatefulSet"]["spec"]["template"]["spec"]
     (spec,) = pod["containers"]
     folders = {mount["name"]: machine.volume(f"{example}-{mount['name']}") for mount in spec["volumeMounts"]}
     mounts = {mount["mountPath"]: folders[mount["name"]] for mount in spec["volumeMounts"]}
-    container = Container(machine, host, CAIRN.environment, mounts)
+    container = Container(machine, host, dict(CAIRN.environment), mounts)
 
     certificates = machine.volume("certificates")
-    output(DEPLOY / "etcd-certificates.sh", certificates, "client", example)
-    secret = {"ca.crt": "ca.pem", "tls.crt": f"{example}.pem", "tls.key": f"{example}.key"}
+    (certificates / "password").write_text("unused while etcd has no users\n")
+    secrets = {"etcd-password": {"password": "password"}}
+    for secret, kind, name in (("etcd-client", "client", example), ("records-tls", "server", host)):
+        machine.issue(kind, name)
+        secrets[secret] = {"ca.crt": "ca.pem", "tls.crt": f"{name}.pem", "tls.key": f"{name}.key"}
     for volume in pod["volumes"]:
         folder = folders[volume["name"]]
         if "configMap" in volume:
             for name, content in objects["ConfigMap"]["data"].items():
                 (folder / name).write_text(container.localise(content))
         elif "secret" in volume:
-            for name, source in secret.items():
+            for name, source in secrets[volume["secret"]["secretName"]].items():
                 shutil.copy(certificates / source, folder / name)
                 (folder / name).chmod(volume["secret"]["defaultMode"])
 
     arguments = spec["args"]
-    for variable in spec.get("env", []):
-        value = {"link": link}[variable["valueFrom"]["secretKeyRef"]["key"]]
+    for variable in spec["env"] or []:
+        # A Secret that is made from a file ends with a newline.
+        value = variable.get("value") or {"link": f"{link}\n"}[variable["valueFrom"]["secretKeyRef"]["key"]]
+        container.environment[variable["name"]] = value
         arguments = [word.replace(f"$({variable['name']})", value) for word in arguments]
     container.start(CAIRN.entrypoint + arguments)
     ports = {port["name"]: port["containerPort"] for port in spec["ports"]}
+    container.scheme = spec["readinessProbe"]["httpGet"]["scheme"].lower()
     container.probes = [
         (probe["httpGet"]["path"], ports[probe["httpGet"]["port"]])
         for name, probe in spec.items() if name.endswith("Probe")
@@ -158,17 +150,18 @@ def start_pod(machine: Machine, example: str, link: Optional[str] = None) -> Con
 
 def chart(machine: Machine) -> None:
     founder = start_pod(machine, "founder")
-    wait_for(founder, "ordering on etcd")
+    founder.wait_for("ordering on etcd")
     joiner = start_pod(machine, "joiner", founder.cairn("network", "invite"))
     admit(founder)
-    wait_for(joiner, "ordering on etcd")
+    joiner.wait_for("ordering on etcd")
     # A pod restarts with the same arguments, the used invitation included.
     joiner.stop()
     joiner.start(joiner.command)
-    wait_for(joiner, "ordering on etcd")
+    joiner.wait_for("ordering on etcd")
     expect_one_ledger([founder, joiner])
+    assert any(machine.volume("joiner-journal").iterdir()), "extraArgs or extraVolumes had no effect"
     for pod in (founder, joiner):
-        assert pod.probes and all(get(pod, path, port=port) for path, port in pod.probes), pod.probes
+        assert pod.probes and all(pod.get(path, port=port) for path, port in pod.probes), pod.probes
         pod.stop()
 
 
@@ -176,38 +169,43 @@ def image(machine: Machine) -> set[str]:
     """The image's own command, which orders locally. Returns a follower's metrics."""
 
     def start(host: str, *options: str) -> Container:
-        machine.hosts.add(host)
-        mounts = {path: machine.volume(host) for path in CAIRN.volumes}
-        container = Container(machine, host, CAIRN.environment, mounts)
+        container = machine.container(host)
         container.start(CAIRN.entrypoint + CAIRN.command + list(options))
         return container
 
     leader = start("leader", "--peer-listen", "leader:9443")
-    wait_for(leader, "ready")
+    leader.wait_for("ready")
+    expect_published(leader, 8080, 8080)
     follower = start("follower", "--member", "Follower", "--join", leader.cairn("network", "invite"))
     admit(leader)
-    wait_for(follower, "following")
+    follower.wait_for("following")
     return metrics(follower)
 
 
-def main(cairn: Path) -> None:
+def unit(machine: Machine) -> None:
+    """systemd accepts the documented drop-in, and it keeps the unit's command."""
+    page = (ROOT / "docs/operations/node-keys.md").read_text()
+    (drop_in,) = re.findall(r"```ini\n(.*?)```", page, re.S)
+    assert "ExecStart" not in drop_in
+    if shutil.which("systemd-analyze"):
+        text = (ROOT / "Packaging/cairn.service").read_text()
+        service = machine.folder / "cairn.service"
+        service.write_text(text.replace("/usr/bin", str(machine.volume("bin"))))
+        (machine.volume("cairn.service.d") / "override.conf").write_text(drop_in)
+        output("systemd-analyze", "verify", "--man=no", service)
+
+
+def main() -> None:
     rules = yaml.safe_load((DEPLOY / "prometheus/alerts.yml").read_text())["groups"][0]["rules"]
     used = {name for rule in rules for name in re.findall(r"\b(?:cairn|process)_\w+", rule["expr"])}
-    with tempfile.TemporaryDirectory(prefix="cairn-deploy-") as folder:
-        machine = Machine(Path(folder), cairn)
-        try:
-            exposed = compose(machine)
-            chart(machine)
-            exposed |= image(machine)
-        except Exception:
-            for container in machine.containers:
-                print(f"== {container.host}\n{container.log.read_text()[-1500:]}", file=sys.stderr)
-            raise
-        finally:
-            machine.kill()
+    with Machine.temporary() as machine:
+        unit(machine)
+        exposed = compose(machine)
+        chart(machine)
+        exposed |= image(machine)
     assert used and used <= exposed, f"no node exposes {sorted(used - exposed)}"
     print(f"Everything started, and nodes expose the {len(used)} metrics of the alert rules.")
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]).resolve())
+    main()

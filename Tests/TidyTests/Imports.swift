@@ -75,7 +75,8 @@ enum Imports {
         ],
         "NIOHTTP1": ["S3Backend", "Etcd", "CairnClient", "API"],
         "NIOSSL": [
-            "Identity", "Etcd", "CairnClient", "PeerAPI", "HL7v2", "Devices", "DICOMNetwork",
+            "Identity", "Etcd", "CairnClient", "Gateway", "PeerAPI", "HL7v2", "Devices",
+            "DICOMNetwork",
         ],
         "ArgumentParser": ["CLIKit", "RecordsCLI", "AdminCLI", "Features", "App"],
         // HTTP code never touches the index.

@@ -15,14 +15,27 @@ etcd:
   endpoints: []
   # Required: a Secret with the keys ca.crt, tls.crt and tls.key.
   tlsSecret: ""
+  # If etcd has authentication enabled: the user, and a Secret with the key `password`.
+  user: ""
+  passwordSecret: ""
 
 # Required: the https URL at which other members reach the peer Service, passed through as TCP.
 peerURL: ""
-# The https URL of your TLS proxy. Without it, only commands inside the pod can sign requests.
+# The https URL that clients use. Without it, only commands inside the pod can sign requests.
 publicURL: ""
+# A Secret with tls.crt and tls.key, with which the node serves HTTPS itself. Needs publicURL.
+tlsSecret: ""
+# The addresses or CIDR ranges of your ingress, so that audit events show its clients' addresses.
+trustedProxies: []
 
 # More settings of docs/reference/configuration.md, such as `quorum: two-thirds`.
 settings: {}
+
+# Appended to the container's args, env and volumeMounts, and to the pod's volumes.
+extraArgs: []
+extraEnv: []
+extraVolumeMounts: []
+extraVolumes: []
 
 persistence:
   size: 100Gi

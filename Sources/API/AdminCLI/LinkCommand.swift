@@ -21,8 +21,8 @@ struct LinkCommand: AsyncParsableCommand {
 
     func run() async throws {
         let options = server
-        try await options.withClient { client, wallet in
-            let address = try options.address(wallet)
+        try await options.withClient { client, _ in
+            let address = try await options.browserAddress(client)
             let body = JSONObject.report(["person": person]).bytes
             let root = try await client.answer(to: .untyped(.json(.post, "/console/links", body)))
             guard let path = root["path"]?.string, let whom = root["person"]?.string,

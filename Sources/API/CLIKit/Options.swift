@@ -1,5 +1,6 @@
 package import ArgumentParser
 package import CairnClient
+import FHIR
 import FoundationEssentials
 package import Identity
 import LedgerCore
@@ -60,7 +61,15 @@ package struct ServerOptions: ParsableArguments {
             throw CommandFailure.usage(
                 "\(text) is not a valid server address", hint: "use the form http://host:port")
         }
+        if address.scheme == "https" { try ServerTrust.check() }
         return address
+    }
+
+    /// Where a browser finds the node: `--server`, else its public URL, else the client's address.
+    package func browserAddress(_ client: CairnHTTPClient) async throws -> ServerAddress {
+        guard server == nil else { return client.server }
+        let discovery = try await client.answer(to: .untyped(.init(.get, "/.well-known/cairn")))
+        return discovery["publicURL"]?.string.flatMap(ServerAddress.init) ?? client.server
     }
 
     /// Runs `body` with a client that signs with the wallet.

@@ -28,6 +28,7 @@ package final class GatewayResponder: HTTPResponder {
     /// Creates the audit trail that collects one request's reads.
     let trail: @Sendable () -> AccessTrail
     let forwarder: (any RequestForwarder)?
+    private let proxies: TrustedProxies
 
     init(
         handlers: Handlers, budget: ByteBudget, connections: OpenConnections,
@@ -41,6 +42,7 @@ package final class GatewayResponder: HTTPResponder {
         observer = RequestObserver(logger: handlers.logger, metrics: handlers.metrics)
         clock = handlers.clock
         forwarder = handlers.node.services.all((any RequestForwarder).self).first
+        proxies = handlers.node.services.all(TrustedProxies.self).first ?? .loopback
     }
 
     /// Answers a request; every failure becomes an answer.
@@ -115,7 +117,7 @@ package final class GatewayResponder: HTTPResponder {
         _ channel: any Channel, _ origin: ForwardedOrigin?
     ) async throws -> Response {
         let match = handlers.routes.match(request.method, path: target.path)
-        let address = origin?.address ?? Origin.client(request.head, at: channel.remoteAddress)
+        let address = origin?.address ?? proxies.client(request.head, at: channel.remoteAddress)
         try GatewayResponder.requireHost(request.head, match)
         if !GatewayResponder.isOpen(match) {
             do {

@@ -96,9 +96,11 @@ package struct GatewayServer: Service {
     package func run() async throws {
         try responder.authenticator.applications.open()
         try await Task.sleep(for: .milliseconds(untilStartMs))
+        let certificate = responder.handlers.node.services.all(ServerCertificate.self).first
         let application = Application(
             responder: responder,
-            server: .http1(configuration: channelConfiguration),
+            server: certificate.map { HTTPSChannel.server($0, channelConfiguration) }
+                ?? .http1(configuration: channelConfiguration),
             configuration: ApplicationConfiguration(
                 address: .hostname(configuration.host, port: configuration.port),
                 serverName: nil, backlog: GatewayLimits.backlog,
@@ -116,6 +118,7 @@ package struct GatewayServer: Service {
             try await withTaskCancellationOrGracefulShutdownHandler {
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     group.addTask { [responder] in await responder.handlers.tendApplications() }
+                    group.addTask { [logger] in try await certificate?.follow(logger) }
                     defer { group.cancelAll() }
                     try await application.run()
                 }

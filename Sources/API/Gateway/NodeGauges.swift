@@ -32,6 +32,9 @@ enum NodeGauges {
                 registry.gauge("cairn_retry_failing_jobs", label).set(Double(status.failingJobs))
                 registry.gauge("cairn_retry_failures", label).set(Double(status.failedAttempts))
             }
+            for tls in node.services.all(ServerCertificate.self) {
+                registry.gauge("cairn_tls_expiry_time_seconds").set(Double(tls.expiresMs / 1_000))
+            }
             for hold in node.holds {
                 registry.gauge("cairn_held_for_operator", [("what", hold.what)]).set(
                     hold.reason == nil ? 0 : 1.0)
@@ -89,6 +92,7 @@ enum NodeGauges {
         registry.gauge("cairn_finality_blocks_behind").set(Double(head - min(final ?? 0, head)))
         guard let etcd = node.consortium.status else { return }
         registry.gauge("cairn_etcd_connected").set(etcd.isConnected ? 1.0 : 0)
+        registry.gauge("cairn_etcd_full").set(etcd.isFull ? 1.0 : 0)
         registry.gauge("cairn_etcd_recovering").set(etcd.isRecovering ? 1.0 : 0)
         registry.gauge("cairn_etcd_blocks_behind").set(Double(max(etcd.height ?? 0, head) - head))
         registry.gauge("cairn_etcd_clock_offset_seconds").set(Double(etcd.clockOffsetMs) / 1_000)

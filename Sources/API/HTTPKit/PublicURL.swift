@@ -19,9 +19,8 @@ package struct PublicURL: Sendable {
     /// The configured URL or, without one, the request's origin if that is a loopback address.
     package func base(_ head: HTTPRequest) -> String? {
         if let said { return said }
-        let near = ["localhost", "127.0.0.1", "[::1]"]
         guard let authority = head.authority, Origin.isAuthority(authority),
-            near.contains(where: { authority == $0 || authority.hasPrefix("\($0):") })
+            Self.loopbackPort(authority[...]) != nil
         else { return nil }
         return Origin.url(head)
     }
@@ -42,18 +41,31 @@ package struct PublicURL: Sendable {
     func isOwn(_ authority: String, at local: SocketAddress?) -> Bool {
         let authority = authority.lowercased()
         if let said, [said, said + ":443"].contains("https://\(authority)") { return true }
+        // A container's port, published on its host's loopback under any of that one's names.
+        if let said, said.hasPrefix("http://"), let port = Self.loopbackPort(authority[...]),
+            port == Self.loopbackPort(said.dropFirst("http://".count))
+        {
+            return true
+        }
         guard let port = local?.port, var address = local?.ipAddress else { return false }
         // A dual-stack listener reports IPv4 addresses as IPv4-mapped IPv6 ones.
         if address.hasPrefix("::ffff:") { address.removeFirst("::ffff:".count) }
         var name = authority
         if name.hasSuffix(":\(port)") {
             name.removeLast(":\(port)".count)
-        } else if port != 80 {
+        } else if port != 80, port != 443 {
             return false
         }
         if name.hasPrefix("["), name.hasSuffix("]") { name = String(name.dropFirst().dropLast()) }
         return name == address || name == host.lowercased()
             || Self.isLoopback(name) && Self.isLoopback(address)
+    }
+
+    /// What follows the host in a loopback authority, such as `:8080`; `nil` for any other host.
+    package static func loopbackPort(_ authority: Substring) -> Substring? {
+        ["localhost", "127.0.0.1", "[::1]"]
+            .first { authority == $0 || authority.hasPrefix("\($0):") }
+            .map { authority.dropFirst($0.count) }
     }
 
     /// Whether a name or address leads to the machine on which it is used.

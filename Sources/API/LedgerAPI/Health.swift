@@ -55,6 +55,7 @@ extension LedgerHandler {
 
     private func readyz(_ status: ConsortiumStatus) -> Response {
         if node.engine.isWaitingForSpace { return unready("no space is left for the next block") }
+        if status.isFull, let problem = status.problem { return unready(problem + warnings) }
         let behind = (status.height ?? 0) - min(status.height ?? 0, node.engine.heads.height)
         var lines = ["ready"]
         if let problem = status.problem {
@@ -132,6 +133,7 @@ extension LedgerHandler {
         return Discovery(
             name: identity.genesis.body.name, network: identity.genesis.digest,
             channel: CairnNode.channel, member: identity.member, node: identity.node,
+            publicURL: handlers.configuration.publicURL,
             did: handlers.authenticator.address.did, version: handlers.configuration.version,
             sample: identity.genesis.body.parameters.sample,
             checkpointKeys: keys?.map(\.text) ?? [],
@@ -154,7 +156,7 @@ struct Discovery: Codable, APIDescribed {
     let network: Digest
     let channel: String
     let member, node: Identifier
-    let did: String?
+    let publicURL, did: String?
     let version: String
     let sample: Bool
     let checkpointKeys, outsideWitnessKeys: [String]

@@ -6,8 +6,7 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 
-/// Options of `cairn serve` that name services outside of the network. The file of --config has the
-/// same, under names in one word.
+/// Options of `cairn serve` that name services outside of the network.
 package struct OutsideOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
@@ -49,15 +48,13 @@ package struct OutsideOptions: ParsableArguments {
     ///
     /// - Throws: `CommandFailure` with status 2.
     func apply(_ settings: ServeConfiguration, to node: inout NodeConfiguration) throws {
-        let witnesses = witness.isEmpty ? settings.witnesses : witness
-        let logs = witnessLog.isEmpty ? settings.witnessLogs : witnessLog
-        guard witnesses.count <= Self.countMax, logs.count <= Self.countMax else {
+        guard witness.count <= Self.countMax, witnessLog.count <= Self.countMax else {
             throw CommandFailure.usage(
                 "at most \(Self.countMax) witnesses and \(Self.countMax) logs are allowed",
                 hint: "specify fewer")
         }
-        node.witnesses = try witnesses.map(Self.witness)
-        node.witnessedLogs = try logs.map(Self.log)
+        node.witnesses = try witness.map(Self.witness)
+        node.witnessedLogs = try witnessLog.map(Self.log)
         for names in [node.witnesses.map(\.key.name), node.witnessedLogs.map(\.name)]
         where Set(names).count < names.count {
             throw CommandFailure.usage(
@@ -69,8 +66,8 @@ package struct OutsideOptions: ParsableArguments {
     /// What tells people at addresses of theirs.
     ///
     /// - Throws: `CommandFailure` with status 2.
-    func notices(_ settings: ServeConfiguration) throws -> NoticeClient {
-        let hosts = try (noticeHost.isEmpty ? settings.noticeHosts : noticeHost).map { text in
+    func notices() throws -> NoticeClient {
+        let hosts = try noticeHost.map { text in
             guard let address = ListenAddress(text), address.port > 0 else {
                 throw CommandFailure.usage(
                     "\(text) is not a valid HOST:PORT",
@@ -104,10 +101,8 @@ package struct OutsideOptions: ParsableArguments {
     }
 
     private func plan(_ settings: ServeConfiguration) throws -> TimestampPlan? {
-        let isRequired = timestampRequired || settings.timestampRequired
-        guard let url = timestampAuthority ?? settings.timestampAuthority else {
-            let other = timestampCertificates ?? settings.timestampCertificates
-            guard other == nil, !isRequired else {
+        guard let url = timestampAuthority else {
+            guard timestampCertificates == nil, !timestampRequired else {
                 throw CommandFailure.usage(
                     "timestamp options require a timestamp authority",
                     hint: "add --timestamp-authority URL")
@@ -130,7 +125,7 @@ package struct OutsideOptions: ParsableArguments {
                     + "\(window / 1_000) s: all would be overdue",
                 hint: "set timestampWindowSeconds well above timestampIntervalSeconds")
         }
-        guard let path = timestampCertificates ?? settings.timestampCertificates else {
+        guard let path = timestampCertificates else {
             throw CommandFailure.usage(
                 "the timestamp authority's certificates are missing",
                 hint: "add --timestamp-certificates FILE")
@@ -145,6 +140,6 @@ package struct OutsideOptions: ParsableArguments {
         }
         return TimestampPlan(
             url: address.description, authority: authority, intervalMs: interval, windowMs: window,
-            isRequired: isRequired)
+            isRequired: timestampRequired)
     }
 }

@@ -10,11 +10,15 @@ import ServiceLifecycle
 struct ReadyLine: Service {
     private let node: CairnNode
     private let address: ListenAddress
+    private let scheme: String
+    private let publicURL: String?
     private let ports = AsyncStream.makeStream(of: Int.self)
 
-    init(node: CairnNode, address: ListenAddress) {
+    init(node: CairnNode, address: ListenAddress, scheme: String, publicURL: String?) {
         self.node = node
         self.address = address
+        self.scheme = scheme
+        self.publicURL = publicURL
     }
 
     /// Requests are taken at this port.
@@ -27,7 +31,7 @@ struct ReadyLine: Service {
                 await node.waitForAdmission()
                 await waitForEtcd()
                 guard !Task.isCancelled else { return }
-                Output.line("ready http://\(address.urlHost):\(port)")
+                Output.line("ready \(scheme)://\(address.urlHost):\(port)")
                 if node.isNew { welcome(port) }
             }
         }
@@ -43,7 +47,7 @@ struct ReadyLine: Service {
 
     private func welcome(_ port: Int) {
         let directory = node.configuration.directory
-        let server = "http://\(address.localHost):\(port)"
+        let server = publicURL ?? "\(scheme)://\(address.localHost):\(port)"
         let cairn = CommandLine.arguments[0]
         Output.error(
             """

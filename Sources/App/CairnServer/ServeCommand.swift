@@ -42,11 +42,10 @@ package struct ServeCommand: AsyncParsableCommand {
               cairn serve --data ./clinic --member Clinic --join URL#INVITATION
             """)
 
-    @Option(help: "The data directory.")
-    var data = "./data"
+    @Option(name: .customLong("data"), help: "The data directory. (default: ./data)")
+    var dataFolder: String?
 
-    @Option(help: "HOST:PORT to listen on; port 0 picks a free one. (default: localhost:8080)")
-    var listen: String?
+    @OptionGroup package var listener: ListenerOptions
 
     @Option(help: "At the first start: the member's name.")
     var member: String?
@@ -76,19 +75,10 @@ package struct ServeCommand: AsyncParsableCommand {
     @Option(help: "The external https URL of --peer-listen, if it differs.")
     var peerURL: String?
 
-    @Option(help: "The https URL at which people and applications reach this node.")
-    var publicURL: String?
-
     @Option(
         help: """
-            A JSON file: listen, network, member, peerListen, peerURL, publicURL, reserveMiB, \
-            cacheGiB, stateHistoryBlocks, hostFragments, jurisdiction, fileGiB, uploadHours, \
-            silenceSeconds, sharing, roles, receiptSeconds, idleMinutes, logLevel, witnesses, \
-            witnessLogs, timestampAuthority, timestampCertificates, timestampRequired, \
-            timestampIntervalSeconds, timestampWindowSeconds, partners, sealByX25519, \
-            emergencyJournal, noticeHosts, mailServer, mailStartTLS, mailFrom, mailUser, \
-            mailPassword, mailCertificates, etcd, etcdCA, etcdCert, etcdKey, quorum, channels, \
-            dicom.
+            A JSON file with any of these options in camel case, such as "tlsKey", and more \
+            settings; see docs/reference/configuration.md. The command line overrides it.
             """)
     var config: String?
 
@@ -104,39 +94,51 @@ package struct ServeCommand: AsyncParsableCommand {
     @OptionGroup package var mllp: MLLPOptions
     @OptionGroup package var dicom: DICOMOptions
 
+    private var data: String { dataFolder ?? "./data" }
+
     package init() {}
 
     package func validate() throws {
         guard !sample || join == nil else {
             throw ValidationError("--sample cannot be used with --join")
         }
-        guard snapshot == nil || join != nil else {
+        guard snapshot == nil || join != nil || config != nil else {
             throw ValidationError("--snapshot requires --join")
         }
     }
 
     package func run() async throws {
+        let (command, settings) = try configured()
+        do {
+            try await EtcdAccount.$current.withValue(try command.etcd.account()) {
+                try await command.run(settings)
+            }
+        } catch  where command.output.json && !output.json {
+            // The caller knows only the command line's --json.
+            let failure = CommandFailure(error)
+            Output.error(failure.text(asJSON: true))
+            throw QuietExit(status: failure.exit)
+        }
+    }
+
+    private func run(_ settings: ServeConfiguration) async throws {
         OpenFiles.raiseLimit()
         // Large sorts go there, sealed, and all of the index while it is written anew: the system's
         // folder for temporary files may be small, or not there.
         setenv("SQLITE_TMPDIR", DataDirectory(data).index, 0)
-        let settings = try configuration()
         // One for all that open the keys: passphrase or PIN is asked for once.
         let directory = keys.directory(data)
-        let address = try listenAddress(settings)
-        let peers = try PeerListening(
-            listen: peerListen ?? settings.peerListen, url: peerURL ?? settings.peerURL)
-        let publicURL = try settings.publicAddress(self.publicURL)
+        let plan = try listener.plan()
+        let (address, publicURL) = (plan.address, plan.publicURL)
+        let peers = try PeerListening(listen: peerListen, url: peerURL)
         let link = try joinLink()
         let leader = try leaderAddress()
-        let urls = try partners.urls(settings)
-        let notices = try self.outside.notices(settings)
+        let urls = try partners.urls()
+        let notices = try self.outside.notices()
         let (mail, hl7) = (try settings.mail(), try mllp.settings(settings.file))
         let imaging = try dicom.plan(settings.file)
         let base = try await nodeConfiguration(settings, directory)
-        if link != nil, member == nil, settings.member == nil,
-            !FileSystem.exists(DataDirectory(data).membership)
-        {
+        if link != nil, member == nil, !FileSystem.exists(DataDirectory(data).membership) {
             throw CommandFailure.usage(
                 "the joining member needs a name",
                 hint: "add --member NAME; other members see this name")
@@ -148,7 +150,7 @@ package struct ServeCommand: AsyncParsableCommand {
         try await mllp.requireFree(hl7)
         try await ServeCommand.requireFree(imaging?.address, option: "--dicom-listen")
         do {
-            let joining = joinRun(settings, peers, directory)
+            let joining = joinRun(peers, directory)
             if let leader { try joining.move(to: leader) }
             try await joining.run(link)
         } catch let error as NodeError {
@@ -157,12 +159,14 @@ package struct ServeCommand: AsyncParsableCommand {
         let keepers = FragmentClients(hosts: peers.hosts)
         let node = try await openNode(settings, base) {
             $0.fragmentPeers = keepers.peers
-            $0.hostedBytesMax = try hosting.bytes(settings, isReached: peers.listen != nil)
+            $0.hostedBytesMax = try hosting.bytes(isReached: peers.listen != nil)
         }
         let logger = ServeCommand.logger(node, settings.logLevel)
         try warn(address, directory, settings.unheeded(by: node.identity.genesis), logger)
         let outside = OutsideClient(notices: notices, mail: mail)
-        let ready = ReadyLine(node: node, address: address)
+        plan.add(to: node.services)
+        let ready = ReadyLine(
+            node: node, address: address, scheme: plan.scheme, publicURL: publicURL)
         let gateway = GatewayServer(
             node: node,
             configuration: GatewayConfiguration(
@@ -171,7 +175,7 @@ package struct ServeCommand: AsyncParsableCommand {
                 outside: OutsideTransport(outside), idleMinutes: settings.idleMinutes),
             logger: logger, clock: WallClock.nowMs,
             onReady: { ready.port($0) })
-        let listener = try peers.server(node, logger)
+        let peerServer = try peers.server(node, logger)
         let client = try LeaderClients(node, hosts: peers.hosts)
         let partners = try PartnerClients(node, urls: urls, hosts: peers.hosts)
         let service = NodeService(
@@ -179,7 +183,7 @@ package struct ServeCommand: AsyncParsableCommand {
             peers: try PeerClients(node, listening: peers), outside: outside, logger: logger)
         let connectors =
             try await dicom.services(imaging, node, logger) + mllp.services(hl7, node, logger)
-        try await serve(service, connectors + [gateway, ready], listener)
+        try await serve(service, connectors + [gateway, ready], peerServer)
         await keepers.shutdown()
     }
 
@@ -212,9 +216,9 @@ package struct ServeCommand: AsyncParsableCommand {
             logger.warning(
                 "the node's keys have no passphrase; set one with `cairn secrets protect`")
         }
-        if !address.isLoopback {
+        if !address.isLoopback, listener.tlsCertificate == nil {
             logger.warning(
-                "serving plain HTTP on a non-loopback address; put the node behind a TLS proxy",
+                "serving plain HTTP beyond loopback; use --tls-certificate or a TLS proxy",
                 metadata: ["listen": "\(address.urlHost):\(address.port)"])
         }
     }
@@ -269,10 +273,16 @@ package struct ServeCommand: AsyncParsableCommand {
         }
     }
 
-    private func configuration() throws -> ServeConfiguration {
-        guard let config else { return ServeConfiguration() }
-        return try ServeConfiguration(
+    /// This command with the options of its configuration file, and the file's other settings.
+    func configured() throws -> (command: ServeCommand, settings: ServeConfiguration) {
+        guard let config else { return (self, ServeConfiguration()) }
+        let settings = try ServeConfiguration(
             json: try FileWriting.read(config, bytesMax: ServeConfiguration.bytesMax), path: config)
+        var command = self
+        for setDefault in settings.options { setDefault(&command) }
+        command.config = nil
+        try command.validate()
+        return (command, settings)
     }
 
     private func joinLink() throws -> JoinLink? {
@@ -296,24 +306,13 @@ package struct ServeCommand: AsyncParsableCommand {
         }
     }
 
-    private func joinRun(
-        _ settings: ServeConfiguration, _ peers: PeerListening, _ directory: DataDirectory
-    ) -> JoinRun {
+    private func joinRun(_ peers: PeerListening, _ directory: DataDirectory) -> JoinRun {
         let asks = passphrase
         return JoinRun(
-            directory: directory, member: member ?? settings.member ?? "Member",
+            directory: directory, member: member ?? "Member",
             hosts: peers.hosts, snapshot: snapshot,
             passphrase: { asks ? try WalletOpening.newPassphrase() : nil },
-            jurisdiction: { [hosting] in try hosting.jurisdiction(settings) })
-    }
-
-    private func listenAddress(_ settings: ServeConfiguration) throws -> ListenAddress {
-        let text = listen ?? settings.listen ?? "localhost:8080"
-        guard let address = ListenAddress(text) else {
-            throw CommandFailure.usage(
-                "\(text) is not a valid HOST:PORT", hint: "for example --listen localhost:8080")
-        }
-        return address
+            jurisdiction: { [hosting] in try hosting.country() })
     }
 
     private func nodeConfiguration(
@@ -323,10 +322,10 @@ package struct ServeCommand: AsyncParsableCommand {
         let isFounding =
             join == nil && !FileSystem.exists(directory.genesis)
             && !FileSystem.exists(directory.membership)
-        configuration.founding.quorum = try etcd.quorum(settings)
-        configuration.etcd = try await etcd.settings(settings, isFounding: isFounding)
+        configuration.founding.quorum = try etcd.finalityQuorum()
+        configuration.etcd = try await etcd.settings(isFounding: isFounding)
         configuration.founding.etcd = configuration.etcd.endpoints
-        partners.apply(settings, to: &configuration)
+        partners.apply(to: &configuration)
         try outside.apply(settings, to: &configuration)
         return configuration
     }
@@ -337,9 +336,9 @@ package struct ServeCommand: AsyncParsableCommand {
     ) async throws -> CairnNode {
         var plan = base.founding
         plan.network = settings.network ?? plan.network
-        plan.member = member ?? settings.member ?? plan.member
+        plan.member = member ?? plan.member
         plan.sample = sample
-        plan.jurisdiction = try hosting.jurisdiction(settings)
+        plan.jurisdiction = try hosting.country()
         plan.sharing = settings.sharing ?? plan.sharing
         plan.roles = settings.roles
         plan.silenceMaxMs = settings.silenceSeconds.map { UInt64($0) * 1_000 }

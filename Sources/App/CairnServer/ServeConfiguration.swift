@@ -1,6 +1,5 @@
 import CivilTime
 import CLIKit
-import CairnClient
 import Contracts
 import FoundationEssentials
 import LedgerCore
@@ -9,20 +8,10 @@ import Logging
 
 /// The file of `cairn serve --config`: JSON, every key optional, unknown keys refused.
 struct ServeConfiguration: Sendable {
-    /// HOST:PORT; the option --listen goes before it.
-    var listen: String?
+    /// The settings that are also options.
+    var options: [OptionSetting.Default] = []
     /// Name of the network, at the first start.
     var network: String?
-    /// Name of the member, at the first start.
-    var member: String?
-    /// HOST:PORT for other members' nodes, and its address as they see it.
-    var peerListen: String?
-    var peerURL: String?
-    /// The https address at which people and applications reach the node.
-    var publicURL: String?
-    /// What is kept for each other member, such as 20GiB; whose law this one is under.
-    var hostFragments: String?
-    var jurisdiction: String?
     /// MiB that are kept free on the disk: below that, writes are refused.
     var reserveMiB: Int?
     /// GiB of sealed local copies.
@@ -46,20 +35,10 @@ struct ServeConfiguration: Sendable {
     var idleMinutes: Int?
     /// The least that the log has: trace, debug, info, notice, warning, error, critical.
     var logLevel = Logger.Level.info
-    /// "KEY URL" of witnesses, and the keys of logs that this node is a witness of.
-    var witnesses: [String] = []
-    var witnessLogs: [String] = []
-    /// URL of an RFC 3161 authority, and the PEM file with its certificates.
-    var timestampAuthority: String?
-    var timestampCertificates: String?
-    /// Whether writes end while a timestamp is late.
-    var timestampRequired = false
     /// How often a checkpoint is stamped, and how long a block may stand without.
     var timestampIntervalSeconds: Int?
     var timestampWindowSeconds: Int?
 
-    /// HOST:PORT inside the operator's network where people may be told.
-    var noticeHosts: [String] = []
     /// HOST:PORT of a mail server, from whom mail comes, and the server's account: a name, and a
     /// file with the password. A PEM file with who may issue the server's certificate.
     var mailServer: String?
@@ -70,19 +49,6 @@ struct ServeConfiguration: Sendable {
     /// Whether that server begins in the clear and goes over to TLS; not set: as is usual at its
     /// port.
     var mailStartTLS: Bool?
-    /// Https addresses of nodes with which records are shared, and how keys are sealed for them.
-    var partners: [String] = []
-    var sealByX25519 = false
-    /// Where emergencies are noted when the node's own disk is full.
-    var emergencyJournal: String?
-
-    /// etcd's client URLs, and the PEM files with which it is reached.
-    var etcd: [String] = []
-    var etcdCA: String?
-    var etcdCert: String?
-    var etcdKey: String?
-    /// How many members make a checkpoint final, at the first start.
-    var quorum: String?
 
     /// The file, if it has one of the `sections` that connectors read for themselves.
     var file: ConfigSection?
@@ -93,15 +59,11 @@ struct ServeConfiguration: Sendable {
     static let bytesMax = 64 * 1024
 
     private enum Key: String, CaseIterable, CodingKey {
-        case hostFragments, jurisdiction
-        case listen, network, member, peerListen, peerURL, publicURL, reserveMiB, cacheGiB
+        case network, reserveMiB, cacheGiB
         case stateHistoryBlocks, fileGiB, uploadHours, silenceSeconds, sharing, roles
         case receiptSeconds, idleMinutes, logLevel
-        case witnesses, witnessLogs, timestampAuthority, timestampCertificates, timestampRequired
         case timestampIntervalSeconds, timestampWindowSeconds
-        case partners, sealByX25519, emergencyJournal, noticeHosts
         case mailServer, mailStartTLS, mailFrom, mailUser, mailPassword, mailCertificates
-        case etcd, etcdCA, etcdCert, etcdKey, quorum
     }
 
     init() {}
@@ -129,7 +91,8 @@ struct ServeConfiguration: Sendable {
 
         static let hint =
             "expected a JSON object with any of: "
-            + (Key.allCases.map(\.rawValue) + sections).joined(separator: ", ")
+            + (OptionSetting.all.map(\.name) + Key.allCases.map(\.rawValue) + sections).joined(
+                separator: ", ")
 
         static func words(_ error: DecodingError) -> String {
             switch error {
@@ -151,23 +114,19 @@ struct ServeConfiguration: Sendable {
 
         init(from decoder: any Decoder) throws {
             var result = ServeConfiguration()
-            for key in try decoder.container(keyedBy: AnyKey.self).allKeys
-            where Key(rawValue: key.stringValue) == nil {
-                guard sections.contains(key.stringValue) else {
+            let all = try decoder.container(keyedBy: AnyKey.self)
+            for key in all.allKeys where Key(rawValue: key.stringValue) == nil {
+                if let option = OptionSetting.all.first(where: { $0.name == key.stringValue }) {
+                    let value = try all.superDecoder(forKey: key).singleValueContainer()
+                    result.options.append(try option.read(value))
+                } else if sections.contains(key.stringValue) {
+                    result.hasSections = true
+                } else {
                     throw Problem(text: "unknown setting \(key.stringValue)")
                 }
-                result.hasSections = true
             }
             let values = try decoder.container(keyedBy: Key.self)
-            result.listen = try values.decodeIfPresent(String.self, forKey: .listen)
             result.network = try values.decodeIfPresent(String.self, forKey: .network)
-            result.member = try values.decodeIfPresent(String.self, forKey: .member)
-            result.peerListen = try values.decodeIfPresent(String.self, forKey: .peerListen)
-            result.peerURL = try values.decodeIfPresent(String.self, forKey: .peerURL)
-            result.publicURL = try values.decodeIfPresent(String.self, forKey: .publicURL)
-            result.hostFragments =
-                try values.decodeIfPresent(String.self, forKey: .hostFragments)
-            result.jurisdiction = try values.decodeIfPresent(String.self, forKey: .jurisdiction)
             result.reserveMiB = try values.decodeIfPresent(Int.self, forKey: .reserveMiB)
             result.cacheGiB = try values.decodeIfPresent(Int.self, forKey: .cacheGiB)
             result.stateHistoryBlocks =
@@ -180,7 +139,10 @@ struct ServeConfiguration: Sendable {
             result.logLevel = try Strict.logLevel(values)
             result.sharing = try Strict.sharing(values)
             result.roles = try Strict.roles(values)
-            try Strict.readOutside(values, into: &result)
+            result.timestampIntervalSeconds =
+                try values.decodeIfPresent(Int.self, forKey: .timestampIntervalSeconds)
+            result.timestampWindowSeconds =
+                try values.decodeIfPresent(Int.self, forKey: .timestampWindowSeconds)
             result.mailServer = try values.decodeIfPresent(String.self, forKey: .mailServer)
             result.mailStartTLS = try values.decodeIfPresent(Bool.self, forKey: .mailStartTLS)
             result.mailFrom = try values.decodeIfPresent(String.self, forKey: .mailFrom)
@@ -254,53 +216,10 @@ struct ServeConfiguration: Sendable {
                     return (name, role)
                 })
         }
-
-        private static func readOutside(
-            _ values: KeyedDecodingContainer<Key>, into result: inout ServeConfiguration
-        ) throws {
-            result.witnesses =
-                try values.decodeIfPresent([String].self, forKey: .witnesses) ?? []
-            result.noticeHosts =
-                try values.decodeIfPresent([String].self, forKey: .noticeHosts) ?? []
-            result.partners = try values.decodeIfPresent([String].self, forKey: .partners) ?? []
-            result.sealByX25519 =
-                try values.decodeIfPresent(Bool.self, forKey: .sealByX25519) ?? false
-            result.emergencyJournal =
-                try values.decodeIfPresent(String.self, forKey: .emergencyJournal)
-            result.etcd = try values.decodeIfPresent([String].self, forKey: .etcd) ?? []
-            result.etcdCA = try values.decodeIfPresent(String.self, forKey: .etcdCA)
-            result.etcdCert = try values.decodeIfPresent(String.self, forKey: .etcdCert)
-            result.etcdKey = try values.decodeIfPresent(String.self, forKey: .etcdKey)
-            result.quorum = try values.decodeIfPresent(String.self, forKey: .quorum)
-            result.witnessLogs =
-                try values.decodeIfPresent([String].self, forKey: .witnessLogs) ?? []
-            result.timestampAuthority = try values.decodeIfPresent(
-                String.self, forKey: .timestampAuthority)
-            result.timestampCertificates = try values.decodeIfPresent(
-                String.self, forKey: .timestampCertificates)
-            result.timestampRequired =
-                try values.decodeIfPresent(Bool.self, forKey: .timestampRequired) ?? false
-            result.timestampIntervalSeconds = try values.decodeIfPresent(
-                Int.self, forKey: .timestampIntervalSeconds)
-            result.timestampWindowSeconds = try values.decodeIfPresent(
-                Int.self, forKey: .timestampWindowSeconds)
-        }
     }
 }
 
 extension ServeConfiguration {
-    /// Where people and applications reach the node; the option goes before the file.
-    func publicAddress(_ option: String?) throws -> String? {
-        guard let text = option ?? publicURL else { return nil }
-        guard let address = ServerAddress(text), address.scheme == "https", address.prefix.isEmpty
-        else {
-            throw CommandFailure.usage(
-                "\(text) must be an https URL without a path",
-                hint: "write --public-url https://records.example.org")
-        }
-        return address.description
-    }
-
     /// Settings that the network took at its first start, and that say something else now. They
     /// have no effect, and somebody may rely on them.
     func unheeded(by genesis: Genesis) -> [String] {

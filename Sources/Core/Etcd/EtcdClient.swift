@@ -15,6 +15,7 @@ package final class EtcdClient: Sendable {
     package let endpoints: [String]
     private let http: HTTPClient
     private let shared = Mutex(Shared())
+    private let session = EtcdAccount.current.map(EtcdSession.init)
 
     private struct Shared {
         var current = 0
@@ -34,6 +35,9 @@ package final class EtcdClient: Sendable {
     /// - Throws: `EtcdError.settings` if a file cannot be used.
     package init(_ settings: EtcdSettings) throws(EtcdError) {
         guard !settings.endpoints.isEmpty else { throw .settings("no etcd endpoint is named") }
+        if EtcdAccount.current != nil {
+            for endpoint in settings.endpoints { try EtcdAccount.requirePrivate(endpoint) }
+        }
         endpoints = settings.endpoints
         var configuration = HTTPClient.Configuration(
             tlsConfiguration: try settings.tls(), redirectConfiguration: .disallow,
@@ -43,13 +47,13 @@ package final class EtcdClient: Sendable {
         http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
     }
 
-    /// Throws unless one of the endpoints answers, and has a majority behind it.
+    /// Throws unless one of the endpoints has a majority behind it, and would take a write.
     package static func probe(_ settings: EtcdSettings) async throws {
         let client = try EtcdClient(settings)
         var failure: (any Error)?
         for _ in settings.endpoints {
             do {
-                _ = try await client.range(EtcdRange("/cairn"))
+                try await client.requireWritable("/cairn/")
                 failure = nil
                 break
             } catch {
@@ -104,6 +108,13 @@ package final class EtcdClient: Sendable {
             failure: failure.map(Gateway.Operation.init))
         let answer = try await call("kv/txn", request, as: Gateway.Answer.self)
         return (answer.succeeded ?? false, answer.revision)
+    }
+
+    /// Throws if etcd would refuse to write this key, and changes nothing.
+    ///
+    /// etcd checks its alarms and the user's permissions for both branches of a transaction.
+    package func requireWritable(_ key: String) async throws {
+        try await transact(then: [], else: [.put(key, [])])
     }
 
     /// Drops the history of all keys before a revision.
@@ -170,6 +181,9 @@ package final class EtcdClient: Sendable {
         let line = try Gateway.decode(Gateway.Line.self, text)
         guard let answer = line.result else { throw EtcdError(line.error, at: endpoint) }
         if answer.compactRevision != nil { throw EtcdError.compacted }
+        if let reason = answer.cancelReason {
+            throw EtcdError(.init(message: reason), at: endpoint)
+        }
         if answer.canceled == true { throw EtcdError.unreachable("\(endpoint) ended a watch") }
         return (answer.events ?? []).map {
             EtcdEvent(entry: $0.kv.entry, isDeletion: $0.type == "DELETE")
@@ -215,18 +229,46 @@ package final class EtcdClient: Sendable {
         }
     }
 
+    /// Sends a request as the account, and once more after a new login if etcd refuses the token.
     private func send(
         _ path: String, _ body: Data, to endpoint: String
+    ) async throws -> HTTPClientResponse {
+        guard let session else { return try await post(path, body, to: endpoint) }
+        func logIn() async throws -> String { try await self.logIn(session.account, at: endpoint) }
+        let token = try await session.token(replacing: nil, logIn: logIn)
+        do {
+            return try await post(path, body, to: endpoint, token: token)
+        } catch let error as EtcdError
+            where error.needsLogin || token.isEmpty && error.says("permission denied")
+        {
+            let fresh = try await session.token(replacing: token, logIn: logIn)
+            return try await post(path, body, to: endpoint, token: fresh)
+        }
+    }
+
+    /// A new token; empty while authentication is off, so that it can be enabled without downtime.
+    private func logIn(_ account: EtcdAccount, at endpoint: String) async throws -> String {
+        let body = try Gateway.encode(["name": account.user, "password": try account.password()])
+        do {
+            let answer = try await read(try await post("auth/authenticate", body, to: endpoint))
+            return try Gateway.decode(Gateway.Login.self, answer).token
+        } catch let error as EtcdError where error.says("authentication is not enabled") {
+            return ""
+        }
+    }
+
+    private func post(
+        _ path: String, _ body: Data, to endpoint: String, token: String = ""
     ) async throws -> HTTPClientResponse {
         var request = HTTPClientRequest(url: "\(endpoint)/v3/\(path)")
         request.method = .POST
         // A member without a leader then refuses at once, and ends its watches.
         request.headers = ["grpc-metadata-hasleader": "true"]
+        if !token.isEmpty { request.headers.add(name: "authorization", value: token) }
         request.body = .bytes(ByteBuffer(bytes: body))
         let response = try await http.execute(request, deadline: .distantFuture)
         guard response.status == .ok else {
-            let failure = try? Gateway.decode(Gateway.Failure.self, try await read(response))
-            throw EtcdError(failure, at: endpoint)
+            throw EtcdError(response, body: try await read(response), at: endpoint)
         }
         if let text = response.headers.first(name: "date"),
             text != shared.withLock({ $0.dated?.text }),

@@ -1,6 +1,8 @@
 import AsyncHTTPClient
+import FoundationEssentials
 import Glibc
 import NIOCore
+import NIOHTTP1
 import NIOPosix
 import NIOSSL
 import Ordering
@@ -9,19 +11,63 @@ extension EtcdError {
     /// Longest message of etcd's that is repeated.
     private static let messageMax = 200
 
+    /// etcd refuses all writes. It may have applied the one that raised the alarm.
+    package static let full = EtcdError.uncertain(
+        "etcd has raised its NOSPACE alarm (database space exceeded): compact and defragment it, "
+            + "then disarm the alarm")
+
+    /// What to do about some of etcd's messages.
+    private static let remedies: KeyValuePairs = [
+        "user name is empty": "set --etcd-user and --etcd-password",
+        "permission denied": "--etcd-user needs readwrite on the prefix /cairn/",
+        "CommonName": "with authentication enabled, --etcd-cert must have no common name",
+        "page not found": "add enable-grpc-gateway: true to etcd's configuration file",
+    ]
+
+    /// Whether etcd refused the request's token, and so did nothing.
+    var needsLogin: Bool {
+        [
+            "invalid auth token", "user name is empty", "revision of auth store is old",
+            "revision in header is old",
+        ].contains(where: says)
+    }
+
+    func says(_ words: String) -> Bool { description.contains(words) }
+
+    /// From a response other than 200. etcd's HTTP server refuses in plain text, before the
+    /// gateway.
+    init(_ response: HTTPClientResponse, body: Data, at endpoint: String) {
+        if let failure = try? Gateway.decode(Gateway.Failure.self, body), failure.message != nil {
+            self.init(failure, at: endpoint)
+        } else if response.headers.first(name: "content-type")?.hasPrefix("text/plain") == true {
+            self = .unreachable(Self.quoting(String(decoding: body, as: UTF8.self), endpoint))
+        } else {
+            self = .unreachable(
+                "\(endpoint) does not answer like etcd's JSON gateway: HTTP \(response.status.code)"
+            )
+        }
+    }
+
+    private static func quoting(_ text: String, _ endpoint: String) -> String {
+        let line = text.prefix(messageMax).prefix { !$0.isNewline }
+        let remedy = remedies.first { line.contains($0.key) }.map { "; \($0.value)" }
+        return "\(endpoint) answered: \(line)\(remedy ?? "")"
+    }
+
     /// From an error that etcd answered with.
     init(_ failure: Gateway.Failure?, at endpoint: String) {
-        guard let text = failure?.message else {
+        guard let message = failure?.message else {
             self = .unreachable("\(endpoint) does not answer like etcd's JSON gateway")
             return
         }
-        let message = String(text.prefix(EtcdError.messageMax))
         if message.hasSuffix("has been compacted") {
             self = .compacted
         } else if message.hasSuffix("no leader") {
             self = .unreachable("\(endpoint) has no leader: most of etcd's members are away")
+        } else if message.hasSuffix("database space exceeded") {
+            self = .full
         } else {
-            self = .uncertain("\(endpoint) answered: \(message)")
+            self = .uncertain(Self.quoting(message, endpoint))
         }
     }
 

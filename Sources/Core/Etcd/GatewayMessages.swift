@@ -87,6 +87,7 @@ enum Gateway {
         let succeeded: Bool?
         let events: [Event]?
         let canceled: Bool?
+        let cancelReason: String?
         let compactRevision: String?
         let lease: String?
         let seconds: String?
@@ -94,11 +95,13 @@ enum Gateway {
         var revision: Int64 { header?.revision.flatMap { Int64($0) } ?? 0 }
 
         private enum CodingKeys: String, CodingKey {
-            case header, kvs, more, succeeded, events, canceled, compactRevision
+            case header, kvs, more, succeeded, events, canceled, cancelReason, compactRevision
             case lease = "ID"
             case seconds = "TTL"
         }
     }
+
+    struct Login: Decodable { let token: String }
 
     struct Failure: Decodable { let message: String? }
 

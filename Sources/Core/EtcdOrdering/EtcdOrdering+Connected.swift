@@ -9,6 +9,8 @@ extension EtcdOrdering {
     /// How much longer a node waits whose clock disagrees with etcd's and most members'.
     private static let skewedMs = 1_500
     private static let probePause = Duration.milliseconds(500)
+    /// Longer, because etcd syncs each such probe to its log.
+    private static let writeProbePause = Duration.seconds(5)
     /// Batches and history stay at least so long, for nodes that are a moment behind.
     private static let compactionPause = Duration.seconds(5)
 
@@ -129,6 +131,14 @@ extension EtcdOrdering {
             stalls = isStalled ? stalls + 1 : 0
             guard stalls < 4 else { throw Waiting(description: "etcd's watch has stopped") }
             before = (mirror.revision, expected)
+        }
+    }
+
+    /// Fails when etcd still serves reads but no writes, as under its NOSPACE alarm.
+    func probeWrites() async throws {
+        while true {
+            try await Task.sleep(for: EtcdOrdering.writeProbePause)
+            try await log.client.requireWritable(log.head)
         }
     }
 

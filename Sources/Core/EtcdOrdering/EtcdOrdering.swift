@@ -185,6 +185,7 @@ package final class EtcdOrdering: Sendable {
         shared.withLock { $0.status.height = head.height }
         try await read(from: own, to: head)
         try await ledger.waitUntilApplied(head.height)
+        try await log.client.requireWritable(log.head)
         var mirror = LogMirror(
             position: head, revision: revision, isSealed: ledger.isSealed, nowMs: clock())
         for entry in try await log.readQueue(at: revision) { mirror.enqueue(entry) }
@@ -200,7 +201,8 @@ package final class EtcdOrdering: Sendable {
         queue.resume()
         try await race(
             { [revision] in try await self.watch(from: revision + 1) }, { try await self.cut() },
-            { try await self.probe() }, { try await self.resend() }, { try await self.compact() })
+            { try await self.probe() }, { try await self.resend() }, { try await self.compact() },
+            { try await self.probeWrites() })
     }
 
     /// Delivers the batches between two positions, each once the next or the head confirms it.

@@ -1,3 +1,4 @@
+import Etcd
 package import LedgerCore
 
 /// What ordering on etcd needs of the node whose ledger it feeds.
@@ -53,6 +54,9 @@ package struct ConsortiumStatus: Sendable {
     /// Well below the minute by which a transaction's window and a cosigner's bound allow clocks to
     /// differ.
     static let clockOffsetMsMax: UInt64 = 10_000
+
+    /// Whether etcd refuses writes under its NOSPACE alarm.
+    package var isFull: Bool { problem == EtcdError.full.description }
 
     /// Whether the two clocks disagree so much that one of them is wrong.
     package var isClockSkewed: Bool { clockOffsetMs.magnitude > ConsortiumStatus.clockOffsetMsMax }

@@ -47,12 +47,22 @@ extension AuthenticationTests {
         }
     }
 
+    @Test func aPublishedPortCountsUnderEachLoopbackName() throws {
+        let node = PublicURL(said: "http://localhost:8081", host: "0.0.0.0")
+        let inner = try SocketAddress(ipAddress: "172.18.0.2", port: 8080)
+        let all = [
+            "localhost:8081", "127.0.0.1:8081", "localhost:8080", "localhost", "a.test:8081",
+        ]
+        #expect(all.filter { node.isOwn($0, at: inner) } == ["localhost:8081", "127.0.0.1:8081"])
+    }
+
     /// Receipts say where somebody read, and not that a proxy handed it on.
     @Test func aProxyOnTheSameMachineNamesTheClient() throws {
         func client(_ said: String?, at address: String) throws -> String {
             var head = HTTPRequest(method: .get, scheme: "http", authority: "a", path: "/")
             if let said { head.headerFields[.own("X-Forwarded-For")] = said }
-            return Origin.client(head, at: try SocketAddress(ipAddress: address, port: 1))
+            return TrustedProxies.loopback.client(
+                head, at: try SocketAddress(ipAddress: address, port: 1))
         }
         #expect(try client("10.1.1.1, 10.2.2.2", at: "127.0.0.1") == "10.2.2.2")
         #expect(try client("fd00::5", at: "::ffff:127.0.0.1") == "fd00::5")

@@ -21,7 +21,10 @@ final class Browser: Sendable {
     /// - Parameters:
     ///   - width: of the page, in CSS pixels.
     ///   - isDark: the theme that the person prefers.
-    static func start(width: Int, height: Int = 900, isDark: Bool = false) async throws -> Browser {
+    ///   - flags: more of Chromium's options.
+    static func start(width: Int, height: Int = 900, isDark: Bool = false, flags: [String] = [])
+        async throws -> Browser
+    {
         guard FileManager.default.isExecutableFile(atPath: program) else {
             throw Problem(description: "\(program) is missing: Scripts/install-packages.sh --tests")
         }
@@ -42,7 +45,7 @@ final class Browser: Sendable {
                 "--hide-scrollbars", "--window-size=\(width),\(height)",
                 // The address bar is a web page too, and a third of the cost of a start.
                 "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup",
-            ]
+            ] + flags
         ]
         let wanted: [String: Any] = [
             "capabilities": [
@@ -116,6 +119,11 @@ final class Browser: Sendable {
                 "protocol": "ctap2", "transport": "internal", "hasResidentKey": true,
                 "hasUserVerification": true, "isUserVerified": true,
             ])
+    }
+
+    /// The page's cookies, with their attributes.
+    func cookies() async throws -> [[String: Any]] {
+        try await ask("GET", "/cookie", nil) as? [[String: Any]] ?? []
     }
 
     /// Leaves the page and closes the browser.

@@ -6,9 +6,9 @@ import Testing
 struct DeploymentTests {
     private static let secondsMax = 900.0
 
-    private static func check(_ argument: String) async throws -> CommandResult {
+    private static func check(_ arguments: String...) async throws -> CommandResult {
         let script = CairnBinary.repository.appending(path: "Scripts/check-deploy.sh").path
-        return try await ChildProcess(script, [argument]).result(timeoutSeconds: secondsMax)
+        return try await ChildProcess(script, arguments).result(timeoutSeconds: secondsMax)
     }
 
     /// In CI the test always runs, so a missing tool fails there.
@@ -21,6 +21,21 @@ struct DeploymentTests {
     @Test(.enabled("needs etcd, and micromamba for Helm and Compose", isPossible))
     func theirCommandsStartNetworksThatExposeTheAlertsMetrics() async throws {
         let result = try await Self.check(try CairnBinary.path())
+        #expect(result.exit == 0, "\(result)")
+    }
+
+    @Test(.enabled("needs etcd, and micromamba for Helm and Compose", isPossible))
+    func aNodeNamesEtcdsFaultsAndRecovers() async throws {
+        let result = try await Self.check(try CairnBinary.path(), "etcd")
+        #expect(result.exit == 0, "\(result)")
+    }
+
+    /// One at a time, since they install packages.
+    @Test(
+        .soak, .enabled(if: getuid() == 0, "debootstrap and buildah need root"), .serialized,
+        arguments: ["kubernetes", "image", "openid"])
+    func othersSoftwareAcceptsThem(_ check: String) async throws {
+        let result = try await Self.check(try CairnBinary.path(), check)
         #expect(result.exit == 0, "\(result)")
     }
 }

@@ -147,7 +147,7 @@ struct PersonKeyTests {
     private static func logIn(
         _ wallet: String, _ browser: Browser, _ server: RunningServer
     ) async throws {
-        let link = try await server.run(["link", "--wallet", wallet])
+        let link = try await server.run(["link", "--wallet", wallet, "--server", server.url])
         try await browser.open(named(link.stdout))
         try await browser.wait("location.pathname === '/home'")
     }

@@ -78,8 +78,12 @@ final class RunningServer: Sendable {
     var pid: Int32 { child.pid }
     var stderr: String { child.stderr }
 
-    /// What commands need to find it.
-    var environment: [String: String] { ["CAIRN_SERVER": url, "CAIRN_WALLET": wallet] }
+    /// What commands need to find it. A test of HTTPS leaves its authority in the data directory.
+    var environment: [String: String] {
+        var all = ["CAIRN_SERVER": url, "CAIRN_WALLET": wallet]
+        if url.hasPrefix("https:") { all["CAIRN_CA_FILE"] = data + "/ca.pem" }
+        return all
+    }
 
     /// Runs a command against this server as its administrator.
     func run(

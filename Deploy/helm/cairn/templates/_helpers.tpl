@@ -26,5 +26,17 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
   "etcdKey" "/etc/cairn/etcd/tls.key" }}
 {{- with .Values.etcd.endpoints }}{{ $_ := set $settings "etcd" . }}{{ end }}
 {{- with .Values.publicURL }}{{ $_ := set $settings "publicURL" . }}{{ end }}
+{{- with .Values.trustedProxies }}{{ $_ := set $settings "trustedProxies" . }}{{ end }}
+{{- if .Values.tlsSecret }}
+{{- $_ := set $settings "tlsCertificate" "/etc/cairn/tls/tls.crt" }}
+{{- $_ := set $settings "tlsKey" "/etc/cairn/tls/tls.key" }}
+{{- end }}
+{{- if ne (empty .Values.etcd.user) (empty .Values.etcd.passwordSecret) }}
+{{- fail "set both etcd.user and etcd.passwordSecret, or neither" }}
+{{- end }}
+{{- with .Values.etcd.user }}
+{{- $_ := set $settings "etcdUser" . }}
+{{- $_ := set $settings "etcdPassword" "/etc/cairn/account/password" }}
+{{- end }}
 {{- merge $settings .Values.settings | toPrettyJson }}
 {{- end }}

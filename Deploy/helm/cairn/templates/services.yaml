@@ -1,4 +1,4 @@
-# Plain HTTP, for your TLS proxy.
+# For your ingress: plain HTTP, or HTTPS with tlsSecret.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,3 +1,4 @@
+{{- $scheme := ternary "HTTP" "HTTPS" (empty .Values.tlsSecret) -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -37,27 +38,40 @@ spec:
             - serve
             - --data=/var/lib/cairn/node
             - --config=/etc/cairn/settings/cairn.json
-          {{- with .Values.invitationSecret }}
+            {{- if .Values.invitationSecret }}
             - --join=$(INVITATION)
+            {{- end }}
+            {{- range .Values.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
           env:
+            {{- with .Values.invitationSecret }}
             - name: INVITATION
               valueFrom:
                 secretKeyRef: {name: {{ quote . }}, key: link}
-          {{- end }}
+            {{- end }}
+            {{- if .Values.tlsSecret }}
+            # For `kubectl exec`: the certificate does not name localhost.
+            - name: CAIRN_SERVER
+              value: {{ required "tlsSecret needs publicURL" .Values.publicURL | quote }}
+            {{- end }}
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
           ports:
             - {name: http, containerPort: 8080}
             - {name: peer, containerPort: 9443}
           # A joining node listens only once it is admitted, so allow a day.
           startupProbe:
-            httpGet: {path: /livez, port: http}
+            httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
             periodSeconds: 5
             failureThreshold: 17280
           # Not /readyz: a node that cannot write still serves reads and break-glass access.
           readinessProbe:
-            httpGet: {path: /livez, port: http}
+            httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
             timeoutSeconds: 5
           livenessProbe:
-            httpGet: {path: /livez, port: http}
+            httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
             timeoutSeconds: 5
             failureThreshold: 6
           resources: {{ toJson .Values.resources }}
@@ -70,6 +84,15 @@ spec:
             - {name: settings, mountPath: /etc/cairn/settings, readOnly: true}
             - {name: etcd, mountPath: /etc/cairn/etcd, readOnly: true}
             - {name: tmp, mountPath: /tmp}
+            {{- if .Values.tlsSecret }}
+            - {name: tls, mountPath: /etc/cairn/tls, readOnly: true}
+            {{- end }}
+            {{- if .Values.etcd.passwordSecret }}
+            - {name: account, mountPath: /etc/cairn/account, readOnly: true}
+            {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - name: settings
           configMap: {name: {{ .Release.Name }}}
@@ -79,6 +102,15 @@ spec:
             defaultMode: 0440
         - name: tmp
           emptyDir: {}
+        {{- range $name, $secret := dict "tls" .Values.tlsSecret "account" .Values.etcd.passwordSecret }}
+        {{- if $secret }}
+        - name: {{ $name }}
+          secret: {secretName: {{ quote $secret }}, defaultMode: 0440}
+        {{- end }}
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -6,7 +6,9 @@ package struct JoinLink: Sendable {
     package let server: ServerAddress
     package let invitation: Invitation
 
+    /// Ignores white space, which a Secret made from a file or a wrapped mail brings along.
     package init?(_ text: String) {
+        let text = text.filter { !$0.isWhitespace }
         guard let mark = text.firstIndex(of: "#"),
             let server = ServerAddress(String(text[..<mark])), server.scheme == "https",
             let invitation = Invitation(text: String(text[text.index(after: mark)...]))

@@ -76,7 +76,7 @@ package final class Authenticator: Sendable {
                 throw Authenticator.refusal(
                     "the request was signed for an address other than this node's",
                     hint: "use the node's listening address, or have its operator configure "
-                        + "the other one: cairn serve --public-url https://HOST")
+                        + "the other one: cairn serve --public-url URL")
             }
             return try signed(parts, nowMs: nowMs)
         }

@@ -2,7 +2,6 @@ package import FHIR
 package import HTTPTypes
 import Hummingbird
 package import Identity
-package import NIOCore
 import NodeSupport
 
 /// A request that was authenticated, permitted and routed, as handlers see it.
@@ -90,27 +89,10 @@ package struct Call: Sendable {
 package enum Origin {
     private static let forwarded = HTTPField.Name.own("Forwarded")
     private static let forwardedScheme = HTTPField.Name.own("X-Forwarded-Proto")
-    private static let forwardedFor = HTTPField.Name.own("X-Forwarded-For")
-
-    /// The client's IP address: the remote address or, for a loopback proxy, the last entry of
-    /// `X-Forwarded-For`. That header is not trusted from anywhere else.
-    package static func client(_ head: HTTPRequest, at remote: SocketAddress?) -> String {
-        var near = ""
-        // An accepted connection's address is formatted already.
-        if case .v4(let address) = remote { near = address.host }
-        if near.isEmpty { near = remote?.ipAddress ?? "" }
-        guard let forwarded = head.headerFields.value(forwardedFor) else { return near }
-        let isProxy = near == "::1" || near.hasPrefix("127.") || near.hasPrefix("::ffff:127.")
-        let said = forwarded.split(separator: ",").last.map { trimmed($0) }
-        guard isProxy, let said, (try? SocketAddress(ipAddress: said, port: 0)) != nil else {
-            return near
-        }
-        return said
-    }
 
     static func url(_ head: HTTPRequest) -> String {
         let authority = head.authority.flatMap { isAuthority($0) ? $0 : nil } ?? "localhost"
-        return "\(scheme(head.headerFields))://\(authority)"
+        return "\(head.scheme == "https" ? "https" : scheme(head.headerFields))://\(authority)"
     }
 
     /// What the proxy nearest to the client says, in `Forwarded` (RFC 7239) or the older
@@ -130,7 +112,7 @@ package enum Origin {
         trimmed(text.prefix { $0 != separator })
     }
 
-    private static func trimmed(_ text: Substring) -> String {
+    static func trimmed(_ text: Substring) -> String {
         String(decoding: text.utf8.filter { $0 != 0x20 && $0 != 0x09 }, as: UTF8.self).lowercased()
     }
 

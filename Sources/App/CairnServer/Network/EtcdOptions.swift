@@ -4,7 +4,7 @@ import Contracts
 import Etcd
 import LedgerCore
 
-/// Options of `cairn serve` for ordering on etcd. The file of --config has the same.
+/// Options of `cairn serve` for ordering on etcd.
 package struct EtcdOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
@@ -26,6 +26,12 @@ package struct EtcdOptions: ParsableArguments {
     @Option(help: ArgumentHelp("The PEM private key of --etcd-cert.", valueName: "file"))
     var etcdKey: String?
 
+    @Option(help: ArgumentHelp("The user, if etcd has authentication enabled.", valueName: "name"))
+    var etcdUser: String?
+
+    @Option(help: ArgumentHelp("A file with the password of --etcd-user.", valueName: "file"))
+    var etcdPassword: String?
+
     @Option(
         help: ArgumentHelp(
             """
@@ -36,15 +42,33 @@ package struct EtcdOptions: ParsableArguments {
 
     package init() {}
 
+    /// `--etcd` as a list, which is its form in the configuration file.
+    var urls: [String] {
+        get { etcd?.split(separator: ",", omittingEmptySubsequences: false).map(String.init) ?? [] }
+        set { etcd = newValue.isEmpty ? nil : newValue.joined(separator: ",") }
+    }
+
+    /// - Throws: `CommandFailure` with status 2.
+    func account() throws -> EtcdAccount? {
+        guard etcdUser != nil || etcdPassword != nil else { return nil }
+        // Do not echo the path, which may be the password itself.
+        let hint = "give --etcd-user NAME and --etcd-password FILE, a file with the password"
+        guard let etcdUser, let etcdPassword else {
+            throw CommandFailure.usage("etcd's user and password must be set together", hint: hint)
+        }
+        do { return try EtcdAccount(user: etcdUser, passwordFile: etcdPassword) } catch {
+            throw CommandFailure.usage(error.description, hint: hint)
+        }
+    }
+
     /// Checks the URLs and the files.
     ///
     /// - Parameter isFounding: whether etcd must answer, too: a network is founded on it for good.
-    func settings(_ file: ServeConfiguration, isFounding: Bool) async throws -> EtcdSettings {
-        let named = etcd?.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+    func settings(isFounding: Bool) async throws -> EtcdSettings {
         let settings = EtcdSettings(
-            endpoints: try EtcdEndpoints.parse(named ?? file.etcd),
-            authority: etcdCA ?? file.etcdCA,
-            certificate: etcdCert ?? file.etcdCert, key: etcdKey ?? file.etcdKey)
+            endpoints: try EtcdEndpoints.parse(urls),
+            authority: etcdCA,
+            certificate: etcdCert, key: etcdKey)
         do {
             try settings.checkFiles()
         } catch {
@@ -62,8 +86,8 @@ package struct EtcdOptions: ParsableArguments {
         return settings
     }
 
-    func quorum(_ file: ServeConfiguration) throws -> WireFinalityQuorum {
-        guard let name = quorum ?? file.quorum else { return .majority }
+    func finalityQuorum() throws -> WireFinalityQuorum {
+        guard let name = quorum else { return .majority }
         guard let quorum = WireFinalityQuorum(name: name) else {
             throw CommandFailure.usage(
                 "\(name) is not a finality quorum", hint: "use majority or two-thirds")

@@ -1,8 +1,7 @@
 import ArgumentParser
 import CLIKit
 
-/// Options of `cairn serve` about fragments of other members, and whose law this one is under. The
-/// file of --config has the same.
+/// Options of `cairn serve` about fragments of other members, and whose law this one is under.
 package struct HostingOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
@@ -23,8 +22,8 @@ package struct HostingOptions: ParsableArguments {
     /// Bytes for each other member; `nil` where nothing is kept.
     ///
     /// - Throws: `CommandFailure` with status 2.
-    func bytes(_ settings: ServeConfiguration, isReached: Bool) throws -> Int? {
-        guard let text = hostFragments ?? settings.hostFragments else { return nil }
+    func bytes(isReached: Bool) throws -> Int? {
+        guard let text = hostFragments else { return nil }
         guard isReached else {
             throw CommandFailure.usage(
                 "--host-fragments requires --peer-listen", hint: "add --peer-listen HOST:PORT")
@@ -49,8 +48,8 @@ package struct HostingOptions: ParsableArguments {
     /// An ISO 3166-1 code, or nothing.
     ///
     /// - Throws: `CommandFailure` with status 2.
-    func jurisdiction(_ settings: ServeConfiguration) throws -> String {
-        let code = jurisdiction ?? settings.jurisdiction ?? ""
+    func country() throws -> String {
+        let code = jurisdiction ?? ""
         let isCode = code.utf8.count == 2 && code.utf8.allSatisfy { (0x41...0x5a).contains($0) }
         guard code.isEmpty || isCode else {
             throw CommandFailure.usage(

@@ -3,7 +3,7 @@ import CLIKit
 import CairnClient
 import LedgerRuntime
 
-/// Options of `cairn serve` about records that are shared. The file of --config has the same.
+/// Options of `cairn serve` about records that are shared.
 package struct PartnerOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
@@ -29,8 +29,8 @@ package struct PartnerOptions: ParsableArguments {
     var emergencyJournal: String?
 
     /// - Throws: `CommandFailure` with status 2.
-    func urls(_ settings: ServeConfiguration) throws -> [ServerAddress] {
-        try (partner.isEmpty ? settings.partners : partner).map {
+    func urls() throws -> [ServerAddress] {
+        try partner.map {
             guard let address = ServerAddress($0), address.scheme == "https" else {
                 throw CommandFailure.usage(
                     "\($0) is not a valid https URL",
@@ -40,8 +40,8 @@ package struct PartnerOptions: ParsableArguments {
         }
     }
 
-    func apply(_ settings: ServeConfiguration, to configuration: inout NodeConfiguration) {
-        configuration.sealsByX25519 = sealByX25519 || settings.sealByX25519
-        configuration.emergencyJournal = emergencyJournal ?? settings.emergencyJournal
+    func apply(to configuration: inout NodeConfiguration) {
+        configuration.sealsByX25519 = sealByX25519
+        configuration.emergencyJournal = emergencyJournal
     }
 }

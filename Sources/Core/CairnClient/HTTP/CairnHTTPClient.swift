@@ -55,7 +55,7 @@ package struct CairnHTTPClient: Sendable {
         self.server = server
         self.credentials = credentials
         var configuration = HTTPClient.Configuration(
-            redirectConfiguration: .disallow,
+            tlsConfiguration: ServerTrust.tls, redirectConfiguration: .disallow,
             timeout: .init(
                 connect: CairnHTTPClient.connectTimeout, read: CairnHTTPClient.readTimeout))
         configuration.connectionPool.retryConnectionEstablishment = false

@@ -47,6 +47,8 @@ package enum ClientError: Error, Sendable {
     /// What to do next.
     package var hint: String {
         switch self {
+        case .unreachable(_, ConnectionFault.untrusted):
+            "use a host that the certificate names; for a private authority, set CAIRN_CA_FILE"
         case .unreachable:
             "check that the server is running, and its address (--server, CAIRN_SERVER or wallet)"
         case .server(let status, let answer):

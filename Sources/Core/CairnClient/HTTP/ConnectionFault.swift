@@ -5,6 +5,8 @@ import NIOSSL
 
 /// Describes a connection failure in plain words instead of the library's.
 enum ConnectionFault {
+    static let untrusted = "the server does not support TLS, or its certificate is not trusted"
+
     static func text(_ error: any Error) -> String {
         switch error {
         case is CancellationError: return "the request was cancelled"
@@ -16,8 +18,7 @@ enum ConnectionFault {
         case is ChannelError: return "the connection was lost"
         case let error as NIOSSLError where error == .uncleanShutdown:
             return "the server closed the connection"
-        case is NIOSSLError, is NIOSSLExtraError:
-            return "the server does not support TLS, or its certificate is not trusted"
+        case is NIOSSLError, is NIOSSLExtraError: return untrusted
         default: return "the connection failed"
         }
     }

@@ -34,7 +34,7 @@ extension DirectoryFeature: EndpointProvider {
 
     /// By its address, programs find this node's records in other members' directories.
     package static func prepare(_ handlers: Handlers) {
-        guard let url = handlers.configuration.publicURL else { return }
+        guard let url = handlers.configuration.publicURL, url.hasPrefix("https:") else { return }
         handlers.node.access.listings.say(address: url + "/fhir")
     }
 }

@@ -1,0 +1,110 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import Gateway
+import HTTPKit
+import NodeSupport
+import PeerAPI
+
+/// Options of `cairn serve` about the listener for people and applications.
+package struct ListenerOptions: ParsableArguments {
+    @Option(help: "HOST:PORT to listen on; port 0 picks a free one. (default: localhost:8080)")
+    var listen: String?
+
+    @Option(
+        help: """
+            The https URL at which people and applications reach this node, or \
+            http://localhost:PORT for a container's published port.
+            """)
+    var publicURL: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Serve HTTPS with this PEM certificate chain, which is reloaded when it changes.",
+            valueName: "file"))
+    var tlsCertificate: String?
+
+    @Option(help: ArgumentHelp("The unencrypted PEM key of --tls-certificate.", valueName: "file"))
+    var tlsKey: String?
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            The IP address or CIDR range of a proxy that may set X-Forwarded-For. Repeatable. \
+            (default: loopback, or none with --tls-certificate)
+            """, valueName: "range"))
+    var trustedProxy: [String] = []
+
+    /// The options, checked.
+    struct Plan {
+        let address: ListenAddress
+        let publicURL: String?
+        let certificate: ServerCertificate?
+        let proxies: TrustedProxies
+
+        var scheme: String { certificate == nil ? "http" : "https" }
+
+        /// Leaves the certificate and the proxies where the gateway finds them.
+        func add(to services: FeatureServices) {
+            if let certificate { services.add(certificate) }
+            services.add(proxies)
+        }
+    }
+
+    /// - Throws: `CommandFailure` with status 2.
+    func plan() throws -> Plan {
+        let text = listen ?? "localhost:8080"
+        guard let address = ListenAddress(text) else {
+            throw CommandFailure.usage(
+                "\(text) is not a valid HOST:PORT", hint: "for example --listen localhost:8080")
+        }
+        let certificate = try certificate()
+        guard certificate == nil || address.isLoopback || publicURL != nil else {
+            throw CommandFailure.usage(
+                "HTTPS on \(text) needs the address that clients use",
+                hint: "add --public-url https://HOST[:PORT], with a host that the certificate names"
+            )
+        }
+        return Plan(
+            address: address, publicURL: try publicURL.map(publicAddress), certificate: certificate,
+            proxies: try proxies())
+    }
+
+    private func publicAddress(_ text: String) throws -> String {
+        guard let url = ServerAddress(text), url.prefix.isEmpty,
+            url.scheme == "https"
+                || tlsCertificate == nil && PublicURL.loopbackPort(url.authority[...]) != nil
+        else {
+            throw CommandFailure.usage(
+                "\(text) must be an https URL without a path",
+                hint: "write --public-url https://records.example.org")
+        }
+        return url.description
+    }
+
+    private func certificate() throws -> ServerCertificate? {
+        guard tlsCertificate != nil || tlsKey != nil else { return nil }
+        guard let tlsCertificate, let tlsKey else {
+            throw CommandFailure.usage(
+                "HTTPS needs a certificate and its key",
+                hint: "give both --tls-certificate FILE and --tls-key FILE")
+        }
+        do {
+            return try ServerCertificate(chain: tlsCertificate, key: tlsKey, clock: WallClock.nowMs)
+        } catch let error as NodeError {
+            throw CommandFailure.usage(error.message, hint: "check --tls-certificate and --tls-key")
+        }
+    }
+
+    private func proxies() throws -> TrustedProxies {
+        // A local proxy that passes TLS through cannot add the header, but its clients can.
+        if trustedProxy.isEmpty, tlsCertificate == nil { return .loopback }
+        do {
+            let list = try AddressList(trustedProxy)
+            return TrustedProxies { list.contains($0) }
+        } catch {
+            throw CommandFailure.usage(
+                "--trusted-proxy: \(error)", hint: "list only the addresses of your proxies")
+        }
+    }
+}
