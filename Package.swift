@@ -245,6 +245,7 @@ let features = [
     Feature(.fhir, "Reindexing", settings: unoptimised),
     Feature(.fhir, "Terminology", [.assets, .tests]),
     Feature(.fhir, "Views", [.tests], settings: strict),
+    Feature(.operations, "Accounts", uses: ["Governance"], [.assets], settings: unoptimised),
     Feature(.operations, "Backup", [.tests]),
     Feature(.operations, "Governance", [.assets], settings: unoptimised),
     Feature(
@@ -342,7 +343,8 @@ let api: [Target] = [
             nioHTTPTypes,
         ]),
     target(
-        .api, "ConsoleKit", ["ConsoleAssets", "FHIRAPI", "Localization"], settings: sizeOptimised),
+        .api, "ConsoleKit", ["CQREncode", "ConsoleAssets", "FHIRAPI", "Localization"],
+        settings: sizeOptimised),
     target(.api, "FHIRAPI", ["HTTPKit"]),
     target(.api, "LedgerAPI", ["HTTPKit"], settings: sizeOptimised),
     target(.api, "PeerAPI", ["HTTPKit", "MemberCalls", hummingbirdTLS, lifecycle, nioSSL, nioTLS]),

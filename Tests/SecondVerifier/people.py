@@ -13,6 +13,26 @@ from refusals import demand
 KEYS_MAX, TRUSTEES_MAX = 16, 16
 DELAY_MS = 31_622_400_000
 USUAL_DELAY_MS = 259_200_000
+RESTORATION_MS = 172_800_000
+CLINICAL = ["administrator", "practitioner", "nurse"]
+STAFF = CLINICAL + [
+    "registration-clerk", "laboratory-technician", "radiographer", "pharmacist", "insurer-officer",
+    "researcher", "auditor", "privacy-officer",
+]  # fmt: skip
+
+
+def any_of(roles):
+    return ("or", [("role", role, None) for role in roles])
+
+
+def sponsor(roles):
+    """Who enrols somebody with these roles, from version 5."""
+    return any_of(CLINICAL) if roles and set(roles) <= {"patient", "guardian"} else administrator()
+
+
+def is_restoration(person, intent):
+    planned = recovery(person, intent.not_before_ms)
+    return intent.contract_version > 4 and bool(person.roles) and planned is None
 
 
 def administers(person):
@@ -28,7 +48,7 @@ def declared(ledger, intent, command):
     if command.enrol is not None:
         member = embedded(command.enrol, "person").member
         demand(len(member) == 16, "member")
-        return administrator(), member
+        return sponsor(embedded(command.enrol, "person").roles if version > 4 else []), member
     change = person_change(command)
     node = node_with_keys(ledger, command, version)
     if node is not None:
@@ -37,6 +57,8 @@ def declared(ledger, intent, command):
     person = ledger.people[change.person]
     if command.plan is not None:
         return ("person", change.person), person.member
+    if command.recover is not None and is_restoration(person, intent):
+        return ("out_of", 2, [sponsor(person.roles), any_of(STAFF)]), person.member
     if command.recover is not None:
         plan = recovery(person, intent.not_before_ms)
         demand(plan is not None, "recovery")
@@ -110,7 +132,12 @@ def apply(ledger, intent, command, signers):
         change = person_change(command)
         person = ledger.people[change.person]
         before = administers(person)
-        if command.recover is not None:
+        if command.recover is not None and is_restoration(person, intent):
+            demand(intent.not_after_ms - intent.not_before_ms <= RESTORATION_MS, "window")
+            held = {text for signer in signers for text in signer.attributes}
+            person.vouched = [one for one in person.vouched if one.attribute in held]
+            _add_key(ledger, person, change, intent.not_before_ms)
+        elif command.recover is not None:
             _add_key(ledger, person, change, good_from(person, intent, signers))
         elif command.add_key is not None:
             planned = recovery(person, intent.not_before_ms)

@@ -1,4 +1,3 @@
-import NodeSupport
 import ConsoleKit
 import Contracts
 import FHIR
@@ -8,6 +7,8 @@ import Hummingbird
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
+import NodeSupport
 import SignIn
 
 /// GET /keys: a person's signing keys and recovery plan.
@@ -23,14 +24,17 @@ extension ConsoleHandler {
             }
             ?? []
         let nowMs = clock()
-        let page = await page(title: "Your keys", kind: "keys")
+        let page = await page(title: localized("Your keys"), kind: "keys")
         return Response.page(
             page.html { html in
-                html.element("h1", "Your keys")
+                html.element("h1", localized("Your keys"))
                 html.element(
                     "p", [("class", "lead")],
-                    "You use a key to sign decisions that only you can make, such as who may "
-                        + "see your records. Keep two keys, on different devices.")
+                    localized(
+                        """
+                        You use a key to sign decisions that only you can make, such as who may \
+                        see your records. Keep two keys, on different devices.
+                        """))
                 html.element("table", [("id", "own-keys")]) { html in
                     html.element("tbody") { html in
                         for key in person.keys {
@@ -44,7 +48,7 @@ extension ConsoleHandler {
                 html.element("p") { html in
                     html.element(
                         "button", [("type", "button"), ("class", "first"), ("id", "make")],
-                        "Create a passkey")
+                        localized("Create a passkey"))
                 }
                 html.element("p", [("role", "status"), ("id", "state")], "")
                 KeysPage.writeBrowserKey(&html)
@@ -69,14 +73,15 @@ enum KeysPage {
             html.element("td") { html in
                 html.text(
                     key.fromMs > nowMs
-                        ? "Valid from \(FHIRTime.minute(Int64(clamping: key.fromMs)))" : "In use")
-                if isDoubted { html.text("; may have been copied") }
+                        ? localized("Valid from \(Local.minute(Int64(clamping: key.fromMs)))")
+                        : localized("In use"))
+                if isDoubted { html.text("; " + localized("may have been copied")) }
             }
             html.element("td") { html in
                 html.element(
                     "button",
                     [("type", "button"), ("class", "plain"), ("data-revoke", "\(key.id)")],
-                    "Remove")
+                    localized("Remove"))
             }
         }
     }
@@ -84,21 +89,21 @@ enum KeysPage {
     /// The applications with offline access, if there are any.
     static func write(_ applications: [Handlers.LastingApplication], to html: inout HTML) {
         guard !applications.isEmpty else { return }
-        html.element("h2", "Applications with access while you are logged out")
+        html.element("h2", localized("Applications with access while you are logged out"))
         html.element("table", [("id", "applications")]) { html in
             html.element("tbody") { html in
                 for (name, lasting) in applications {
-                    let used = FHIRTime.minute(Int64(clamping: lasting.usedMs))
+                    let used = Local.minute(Int64(clamping: lasting.usedMs))
                     html.element("tr") { html in
                         html.element("th", [("scope", "row")], name)
-                        html.element("td", "Last used on \(used)")
+                        html.element("td", localized("Last used on \(used)"))
                         html.element("td") { html in
                             html.element(
                                 "button",
                                 [
                                     ("type", "button"), ("class", "plain"),
                                     ("data-end", "\(lasting.name)"),
-                                ], "End access")
+                                ], localized("End access"))
                         }
                     }
                 }
@@ -109,46 +114,48 @@ enum KeysPage {
     /// Where a key of a scheme is, as far as the ledger tells.
     private static func place(of scheme: StampScheme) -> String {
         switch scheme {
-        case .webauthn: "Passkey"
-        case .p256: "In a wallet file or a browser"
-        case .ed25519, .mldsa65: "In a wallet file"
+        case .webauthn: localized("Passkey")
+        case .p256: localized("In a wallet file or a browser")
+        case .ed25519, .mldsa65: localized("In a wallet file")
         }
     }
 
     /// The browser-key option for devices without passkeys, with its warning.
     static func writeBrowserKey(_ html: inout HTML) {
         html.element("details") { html in
-            html.element("summary", "No passkey on this device?")
+            html.element("summary", localized("No passkey on this device?"))
             html.element(
                 "p",
-                "This browser can store a key that no page or program can export. However, it "
-                    + "does not check who you are: anyone who uses this browser, and its add-ons, "
-                    + "can sign as you, even after you log out. Clearing the browser's data "
-                    + "deletes the key. Do not use this in a shared browser.")
+                localized(
+                    """
+                    This browser can store a key that no page or program can export. However, it \
+                    does not check who you are: anyone who uses this browser, and its add-ons, \
+                    can sign as you, even after you log out. Clearing the browser's data deletes \
+                    the key. Do not use this in a shared browser.
+                    """))
             html.element("p") { html in
                 html.element(
                     "button", [("type", "button"), ("class", "plain"), ("id", "keep")],
-                    "Store a key in this browser")
+                    localized("Store a key in this browser"))
             }
         }
     }
 
     /// Describes how the person recovers from losing all keys.
     static func sentence(_ person: WirePersonState, nowMs: UInt64) -> String {
-        let next = FHIRTime.minute(Int64(clamping: person.nextRecoveryMs))
+        let next = Local.minute(Int64(clamping: person.nextRecoveryMs))
         let changes =
             person.nextRecoveryMs > nowMs
-            ? " Your latest recovery plan takes effect on \(next)." : ""
+            ? " " + localized("Your latest recovery plan takes effect on \(next).") : ""
         guard let recovery = person.recovery(atMs: nowMs) else {
-            let others =
-                " You can also choose people who can give you a new key: cairn person "
-                + "plan-recovery."
-            return "If you lose all your keys, an administrator can register a new one, "
-                + "which becomes valid after three "
-                + "days.\(changes.isEmpty ? others : changes)"
+            return localized("If you lose all your keys, ask the staff to restore your access.")
+                + changes
         }
         let count = recovery.trustees.count + recovery.members.count
-        return "If you lose all your keys, \(recovery.threshold) of your \(count) trustees "
-            + "can give you a new one.\(changes)"
+        return localized(
+            """
+            If you lose all your keys, \(recovery.threshold) of your \(count) trustees can give \
+            you a new one.
+            """) + changes
     }
 }

@@ -60,7 +60,7 @@ package enum SignInEndpoints: EndpointProvider {
         Endpoint(
             .post, "/console/session", name: "openSession", permission: .open,
             documentation: .openSession
-        ) { try await SignInHandler($0).openSession() },
+        ) { try await SignInHandler($0).openSession() }.translated,
         Endpoint(
             .delete, "/console/session", name: "closeSession", permission: .everyone,
             documentation: .closeSession
@@ -75,7 +75,7 @@ package enum SignInEndpoints: EndpointProvider {
         Endpoint(
             .post, "/console/passkey", name: "logInByPasskey", permission: .open,
             documentation: .logInByPasskey
-        ) { try await SignInHandler($0).logInByPasskey() },
+        ) { try await SignInHandler($0).logInByPasskey() }.translated,
         Endpoint(
             .post, "/console/links", name: "makeLink", permission: .everyoneByOwnKey,
             documentation: .makeLink
@@ -88,7 +88,7 @@ package enum SignInEndpoints: EndpointProvider {
         Endpoint(
             .get, "/console/account/back", name: "returnFromSignIn", permission: .open,
             traits: [.page], documentation: .returnFromSignIn
-        ) { try await SignInHandler($0).returnFromSignIn() },
+        ) { try await SignInHandler($0).returnFromSignIn() }.translated,
         Endpoint(
             .get, "/api/v1/people/{id}/applications", name: "applications",
             permission: .rolesOrOneself([.administrator]),

@@ -1,3 +1,4 @@
+import Accounts
 import CivilTime
 package import ArgumentParser
 package import CLIKit
@@ -163,6 +164,7 @@ package struct ServeCommand: AsyncParsableCommand {
         }
         let logger = ServeCommand.logger(node, settings.logLevel)
         try warn(address, directory, settings.unheeded(by: node.identity.genesis), logger)
+        AccountsFeature.sendInvitations(of: node, through: mail)
         let outside = OutsideClient(notices: notices, mail: mail)
         plan.add(to: node.services)
         let ready = ReadyLine(

@@ -1,3 +1,4 @@
+import Accounts
 import AuditReports
 import Backup
 import BreakGlass
@@ -106,6 +107,7 @@ package enum StandardFeatures {
         BulkExportFeature.self,
         ViewsFeature.self,
         GovernanceFeature.self,
+        AccountsFeature.self,
     ]
 }
 

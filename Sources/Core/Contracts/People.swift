@@ -3,7 +3,8 @@ import LedgerCore
 /// A member's people: their keys, roles and attributes.
 ///
 /// Version 2 adds node keys that sign on people's behalf. Version 3 adds leaving, revoking one's
-/// own keys, and `Recovery`. Version 4 adds attribute authorities (`Vouching`).
+/// own keys, and `Recovery`. Version 4 adds attribute authorities (`Vouching`). Version 5 adds
+/// `StaffSignatures`.
 enum People {
     /// A member's administrator decides about its people.
     static let policy = SignaturePolicy.role(.administrator)
@@ -19,6 +20,8 @@ enum People {
         case .revokeAttribute(let revoke) where version > 3:
             try Vouching.policy(for: revoke.name, of: member, state)
         case .plan: .person(id)
+        case .recover where StaffSignatures.restores(person, version: version, atMs: atMs):
+            StaffSignatures.restoration(of: person)
         case .recover: try Recovery.policy(of: person, atMs: atMs)
         // People can revoke their own keys, because a lost device cannot wait.
         case .revokeKey where version > 2: .or([policy, .person(id)])
@@ -47,7 +50,8 @@ enum People {
         switch command.command {
         case .enrol(let enrol):
             guard let member = Identifier(enrol.person.member) else { throw Refusal(.malformed) }
-            return DeclaredPolicy(policy: policy, member: member)
+            let roles = version < StaffSignatures.version ? [] : enrol.person.roles
+            return DeclaredPolicy(policy: StaffSignatures.enrolment(as: roles), member: member)
         case .addKey(let add): subject = [UInt8](add.person)
         case .revokeKey(let revoke): subject = [UInt8](revoke.person)
         case .grantRole(let grant): subject = [UInt8](grant.person)
@@ -131,7 +135,7 @@ enum People {
             }
         case .recover(let recover):
             try change(recover.person, &state) { person, state in
-                let fromMs = try Recovery.goodFromMs(of: intent, by: authority, person)
+                let fromMs = try Recovery.recover(&person, by: intent, authority)
                 try addKey(
                     recover.key, of: [UInt8](recover.person), fromMs: fromMs, &person, &state)
             }

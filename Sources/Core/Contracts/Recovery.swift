@@ -4,7 +4,8 @@ package import LedgerCore
 /// Key recovery through trustees or an administrator.
 ///
 /// A recovered key is valid only after a delay, during which the person or an administrator can
-/// revoke it. Otherwise whoever adds a key could sign in the person's name at once.
+/// revoke it. Otherwise whoever adds a key could sign in the person's name at once. The exception
+/// is a restoration by two members of staff (`StaffSignatures`).
 ///
 /// Proofs replay this without block times, so a signature counts as made at the end of its window.
 enum Recovery {
@@ -115,6 +116,25 @@ enum Recovery {
             throw Refusal(.malformed)
         }
         return ids
+    }
+
+    /// Prepares a person for a `recover` command, and returns when its key becomes valid.
+    static func recover(
+        _ person: inout WirePersonState, by intent: Intent, _ authority: Authority
+    ) throws -> UInt64 {
+        let atMs = intent.notBeforeMs
+        guard StaffSignatures.restores(person, version: intent.contractVersion, atMs: atMs) else {
+            return try goodFromMs(of: intent, by: authority, person)
+        }
+        guard intent.notAfterMs - atMs <= StaffSignatures.windowMaxMs else {
+            throw Refusal(.windowTooLong)
+        }
+        // The signers could not grant what other members vouched for, so they must not gain it.
+        person.vouched.removeAll { vouched in
+            !authority.signers.contains { $0.attributes.contains(vouched.attribute) }
+        }
+        // Valid at once. Unlike 0, the time shows the person that others added the key.
+        return atMs
     }
 
     /// When a recovered key becomes valid: the person's delay after the last signature.

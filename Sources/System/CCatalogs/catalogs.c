@@ -17,6 +17,7 @@ static const unsigned char es[] = {
 #embed "po/accounts/es.po" suffix(, '\n', )
 #embed "po/patient/es.po" suffix(, '\n', )
 #embed "po/chart/es.po" suffix(, '\n', )
+#embed "po/invitations/es.po" suffix(, '\n', )
 #embed "po/clinical/es.po" suffix(, '\n', )
     0};
 

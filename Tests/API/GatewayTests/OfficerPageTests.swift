@@ -14,7 +14,7 @@ import Testing
     private static let escaped = "&lt;b&gt;Ada&lt;/b&gt; &amp; co"
 
     /// Somebody at the console, whose wallet key stands in for the browser's.
-    private struct User {
+    struct User {
         let server: TestServer
         let person: Identifier
         let key: WalletKey
@@ -52,7 +52,7 @@ import Testing
         }
     }
 
-    private static func post(
+    static func post(
         _ path: String, _ fields: [String: String], _ server: TestServer,
         as credential: TestServer.Credential
     ) async throws -> TestResponse {
@@ -156,18 +156,21 @@ import Testing
             let signed = try await administrator.sign(
                 "/people/new", ["name": Self.markup, "role": "nurse"])
             #expect(signed.contains("Enrol \(Self.escaped) as nurse."))
-            let id = try Self.value(after: "data-next=\"/people/", in: signed)
+            let id = String(try Self.value(after: "data-next=\"/accounts/", in: signed).prefix(32))
             let (person, change) = (try #require(Identifier(hex: id)), "/people/\(id)/change")
             _ = try await administrator.post("/people/\(id)/name", ["name": Self.markup])
-            let invited = try await administrator.post(change, ["do": "invite"]).text
+            let invited = try await administrator.post("/accounts/\(id)/invite", [:]).text
             let secret = try Self.value(after: "#invitation=", in: invited)
 
             let device = try SoftAuthenticator()
             let key = try device.publicKey()
             let party = try #require(key.relyingParty)
             let text = "webauthn:\(Base64.encodeURL(key.bytes))"
+            let other = "webauthn:\(Base64.encodeURL(try SoftAuthenticator().publicKey().bytes))"
+            var code: [String: String] = [:]
             for (secret, key, status) in [
-                ("", text, 403), (secret, "p256:AA", 400), (secret, text, 200), (secret, text, 403),
+                ("", text, 403), (secret, "p256:AA", 400), (secret, text, 200),
+                (secret, other, 403),
             ] {
                 let fields = [
                     "invitation": secret, "key": key, "relying-party": party.id,
@@ -175,15 +178,20 @@ import Testing
                 ]
                 let answer = try await Self.post("/invitations/\(id)", fields, server, as: .none)
                 #expect(answer.status == status, "\(answer.text)")
+                if status == 200 { code["code"] = answer.json["code"] as? String }
             }
             #expect(try await administrator.get("/home").text.contains(Self.escaped))
-            #expect(try await administrator.sign(change, ["do": "register"]).contains("at once"))
+            try await administrator.sign("/accounts/\(id)", code)
+            #expect(try await administrator.post("/accounts/\(id)/finish", code).status == 204)
             #expect(try await !administrator.get("/home").text.contains(Self.escaped))
             #expect(try server.node.people.holder(ofKey: key.id)?.person.id == person)
 
             let token = TestServer.Credential.token(try server.token(of: person))
             #expect(try await server.send("GET", "/people", as: token).status == 403)
             #expect(try await Self.post("/introduction", [:], server, as: token).status == 204)
+            let second = ["key": other, "relying-party": party.id, "origin": party.origins[0]]
+            #expect(try await Self.post("/key-requests", second, server, as: token).status == 200)
+            #expect(try await administrator.sign(change, ["do": "register"]).contains("delay"))
             let named = try await server.send("GET", "/fhir/Practitioner?identifier=\(id)")
             #expect(named.json["total"] as? Int == 1)
 

@@ -68,6 +68,37 @@ struct MailTests {
         #expect(try await node.stop().exit == 0)
     }
 
+    @Test func anInvitationNamesNobodyAndARefusalIsShown() async throws {
+        let service = try await MailService.start()
+        let node = try await service.startNode()
+        let client = try await node.client()
+        let patient = """
+            {"resourceType":"Patient","id":"ada","name":[{"text":"Moss"}],"birthDate":"1980-05-17",
+            "telecom":[{"system":"email","value":"ada@home.example"}]}
+            """
+        _ = try await client.send("PUT", "/fhir/Patient/ada", Data(patient.utf8))
+        func post(_ body: String, to path: String = "/patients/ada/accounts/patient") async throws
+            -> HTTPAnswer
+        {
+            try await client.send(
+                "POST", path, Data(body.utf8), type: "application/x-www-form-urlencoded")
+        }
+        #expect(try await post("email=ada@home").text.contains("Enter an address"))
+        #expect(try await post("email=aad@home.example").text.contains("not the address on record"))
+        #expect(try await post("email=ada@home.example&language=hi").status == 204)
+        try await Network.eventually("the invitation is there") {
+            (try service.mails().count == 1, "")
+        }
+        let encoded = try #require(try service.mails().first).lines.drop { !$0.isEmpty }.joined()
+        let text = String(decoding: try #require(Data(base64Encoded: encoded)), as: UTF8.self)
+        #expect(text.contains("लिंक") && !text.contains("Moss"), "\(text)")
+        let link = try #require(text.firstMatch(of: /(\/invitations\/\w+)#(invitation=\w+)/))
+        #expect(try await post("\(link.2)", to: "\(link.1)").status == 200)
+        try service.folder.write(Data(), to: "busy")
+        #expect(try await post("email=ada@home.example").text.contains("was not sent"))
+        #expect(try await node.stop().exit == 0)
+    }
+
     /// Exchange offers LOGIN but not PLAIN.
     @Test(arguments: ["PLAIN", "LOGIN"])
     func theAuthMechanismIsOneThatIsOffered(excluded: String) async throws {

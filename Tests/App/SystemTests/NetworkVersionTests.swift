@@ -46,7 +46,7 @@ struct NetworkVersionTests {
         try await network.agree()
         for server in [hospital, clinic] {
             let rows = try await Self.contracts(server)
-            #expect(rows.contains("approvals 1") && rows.contains("people 1 to 4"), "\(rows)")
+            #expect(rows.contains("approvals 1") && rows.contains("people 1 to 5"), "\(rows)")
         }
 
         // A pause waits for the other member, and stops both members' writes.

@@ -148,7 +148,7 @@ struct UpgradeTests {
             #expect(try await node.write("More").status == 201)
         }
         let after = try await node.contracts()
-        #expect(after.contains("people 1 to 4") && after.contains("approvals 1"), "\(after)")
+        #expect(after.contains("people 1 to 5") && after.contains("approvals 1"), "\(after)")
         #expect(try await node.server.run(["network", "pause", "records"]).exit == 0)
         #expect(try await node.write("While").status == 503)
         #expect(try await node.server.run(["network", "resume", "records"]).exit == 0)

@@ -18,6 +18,7 @@ enum ProposalVectors {
         }
         try refused(&list)
         try attributes(&list)
+        try staffSignatures(&list)
         return list.vectors
     }
 
@@ -87,6 +88,33 @@ enum ProposalVectors {
             inner.within.part = $0.propose.policy
             $0.propose.policy.within.seconds = 6
             $0.propose.policy.within.part = inner
+        }
+    }
+
+    /// Version 5 of people. A nurse enrols a patient and proposes a key, which then signs.
+    private static func staffSignatures(_ list: inout ProofVectorList) throws {
+        for (name, isPatient, second, reason) in [
+            ("patient-restored", true, 4, ProofRefusal.Reason?.none),
+            ("nurse-restored", false, 0, nil),
+            ("nurse-restored-by-nurses", false, 4, .membershipInvalid),
+        ] {
+            let (cast, patient) = (try Cast(), Fresh.identifier())
+            let (ledger, nurse, key) = (cast.ledger, cast.people[3], SigningKey.ed25519(.init()))
+            let lost = Cast.Person(
+                id: isPatient ? patient : cast.people[4].id, key: key, member: ledger.home)
+            func propose(_ change: PeopleCommand, by person: Cast.Person) throws -> Digest {
+                let command = try cast.propose(change.bytes, nil, by: person, version: 5)
+                try ledger.force(try cast.approvals(Wire.encode(command), by: person))
+                return Intent.id(of: [UInt8](command.propose.intent))
+            }
+            _ = try propose(
+                .enrol(person: patient, member: ledger.home.id, keys: [], roles: ["patient"]),
+                by: nurse)
+            let id = try propose(.recover(person: lost.id, key: key.publicKey()), by: nurse)
+            try ledger.force(try cast.approvals(Act.approve(id), by: cast.people[second]))
+            _ = try propose(.revokeKey(person: lost.id, key: key.publicKey().id), by: lost)
+            try ledger.force(try ledger.entry())
+            try list.add(name, reason, on: ledger)
         }
     }
 
@@ -164,7 +192,7 @@ private final class Cast {
         return try propose(enrol.bytes, policy, by: people[0])
     }
 
-    private func propose(
+    func propose(
         _ command: [UInt8], _ policy: SignaturePolicy?, by person: Person, version: UInt32 = 1,
         lastsMs: UInt64 = 3_600_000
     ) throws -> WireApprovalsCommand {

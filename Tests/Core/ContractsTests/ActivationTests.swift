@@ -10,7 +10,7 @@ import Testing
             "\($0.contract) \($0.oldest)-\($0.version)"
         }
         #expect(try stage.running() == all)
-        #expect(all.contains("people 1-4"))
+        #expect(all.contains("people 1-5"))
         #expect(try stage.roll() == [stage.home.member])
         try stage.accept(stage.attribute("icu"))
         let guest = try stage.guest()
@@ -120,7 +120,7 @@ import Testing
             stage.home.administrator.id, "members",
             Wire.encode(
                 VersionCommands.activate(
-                    [VersionCommands.version("people", 4, oldest: 2)], at: height)), version: 2)
+                    [VersionCommands.version("people", 5, oldest: 2)], at: height)), version: 2)
         intent.notAfterMs += 3_600_000
         try stage.accept(stage.propose(intent, by: stage.home.administrator))
         #expect(try stage.proposal(intent)?.standing == .pending)
@@ -137,7 +137,7 @@ import Testing
         try stage.wait(for: height)
         // What is retired is refused, here and where it was proposed before.
         #expect(try stage.submit(old()) == .versionNotActive)
-        #expect(try stage.running().contains("people 2-4"))
+        #expect(try stage.running().contains("people 2-5"))
         try stage.accept(stage.attribute("icu"))
     }
 
@@ -227,7 +227,7 @@ import Testing
         try stage.accept(
             stage.versions(
                 VersionCommands.activate(
-                    [VersionCommands.version("people", 4, oldest: 2)], at: height)))
+                    [VersionCommands.version("people", 5, oldest: 2)], at: height)))
         #expect(try stage.submit(stage.attribute("icu")) == .contractPaused)
     }
 }

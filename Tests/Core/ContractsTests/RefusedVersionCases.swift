@@ -40,9 +40,9 @@ extension RefusedCase {
             try stage.accept(
                 stage.versions(
                     VersionCommands.activate(
-                        [VersionCommands.version("people", 4, oldest: 2)], at: stage.next + 1)))
+                        [VersionCommands.version("people", 5, oldest: 2)], at: stage.next + 1)))
             try stage.wait(for: stage.next + 1)
-            return try activate(stage, [VersionCommands.version("people", 5, oldest: 1)])
+            return try activate(stage, [VersionCommands.version("people", 6, oldest: 1)])
         },
         .init(.malformed, "an activation without a release") {
             try activate($0, [votes], release: "")
@@ -61,7 +61,7 @@ extension RefusedCase {
                     by: stage.home.administrator))
         },
         .init(.alreadyExists, "a version that runs") {
-            try activate($0, [VersionCommands.version("people", 4)])
+            try activate($0, [VersionCommands.version("people", 5)])
         },
         .init(.alreadyExists, "a version that was passed") {
             try activate($0, [VersionCommands.version("people", 1)])
@@ -69,7 +69,7 @@ extension RefusedCase {
         .init(.activationWaits, "an activation beside one that waits") { stage in
             try stage.accept(
                 stage.versions(VersionCommands.activate([votes], at: stage.next + 5)))
-            return try activate(stage, [VersionCommands.version("people", 5)])
+            return try activate(stage, [VersionCommands.version("people", 6)])
         },
         .init(.heightPassed, "an activation at its own height") { stage in
             try act(stage, VersionCommands.activate([votes], at: stage.next))

@@ -1,6 +1,7 @@
 // Keys that this browser keeps and no script can read, for devices without passkeys. They ask nobody
 // who it is: whatever runs on this page can stamp with them (docs/guides/personal-keys.md).
 
+import { localized } from "./localized.js";
 import { lowS } from "./passkey.js";
 import { compressed, concat, domain, domainDigest, hex, unhex } from "./wire.js";
 
@@ -42,7 +43,7 @@ export const forget = (id) => asked("readwrite", (keys) => keys.delete(id));
 
 /** Draws a key and keeps it; resolves to the public half as the ledger has it. */
 export async function draw() {
-  if (!crypto.subtle) throw new Error("Storing a key requires a page loaded over HTTPS.");
+  if (!crypto.subtle) throw new Error(localized("Storing a key requires a page loaded over HTTPS."));
   const pair = await crypto.subtle.generateKey(
     { name: "ECDSA", namedCurve: "P-256" }, false, ["sign"]);
   const key = compressed(new Uint8Array(await crypto.subtle.exportKey("raw", pair.publicKey)));
@@ -74,14 +75,14 @@ const keyID = async ({ number }, publicKey) =>
 
 /** The default key of a wallet file (docs/reference/file-formats.md). Nothing of it is sent. */
 export async function readWallet(text) {
-  if (!crypto.subtle) throw new Error("Using a wallet requires a page loaded over HTTPS.");
+  if (!crypto.subtle) throw new Error(localized("Using a wallet requires a page loaded over HTTPS."));
   const line = (name) => text.match(new RegExp(`^${name} (.+?)\\r?$`, "m"))?.[1] ?? "";
   if (line("sealed")) {
-    throw new Error("Browsers cannot open a wallet that has a passphrase. Use a passkey, or cairn link.");
+    throw new Error(localized("Browsers cannot open a wallet that has a passphrase. Use a passkey, or cairn link."));
   }
   const [name, publicKey] = line("key").split(" ");
   if (!text.startsWith("-----BEGIN CAIRN WALLET-----") || !Object.hasOwn(schemes, name)
-    || !/^[\w-]{43,}$/.test(line("secret"))) throw new Error("This file is not a Cairn wallet.");
+    || !/^[\w-]{43,}$/.test(line("secret"))) throw new Error(localized("This file is not a Cairn wallet."));
   const secret = fromBase64url(line("secret")).subarray(0, 32);
   return {
     person: line("person"), network: line("network"), id: await keyID(schemes[name], publicKey),

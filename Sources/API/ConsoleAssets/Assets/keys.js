@@ -2,70 +2,44 @@
 
 import { ask } from "./ask.js";
 import { draw, forget, kept } from "./browserkey.js";
-import { passkeys } from "./passkey.js";
+import { localized } from "./localized.js";
+import { base64url, createPasskey } from "./passkey.js";
 import { attempt, field, own, post, stamp } from "./stamp.js";
-import { compressed, concat, unhex } from "./wire.js";
+import { concat, unhex } from "./wire.js";
 
-const base64url = (bytes) => btoa(String.fromCharCode(...bytes))
-  .replaceAll("+", "-").replaceAll("/", "_").replace(/=+$/, "");
-
-/** The secret of the invitation link that opened this page, if one did. */
-const invitation = new URLSearchParams(location.hash.slice(1)).get("invitation");
+const element = (name, properties) => Object.assign(document.createElement(name), properties);
 
 /** Sends a new key to the administrators, and says what happens next. */
-async function request(place, key, party = {}) {
-  const answer = await post(
-    invitation === null ? "/key-requests" : location.pathname, "application/x-www-form-urlencoded",
-    new URLSearchParams({ key, ...party, invitation: invitation ?? "" }).toString());
+async function request({ key, ...party }) {
+  const answer = await post("/key-requests", "application/x-www-form-urlencoded",
+    new URLSearchParams({ key, ...party }).toString());
+  const { code, isRegistered } = await answer.json();
   const words = new DocumentFragment();
-  words.append(`The key is stored ${place}, and your administrator has been asked to register it. `
-    + `Tell them this code: ${(await answer.json()).code}.`);
-  if (invitation !== null) {
-    document.getElementById("make").remove();
+  if (isRegistered) {
+    document.getElementById("state").dataset.registered = "";
+    words.append(localized("Your passkey is ready. You can log in and sign with it."), " ",
+      element("a", { href: "/", textContent: localized("Continue") }));
     return words;
   }
-  const code = document.createElement("code");
-  code.textContent = `cairn person add-key ${own.person} ${key}`
+  const command = `cairn person add-key ${own.person} ${key}`
     + Object.entries(party).map(([name, value]) => ` --${name} ${value}`).join("");
-  words.append(" If you have other keys, it becomes valid after a delay. To skip the delay, run ",
-    code, " with your wallet and have an administrator approve.");
+  words.append(
+    localized("The key is stored, and your administrator has been asked to register it. Tell them this code: {0}.", code), " ",
+    localized("If you have other keys, it becomes valid after a delay. To skip the delay, run this with your wallet and have an administrator approve:"), " ",
+    element("code", { textContent: command, dir: "ltr" }));
   return words;
 }
 
-/** Browsers report a missing algorithm and a cancelled prompt alike, so the message names both. */
-function explain(error) {
-  if (!["NotAllowedError", "NotSupportedError"].includes(error.name)) throw error;
-  throw new Error("No passkey was created: the request was cancelled, or the device is not "
-    + "supported. Cairn accepts only ES256 passkeys, and older versions of Windows Hello offer "
-    + "only RS256. Try again, or use a phone or a security key.");
-}
+const make = async () =>
+  request(await createPasskey(own.person, document.querySelector(".me span")?.textContent ?? "Cairn"));
 
-async function make() {
-  const name = document.querySelector(".me span")?.textContent ?? "Cairn";
-  const random = (count) => crypto.getRandomValues(new Uint8Array(count));
-  const { response } = await passkeys().create({
-    publicKey: {
-      rp: { name: "Cairn" },
-      // Its own id each time, for a device keeps one passkey for each; it tells who logs in.
-      user: { id: concat(unhex(own.person), random(16)), name, displayName: name },
-      challenge: random(32),
-      pubKeyCredParams: [{ type: "public-key", alg: -7 }],
-      authenticatorSelection: { residentKey: "required", userVerification: "required" },
-    },
-  }).catch(explain);
-  // The last of the key's DER form: 4, then x and y of the point (RFC 5480).
-  const point = new Uint8Array(response.getPublicKey()).slice(-65);
-  return request("on this device", `webauthn:${base64url(compressed(point))}`,
-    { "relying-party": location.hostname, origin: location.origin });
-}
-
-const keep = async () => request("in this browser", `p256:${base64url(await draw())}`);
+const keep = async () => request({ key: `p256:${base64url(await draw())}` });
 
 async function revoke(key) {
   await stamp("people", 3, field(3, concat(field(1, unhex(own.person)), field(2, unhex(key)))));
   await forget(key);
   location.reload();
-  return "Removed.";
+  return localized("Removed.");
 }
 
 /** Ends what an application may do while its person is away. */
@@ -75,7 +49,7 @@ async function end(application) {
     headers: { "x-cairn-guard": document.querySelector("meta[name=guard]")?.content ?? "" },
   });
   location.reload();
-  return "Ended.";
+  return localized("Ended.");
 }
 
 document.getElementById("main").addEventListener("click", ({ target }) => {
@@ -89,5 +63,5 @@ document.getElementById("make").dataset.ready = "";
 // The ledger does not know where a key is.
 for (const id of await kept()) {
   const row = document.querySelector(`[data-revoke="${id}"]`)?.closest("tr");
-  if (row) row.querySelector("span").textContent = "In this browser";
+  if (row) row.querySelector("span").textContent = localized("In this browser");
 }

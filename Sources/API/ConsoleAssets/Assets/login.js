@@ -1,10 +1,11 @@
 // Logs in with a passkey or a wallet file, or uses a log-in link up: its secret stands behind the #,
 // where no server and no proxy sees it.
 
-import { ask, linkSecret, logIn, Unanswered } from "./ask.js";
+import { ask, linkSecret, logIn } from "./ask.js";
 import { forgetWallet, keepWallet, readWallet, sign } from "./browserkey.js";
-import { answered, meanings } from "./passkey.js";
-import { domainDigest, hex, unhex, utf8 } from "./wire.js";
+import { localized } from "./localized.js";
+import { logInByPasskey, meanings } from "./passkey.js";
+import { utf8 } from "./wire.js";
 
 const state = document.getElementById("state");
 const button = document.getElementById("passkey");
@@ -18,29 +19,12 @@ async function look() {
   const token = linkSecret();
   if (token === null) return;
   others.onmessage = null;
-  state.textContent = "Logging in…";
+  state.textContent = localized("Logging in…");
   state.className = "";
   const words = await logIn(token);
   if (words === null) return;
   state.textContent = words;
   state.className = "bad";
-}
-
-/** The page signs no bytes as the node sends them: these could be a stamp's. */
-async function byPasskey() {
-  const { challenge } = await (await ask("/console/challenge")).json();
-  const { user, data, client, signature } = await answered(
-    await domainDigest("log-in", unhex(challenge)));
-  await ask("/console/passkey", {
-    method: "POST",
-    headers: { "content-type": "application/json" },
-    body: JSON.stringify({
-      challenge, person: hex(user.subarray(0, 16)), data: hex(data), client: hex(client),
-      signature: hex(signature),
-    }),
-  });
-  others.postMessage(null);
-  goOn();
 }
 
 const base64 = (bytes) => btoa(String.fromCharCode(...bytes));
@@ -58,8 +42,8 @@ async function byWallet(file) {
     + `"@signature-params": ${parameters}`));
   const headers = { "signature-input": `cairn=${parameters}`, signature: `cairn=:${base64(signature)}:` };
   const answer = await ask("/console/links", { method: "POST", headers }).catch((error) => {
-    if (!(error instanceof Unanswered && /session/.test(error.message))) throw error;
-    throw new Error("This wallet is not registered here, or this device's clock is wrong.");
+    if (error.status !== 401) throw error;
+    throw new Error(localized("This wallet is not registered here, or this device's clock is wrong."));
   });
   await keepWallet(wallet);
   const words = await logIn((await answer.json()).path.split("#login=")[1]);
@@ -71,7 +55,7 @@ async function byWallet(file) {
 function offerWallet() {
   const input = Object.assign(document.createElement("input"), { type: "file", id: "wallet", hidden: true });
   const choose = Object.assign(document.createElement("button"), {
-    type: "button", className: "plain", textContent: "Log in with a wallet file",
+    type: "button", className: "plain", textContent: localized("Log in with a wallet file"),
   });
   choose.addEventListener("click", () => input.click());
   input.addEventListener("change", async () => {
@@ -94,10 +78,12 @@ if (button) {
 // Pages that lead on by themselves have no such button.
 if (button) others.onmessage = goOn;
 button?.addEventListener("click", async () => {
-  state.textContent = "Follow the prompt on your device…";
+  state.textContent = localized("Follow the prompt on your device…");
   state.className = "";
   try {
-    await byPasskey();
+    await logInByPasskey();
+    others.postMessage(null);
+    goOn();
   } catch (error) {
     state.textContent = meanings[error.name] ?? error.message;
     state.className = "bad";

@@ -1,6 +1,7 @@
 // Signs and submits the commands of a page that shows a SignatureRequest.
 
 import { kept } from "./browserkey.js";
+import { localized } from "./localized.js";
 import { attempt, own, post, stamp } from "./stamp.js";
 import { unhex } from "./wire.js";
 
@@ -19,7 +20,7 @@ async function sign() {
   const { followUp, next } = form.dataset;
   if (followUp) await post(followUp, "application/x-www-form-urlencoded", fields.toString());
   location.replace(next);
-  return "Saved.";
+  return localized("Saved.");
 }
 
 button.addEventListener("click", () => attempt(button, sign));

@@ -2,6 +2,7 @@
 
 import { ask, bytes, sentence } from "./ask.js";
 import { derivedKey, kept, privateKey, sign } from "./browserkey.js";
+import { localized } from "./localized.js";
 import { answered, meanings } from "./passkey.js";
 import { concat, domain, domainDigest, hex, Message, sha256, signed, unhex, utf8 } from "./wire.js";
 
@@ -48,7 +49,7 @@ export const post = (place, type, body) => ask(place, {
 
 /** This browser has no key that the ledger knows of the signer. */
 export class MissingKey extends Error {
-  message = "You have no key for this browser, or it is not valid yet: see “Your keys”.";
+  message = localized("You have no key for this browser, or it is not valid yet: see “Your keys”.");
 }
 
 /** The id of the passkey that signed: browsers do not tell which public key it has. */
@@ -57,7 +58,7 @@ async function passkeyID(signer, signature, message) {
     const [id, key] = passkey.split(":").map(unhex);
     if (await signed(2, key, signature, message)) return id;
   }
-  throw new Error("This passkey is not registered to you. Choose another one.");
+  throw new Error(localized("This passkey is not registered to you. Choose another one."));
 }
 
 const asAuthor = 1;
@@ -131,17 +132,18 @@ export async function stamp(contract, version, command) {
     throw new Error(words.filter(Boolean).map(sentence).join(" "));
   }
   const reason = result.message(1).string(3);
-  if (reason) throw new Error(`The ledger refused the change: ${reason}.`);
+  if (reason) throw new Error(localized("The ledger refused the change: {0}.", reason));
   return hex(id);
 }
 
 /** Says what went wrong; what is to be done under “Your keys” leads there. */
 export function fail(state, error) {
-  const [before, after] = (meanings[error.name] ?? error.message).split("“Your keys”");
+  const keys = localized("Your keys");
+  const [before, after] = (meanings[error.name] ?? error.message).split(`“${keys}”`);
   state.className = "bad";
   state.replaceChildren(before);
   if (after === undefined) return;
-  const link = Object.assign(document.createElement("a"), { href: "/keys", textContent: "Your keys" });
+  const link = Object.assign(document.createElement("a"), { href: "/keys", textContent: keys });
   state.append(link, after);
 }
 
@@ -150,7 +152,7 @@ export async function attempt(button, work) {
   const state = document.getElementById("state");
   button.disabled = true;
   state.className = "";
-  state.textContent = "Confirm on your device if prompted…";
+  state.textContent = localized("Confirm on your device if prompted…");
   try {
     state.replaceChildren(await work());
   } catch (error) {

@@ -1,4 +1,5 @@
 import AccessPolicy
+import enum Contracts.StaffSignatures
 import FeatureKit
 import FoundationEssentials
 import HTTPKit
@@ -87,8 +88,8 @@ enum SubmissionReader {
             idempotencyKey: wire.idempotencyKey.isEmpty ? nil : wire.idempotencyKey)
     }
 
-    /// Whether an intent changes a person's keys or recovery plan, which the ledger itself
-    /// authorises.
+    /// Whether an intent changes a person's keys or recovery plan, or enrols a patient, which
+    /// the ledger itself authorises.
     private static func isAboutKeys(_ intent: Intent) -> Bool {
         guard intent.contract == LedgerContract.people,
             let command = try? Wire.decode(
@@ -97,6 +98,9 @@ enum SubmissionReader {
         else { return false }
         return switch command.command {
         case .addKey, .plan, .recover, .revokeKey: true
+        case .enrol(let enrol):
+            intent.contractVersion >= StaffSignatures.version
+                && StaffSignatures.arePatientRoles(enrol.person.roles)
         default: false
         }
     }

@@ -8,6 +8,7 @@ package import Hummingbird
 package import Identity
 package import LedgerCore
 import LedgerRuntime
+import Localization
 import Logging
 package import NodeSupport
 
@@ -38,15 +39,17 @@ extension SignInHandler {
                 handlers.logSignInFailure("the sign-in cookie does not match the state")
             }
             throw NodeError(
-                .badRequest, "this login did not start in this browser, or took over ten minutes",
-                hint: "try again from the start page")
+                .badRequest,
+                translatable("this login did not start in this browser, or took over ten minutes"),
+                hint: translatable("try again from the start page"))
         }
         guard let code = value("code") else {
             handlers.logSignInFailure(
                 "the provider sent no code" + Handlers.errorSuffix(value("error")))
             throw NodeError(
-                .forbidden, "the identity provider refused the login",
-                hint: "try again from the start page, or contact your account administrator")
+                .forbidden, translatable("the identity provider refused the login"),
+                hint: translatable(
+                    "try again from the start page, or contact your account administrator"))
         }
         let (provider, back) = try handlers.requireProvider(call)
         let attempt = OpenIDAttempt(secret: secret)
@@ -192,8 +195,9 @@ extension Handlers {
     }
 
     package static let strangeAccount = NodeError(
-        .forbidden, "your account is not linked to an authorised person at this member",
-        hint: "ask the node's operator to check accounts.json")
+        .forbidden,
+        translatable("your account is not linked to an authorised person at this member"),
+        hint: translatable("ask the node's operator to check accounts.json"))
 
     package func requireProvider(_ call: Call) throws -> (OpenIDProvider, back: String) {
         guard let provider = try accountProvider(), configuration.outside != nil else {

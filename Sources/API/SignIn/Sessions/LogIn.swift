@@ -8,6 +8,7 @@ package import Hummingbird
 import Identity
 package import LedgerCore
 import LedgerRuntime
+import Localization
 package import NodeSupport
 import RecordStore
 
@@ -152,10 +153,11 @@ extension Handlers {
         let found = try await found("", try reader(call)).versions
         guard let first = found.first else { return nil }
         guard found.count > 1 else { return Response.redirect("/patients/\(first.row.fhirID)") }
-        let page = await RouteContext(self, call).page(title: "Whose records?", kind: "find")
+        let page = await RouteContext(self, call).page(
+            title: localized("Whose records?"), kind: "find")
         return Response.page(
             page.html { html in
-                html.element("h1", "Whose records?")
+                html.element("h1", localized("Whose records?"))
                 FindPage.list(&html, found, nowMs: clock())
             })
     }
@@ -219,39 +221,49 @@ package enum LogInPage {
         network: String, problem: NodeError? = nil, accountLink: String?,
         sections: [PageSection] = []
     ) -> Response {
-        let page = ConsolePage(title: "Log in", kind: "login", network: network)
+        let page = ConsolePage(title: localized("Log in"), kind: "login", network: network)
         let html = page.html { html in
             html.element("section", [("class", "notice")]) { html in
-                html.element("h1", "Welcome to \(network)")
+                html.element("h1", localized("Welcome to \(network)"))
                 for section in sections { section(&html) }
                 html.element("p", [("id", "state"), ("role", "status")]) { html in
                     if let problem {
-                        html.text("\(ConsolePage.sentence(problem.message)) ")
+                        html.text(ConsolePage.sentence(localized(key: problem.message)) + " ")
                     }
-                    html.text("Log in with a passkey or a log-in link. ")
-                    html.text("A link works once, within ten minutes.")
+                    html.text(localized("Log in with a passkey or a log-in link.") + " ")
+                    html.text(localized("A link works once, within ten minutes."))
                 }
                 html.element("p") { html in
                     html.element(
                         "button", [("type", "button"), ("class", "first"), ("id", "passkey")],
-                        "Log in with a passkey")
+                        localized("Log in with a passkey"))
                 }
                 if let accountLink {
                     html.element("p") { html in
                         html.element(
-                            "a", [("href", accountLink)], "Log in with your work account")
+                            "a", [("href", accountLink)], localized("Log in with your work account")
+                        )
                     }
                 }
-                html.element("p", [("class", "quiet")]) { html in
-                    html.text("If you have a wallet on this machine, create a link with ")
-                    html.element("code", "cairn link")
-                    html.text(". Otherwise ask your administrator.")
-                }
-                html.raw("<noscript><p>Logging in needs JavaScript: ")
-                html.raw("it keeps the link's secret out of server logs.</p></noscript>")
+                writeHelp(&html)
             }
         }
         return Response.page(html, status: problem == nil ? .ok : .unauthorized)
+    }
+
+    private static func writeHelp(_ html: inout HTML) {
+        html.paragraph(
+            localized(
+                """
+                No account yet, or lost your passkey? Ask the staff to invite you or to restore \
+                your access.
+                """), style: "quiet")
+        html.element("p", [("class", "quiet")]) { html in
+            html.text(
+                localized("With a wallet on this machine, this command creates a link:") + " ")
+            html.element("code", "cairn link")
+        }
+        html.element("noscript") { $0.element("p", localized("Logging in needs JavaScript.")) }
     }
 }
 

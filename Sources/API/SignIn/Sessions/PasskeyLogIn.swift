@@ -5,6 +5,7 @@ import Hummingbird
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 
 /// Logging in with a passkey, which signs a challenge of the node.
@@ -18,7 +19,7 @@ extension SignInHandler {
     }
 
     /// POST /console/passkey: starts a session from an assertion. Only a valid one consumes its
-    /// challenge, so nobody can block another's login. A refusal gives no reason.
+    /// challenge, so nobody can block another's login. Only a key's holder is told why.
     func logInByPasskey() async throws -> Response {
         try requireNoQuery()
         guard SessionGuard.isSameOrigin(call.head) else {
@@ -29,34 +30,61 @@ extension SignInHandler {
         let answer = try await call.body.collect(limitBytes: GatewayLimits.formBodyBytesMax) {
             try PasskeyAnswer(body: $0)
         }
-        guard let person = try node.people.person(answer.person),
-            person.member == node.identity.member, let key = try signer(of: answer, person),
-            handlers.sessions.challenges.use(answer.challenge, by: person.id, nowMs: clock())
-        else {
-            throw NodeError(
-                .forbidden, "this passkey was not accepted",
-                hint: "try another one, or use a log-in link")
-        }
+        let key = try acceptedKey(of: answer)
         // A cloned passkey must not block a login in an emergency; the console warns instead.
         node.passkeys.take(answer.evidence, of: key)
-        let secret = try handlers.beginSession(of: person.id, by: key)
+        let secret = try handlers.beginSession(of: answer.person, by: key)
         return Response.empty(
             .noContent, headers: [.setCookie: handlers.cookie.set(secret, isSecure: call.isSecure)])
     }
 
-    /// Which of the person's passkeys signed the assertion, at an origin registered on the ledger.
+    /// The passkey that made the assertion; throws the reason if it cannot log in.
+    private func acceptedKey(of answer: PasskeyAnswer) throws -> Digest {
+        guard let person = try node.people.person(answer.person),
+            let key = try signer(of: answer, person), let party = key.relyingParty
+        else {
+            throw NodeError(
+                .forbidden, translatable("this passkey was removed, or has not been activated yet"),
+                hint: translatable(
+                    "try another one, or ask the staff to activate or restore your access"))
+        }
+        guard person.member == node.identity.member else {
+            throw NodeError(
+                .forbidden, translatable("this passkey is for another organisation"),
+                hint: translatable("log in at the address where you created it"))
+        }
+        let challenge = Domain.logIn.digest(answer.challenge)
+        guard answer.evidence.fault(challenge: challenge, at: party) == nil else {
+            throw NodeError(
+                .forbidden,
+                translatable(
+                    "this passkey is for another address, or your device did not verify you"),
+                hint: translatable("log in at the address where you created it"))
+        }
+        guard person.canAct(atMs: clock(), by: key.id) else {
+            throw NodeError(
+                .forbidden,
+                translatable("this passkey is still in its waiting period, usually three days"),
+                hint: translatable("to log in today, ask the staff to restore your access"))
+        }
+        guard handlers.sessions.challenges.use(answer.challenge, by: person.id, nowMs: clock())
+        else {
+            throw NodeError(
+                .forbidden, translatable("this login took too long, or was repeated"),
+                hint: translatable("try again"))
+        }
+        return key.id
+    }
+
+    /// Which of the person's passkeys signed the assertion, whether or not it is valid yet.
     private func signer(
         of answer: PasskeyAnswer, _ person: PeopleDirectory.Person
-    ) throws -> Digest? {
-        let challenge = Domain.logIn.digest(answer.challenge)
-        return try person.keys.first {
-            guard $0.scheme == .webauthn, let key = try node.people.holder(ofKey: $0.id)?.key,
-                let party = key.relyingParty,
-                answer.evidence.fault(challenge: challenge, at: party) == nil
-            else { return false }
-            return try ParsedKey(key).verifies(
-                answer.signature, over: answer.evidence.signedBytes)
-        }?.id
+    ) throws -> PublicKey? {
+        try person.keys.filter { $0.scheme == .webauthn }
+            .compactMap { try node.engine.state.keyState($0.id) }.map { try PublicKey($0.key) }
+            .first {
+                try ParsedKey($0).verifies(answer.signature, over: answer.evidence.signedBytes)
+            }
     }
 }
 

@@ -55,20 +55,24 @@ package struct MailServer: Sendable {
     /// Sends a message, and returns once the server has accepted it.
     ///
     /// - Parameters:
-    ///   - subject: printable ASCII.
-    ///   - lines: the body, printable ASCII.
+    ///   - subject: one line.
+    ///   - lines: the body.
     ///   - date: in RFC 5322 format.
     ///   - id: the message id, letters and digits.
     package func send(
         to receiver: MailAddress, subject: String, _ lines: [String], date: String, id: String
     ) async throws {
+        let isPlain = (subject + lines.joined()).utf8.allSatisfy { $0 >= 0x20 && $0 < 0x7f }
+        let subject = isPlain ? subject : MIME.encodedWords(subject)
         let head = [
             "From: <\(sender)>", "To: <\(receiver)>", "Subject: \(subject)", "Date: \(date)",
             "Message-ID: <\(id)@\(sender.domain)>", "Auto-Submitted: auto-generated",
-            "MIME-Version: 1.0", "Content-Type: text/plain; charset=us-ascii", "",
+            "MIME-Version: 1.0",
         ]
+        let body =
+            isPlain ? ["Content-Type: text/plain; charset=us-ascii", ""] + lines : MIME.body(lines)
         // A line that begins with a dot would end the text.
-        let text = (head + lines).map { $0.hasPrefix(".") ? "." + $0 : $0 }
+        let text = (head + body).map { $0.hasPrefix(".") ? "." + $0 : $0 }
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
                 do {

@@ -122,6 +122,9 @@ package struct Session: Sendable, Hashable {
     package fileprivate(set) var endsMs: UInt64
     /// The hard end.
     fileprivate let lastMs: UInt64
+
+    /// When the person logged in, in ms since 1970.
+    package var beganMs: UInt64 { lastMs - Sessions.sessionLifetimeMs }
 }
 
 /// Why there is no session.

@@ -1,3 +1,4 @@
+import Accounts
 import AuditReports
 import Backup
 import BreakGlass
@@ -97,6 +98,10 @@ struct Participant: Sendable {
         .init(CareFeature.self) { try await $0.chart() },
         .init(OrdersFeature.self) { try await $0.order() },
         .init(CorrectionsFeature.self) { try await $0.requestCorrection() },
+        .init(
+            AccountsFeature.self,
+            idleRoutes: ["/patients/{id}/accounts/patient", "/accounts/{id}/invite"]
+        ) { try await $0.inviteGuardian() },
         .init(QuestionnairesFeature.self) { try await $0.answerQuestionnaire() },
         .init(PrescriptionsFeature.self) { try await $0.prescribe() },
         .init(

@@ -140,12 +140,11 @@ extension Subscriptions {
 }
 
 extension Records {
-    /// The mail address in the Patient or Practitioner record of somebody who belongs to this
-    /// member.
+    /// The mail address in the own record of somebody who belongs to this member.
     fileprivate func mailAddress(of person: Identifier) async throws -> String? {
         guard let entry = try state.person(person), Identifier(entry.member) == committer.member
         else { return nil }
-        for type in ["Patient", "Practitioner"] {
+        for type in ["Patient", "Practitioner", "RelatedPerson"] {
             guard let stored = try await introduction(type, of: person) else { continue }
             if let address = Records.mailAddress(in: try stored.parsed()) { return address }
         }

@@ -1,31 +1,26 @@
 import CivilTime
 import FeatureKit
-import LedgerCore
+package import LedgerCore
 
 /// What administrators know of their member's people beside the ledger. It grants nothing.
-final class Roster: Sendable {
+package final class Roster: Sendable {
     static let declaration = StoreDeclaration("roster")
     /// An invitation or a key request lasts a week, which covers a holiday.
-    static let waitingMs = Duration.days(7).ms
+    package static let waitingMs = Duration.days(7).ms
 
-    struct Entry: Codable, Equatable {
+    /// One person.
+    package struct Entry: Codable, Equatable, Sendable {
         /// For somebody without a Practitioner record, which administrators cannot write.
         var name: String?
         /// Held before the last suspension or removal. They keep the person on the list.
         var formerRoles: [String]?
-        var invitation: Invitation?
+        /// Where their invitation went, for their Practitioner record.
+        package var email: String?
         var request: KeyRequest?
     }
 
-    /// Lets somebody who cannot log in yet ask for a key.
-    struct Invitation: Codable, Equatable {
-        /// The SHA-256 of the link's secret.
-        let digest: String
-        let untilMs: UInt64
-    }
-
     /// A public key that a person made in a browser, for an administrator to register.
-    struct KeyRequest: Codable, Equatable {
+    package struct KeyRequest: Codable, Equatable, Sendable {
         /// `p256:` or `webauthn:`, then base64url.
         let text: String
         let relyingParty: String?
@@ -33,7 +28,7 @@ final class Roster: Sendable {
         let untilMs: UInt64
 
         /// `nil` where the fields do not describe a valid key.
-        var key: PublicKey? {
+        package var key: PublicKey? {
             let parts = text.split(separator: ":", maxSplits: 1)
             guard parts.count == 2, let bytes = Base64.decodeURL(String(parts[1])) else {
                 return nil
@@ -56,7 +51,8 @@ final class Roster: Sendable {
         get throws { try entries.read(person) ?? Entry() }
     }
 
-    func change(_ person: Identifier, _ body: (inout Entry) throws -> Void) throws {
+    /// Changes an entry, or adds it.
+    package func change(_ person: Identifier, _ body: (inout Entry) throws -> Void) throws {
         try entries.update(person) { stored in
             var entry = stored ?? Entry()
             try body(&entry)

@@ -2,6 +2,7 @@
 
 import { ask } from "./ask.js";
 import { store } from "./browserkey.js";
+import { localized } from "./localized.js";
 
 const state = document.getElementById("state");
 
@@ -10,7 +11,7 @@ async function logIn() {
   if (label === null) return;
   history.replaceState(null, "", location.pathname + location.search);
   state.className = "";
-  state.textContent = "Logging in…";
+  state.textContent = localized("Logging in…");
   try {
     const answer = await ask("/console/sample", {
       method: "POST",

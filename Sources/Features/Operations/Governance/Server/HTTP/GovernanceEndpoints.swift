@@ -29,7 +29,7 @@ extension GovernanceFeature: EndpointProvider {
             ) { try await PeopleHandler($0).grantRole() },
             .post(
                 "/people/{id}/change", name: "changePerson", permission: administrators, traits: [],
-                summary: "Prepares a change to a person for signing, or creates an invitation."
+                summary: "Prepares a change to a person for signing."
             ) { try await PeopleHandler($0).changePerson() },
             .post(
                 "/introduction", name: "introduceOneself", permission: .roles(Permissions.authors),
@@ -49,16 +49,7 @@ extension GovernanceFeature: EndpointProvider {
         Endpoint(
             .post, "/key-requests", name: "requestKey", permission: .ownPeople,
             documentation: keyRequest("Asks an administrator to register a key for the caller.")
-        ) { try await PeopleHandler($0).requestKey() },
-        .page(
-            "/invitations/{id}", name: "invitationPage", permission: .open, traits: [],
-            summary: "The page on which an invited person creates a passkey.", problems: [404]
-        ) { try PeopleHandler($0).invitationPage() },
-        // The invitation's secret is the credential.
-        Endpoint(
-            .post, "/invitations/{id}", name: "answerInvitation", permission: .open,
-            documentation: keyRequest("Asks for a key with the secret of an invitation.")
-        ) { try await PeopleHandler($0).answerInvitation() },
+        ) { try await PeopleHandler($0).requestKey() }.translated
     ]
 
     private static let voteEndpoints: [Endpoint] =

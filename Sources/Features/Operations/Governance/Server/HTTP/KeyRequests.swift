@@ -1,22 +1,24 @@
 import CairnClient
-import ConsoleKit
+package import ConsoleKit
 import Contracts
 import FHIR
 import FeatureKit
 import HTTPKit
 import Hummingbird
 import Identity
-import LedgerCore
+package import LedgerCore
 import LedgerRuntime
 import NodeSupport
 
 /// The response to a key request: the code that the person tells their administrator.
 struct KeyCode: Codable {
     let code: String
+    /// Whether the key is on the ledger already, as the first administrator's first passkey is.
+    let isRegistered: Bool
 }
 
-/// How a key that was made in a browser reaches an administrator: from a session, or through an
-/// invitation link. A link logs nobody in, and the key counts only once it is on the ledger.
+/// How a key that was made in a browser reaches an administrator. It counts only once it is on
+/// the ledger.
 extension PeopleHandler {
     func requestedKey(in entry: Roster.Entry) throws -> PublicKey? {
         guard let request = entry.request, request.untilMs > clock(), let key = request.key,
@@ -41,30 +43,13 @@ extension PeopleHandler {
         try requireNoQuery()
         let person = try caller.person
         let (request, key) = try keyRequest(try await FormValues(call))
-        try roster.change(person) { ($0.request, $0.invitation) = (request, nil) }
-        return try .json(encoding: KeyCode(code: key.id.code))
+        let isRegistered = try await registerFirstPasskey(key)
+        if !isRegistered { try roster.change(person) { $0.request = request } }
+        return try .json(encoding: KeyCode(code: key.id.code, isRegistered: isRegistered))
     }
 
-    /// POST /invitations/{id}
-    func answerInvitation() async throws -> Response {
-        try requireNoQuery()
-        let values = try await FormValues(call)
-        let refusal = NodeError(
-            .forbidden, "this invitation was used already or has expired",
-            hint: "ask your administrator for a new link")
-        guard let person = Identifier(hex: call.argument(0)) else { throw refusal }
-        let (request, key) = try keyRequest(values)
-        let digest = Digest.sha256(Array((values["invitation"] ?? "").utf8))
-        try roster.change(person) { entry in
-            guard let invitation = entry.invitation, invitation.digest == "\(digest)",
-                invitation.untilMs > clock()
-            else { throw refusal }
-            (entry.request, entry.invitation) = (request, nil)
-        }
-        return try .json(encoding: KeyCode(code: key.id.code))
-    }
-
-    private func keyRequest(_ values: FormValues) throws -> (Roster.KeyRequest, PublicKey) {
+    /// The public key in a form; throws if it is not valid.
+    package func keyRequest(_ values: FormValues) throws -> (Roster.KeyRequest, PublicKey) {
         let text = values["key"] ?? ""
         let isPasskey = text.hasPrefix("webauthn:")
         let request = Roster.KeyRequest(
@@ -97,54 +82,5 @@ extension PeopleHandler {
                 + (isImmediate
                     ? "It is valid at once."
                     : "It becomes valid after their recovery delay, three days by default."))
-    }
-
-    func invite(_ listed: ListedPerson) async throws -> Response {
-        var random = SystemRandomNumberGenerator()
-        let secret = "\(Identifier(using: &random))\(Identifier(using: &random))"
-        let invitation = Roster.Invitation(
-            digest: "\(Digest.sha256(Array(secret.utf8)))", untilMs: clock() + Roster.waitingMs)
-        try roster.change(listed.person.id) { $0.invitation = invitation }
-        // Passkeys need a host name.
-        let origin = call.origin.replacing("//127.0.0.1:", with: "//localhost:")
-        return await page(title: "Invitation for \(listed.name)") { html in
-            html.element(
-                "p", [("class", "lead")],
-                "Send them this link. It works once, within seven days, and lets them create a "
-                    + "passkey. You then find their request on your home page.")
-            html.element("p") { html in
-                html.element(
-                    "code", [("id", "invitation")],
-                    "\(origin)/invitations/\(listed.person.id)#invitation=\(secret)")
-            }
-            html.element("p") { $0.linkButton("Done", listed.path) }
-        }
-    }
-
-    /// GET /invitations/{id}: the same page whether or not anybody is invited.
-    func invitationPage() throws -> Response {
-        try requireNoQuery()
-        guard let person = Identifier(hex: call.argument(0)) else {
-            throw NodeError(.notFound, "this invitation link is incomplete", hint: "copy all of it")
-        }
-        let network = node.identity.genesis.body.name
-        let page = ConsolePage(title: "Invitation", kind: "login", network: network)
-        return Response.page(
-            page.html { html in
-                html.element("section", [("class", "notice")]) { html in
-                    html.element("h1", "Welcome to \(network)")
-                    html.element("p", "Create a passkey on this device to log in and to sign.")
-                    html.raw(#"<p><button type="button" class="first" id="make">"#)
-                    html.raw(#"Create a passkey</button></p><p role="status" id="state"></p>"#)
-                    html.element("p", [("class", "quiet")]) { html in
-                        html.text("Once your administrator has registered it, ")
-                        html.link("log in", "/")
-                        html.text(".")
-                    }
-                }
-                html.element(
-                    "div", [("id", "stamping"), ("hidden", ""), ("data-person", "\(person)")], "")
-                html.script("keys.js")
-            })
     }
 }

@@ -28,7 +28,7 @@ extension VoteHandler {
     private static let proposalDays: UInt64 = 7
     /// A proposal's window opens before that of the transaction that carries it, which a browser
     /// dates a minute back.
-    private static let proposalLeadMs: UInt64 = 90_000
+    static let proposalLeadMs: UInt64 = 90_000
 
     /// GET and POST /votes/new/{motion}
     func propose() async throws -> Response {

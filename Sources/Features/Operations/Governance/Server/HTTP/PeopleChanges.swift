@@ -1,11 +1,12 @@
-import CairnClient
-import ConsoleKit
+package import CairnClient
+import CivilTime
+package import ConsoleKit
 import FHIR
 import FeatureKit
 import HTTPKit
 import Hummingbird
 import Identity
-import LedgerCore
+package import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
@@ -29,7 +30,7 @@ extension PeopleHandler {
                 detail: "Next, send them an invitation link with which they create a passkey.",
                 commands: [try command(enrol)],
                 followUp: .init("/people/\(person)/name", fields: [("name", name)]),
-                next: "/people/\(person)", back: "/people")
+                next: "/accounts/\(person)/invite", back: "/people")
             return try await signaturePage(request)
         }
     }
@@ -109,9 +110,9 @@ extension PeopleHandler {
                 detail: "What they wrote stays attributed to them. Reassign their open orders "
                     + "first, or nobody receives the results.")
         case "register": return try await registerKey(listed)
-        case "invite": return try await invite(listed)
+        case "invite": return .saved(next: "/accounts/\(id)/invite")
         case "dismiss":
-            try roster.change(id) { ($0.request, $0.invitation) = (nil, nil) }
+            try roster.change(id) { $0.request = nil }
             return .saved(next: listed.path)
         default:
             throw NodeError(
@@ -130,7 +131,20 @@ extension PeopleHandler {
         return try await signaturePage(request)
     }
 
-    private func command(_ change: PeopleCommand) throws -> SignatureRequest.Command {
+    /// A change by the caller, in the newest version of the contract.
+    package func intent(_ change: PeopleCommand, least: UInt32, lasting: Duration) throws -> Intent
+    {
+        var random = SystemRandomNumberGenerator()
+        let nowMs = try VoteHandler(context).ledgerTimeMs
+        return Intent(
+            network: node.identity.genesis.digest, channel: CairnNode.channel,
+            author: try caller.person, notBeforeMs: nowMs - VoteHandler.proposalLeadMs,
+            notAfterMs: nowMs + lasting.ms, nonce: Identifier(using: &random), contract: "people",
+            contractVersion: try node.version(of: "people", least: least), command: change.bytes)
+    }
+
+    /// A change for the signature page.
+    package func command(_ change: PeopleCommand) throws -> SignatureRequest.Command {
         .init(
             "people", version: try node.version(of: "people", least: change.version), change.bytes)
     }
@@ -153,6 +167,9 @@ extension PeopleHandler {
         let identifier = JSONObject.identifier(Records.personSystem, "\(caller.person)")
         let members = JSONObject([
             "identifier": [identifier], "active": true, "name": [JSONObject(["text": name])],
+            "telecom": try roster[caller.person].email.map {
+                [JSONObject(["system": "email", "value": $0])]
+            },
         ])
         try await save([.creating("Practitioner", members)], values)
         return .saved(next: "/home")

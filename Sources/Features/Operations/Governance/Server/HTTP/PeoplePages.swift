@@ -1,11 +1,11 @@
 import ConsoleKit
 import FHIR
 import FeatureKit
-import HTTPKit
+package import HTTPKit
 import Hummingbird
 import Identity
 import LedgerCore
-import LedgerRuntime
+package import LedgerRuntime
 import NodeSupport
 
 /// A person of this member, as an administrator sees them.
@@ -39,8 +39,10 @@ func words(_ names: [String]) -> String {
 }
 
 /// The list of people and each person's page.
-struct PeopleHandler: RouteHandler {
-    let context: RouteContext
+package struct PeopleHandler: RouteHandler {
+    package let context: RouteContext
+
+    package init(context: RouteContext) { self.context = context }
 
     var roster: Roster { services[Roster.self] }
 
@@ -134,10 +136,13 @@ struct PeopleHandler: RouteHandler {
                 $0.postButton("Revoke", action: action, values: ["revoke-key": "\(key.id)"])
             }
         }
+        // Patients and guardians are invited from the chart.
+        guard !listed.person.roles.isEmpty, !isPatient(listed.person) else { return }
         html.element("div", [("class", "buttons")]) {
-            $0.postButton(
-                "Create an invitation link", action: action, values: ["do": "invite"],
-                isPrimary: listed.status == "no key")
+            let isNew = listed.person.keys.isEmpty && !listed.person.entry.hadKeys
+            $0.linkButton(
+                isNew ? "Invite" : "Restore access", "/accounts/\(listed.person.id)",
+                isPrimary: isNew)
         }
     }
 
@@ -179,6 +184,11 @@ struct PeopleHandler: RouteHandler {
         return ListedPerson(
             person: person, name: name ?? "\(kind) \(person.id.description.prefix(8))",
             entry: entry, requested: try requestedKey(in: entry))
+    }
+
+    /// How administrators know a person.
+    package func title(of person: PeopleDirectory.Person) async throws -> String {
+        try await listed(person).name
     }
 
     private func isPatient(_ person: PeopleDirectory.Person) -> Bool {

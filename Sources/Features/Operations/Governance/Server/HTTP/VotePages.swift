@@ -22,6 +22,8 @@ struct OpenProposal {
     let isOwn: Bool
     /// A vote for etcd endpoints is preceded by a check that needs a request signed by a wallet.
     let needsCheck: Bool
+    /// Whose access it restores. That is approved on their page, with the code from their device.
+    let restored: Identifier?
 
     var sentence: String { "\(proposer) proposes to \(act)." }
 
@@ -37,7 +39,9 @@ struct OpenProposal {
             }
             html.element("div", [("class", "buttons")]) { html in
                 let action = "/votes/\(id)"
-                if isAwaited, !needsCheck {
+                if isAwaited, let restored {
+                    html.linkButton("Review", "/accounts/\(restored)", isPrimary: true)
+                } else if isAwaited, !needsCheck {
                     html.postButton(
                         "Approve", action: action, values: ["vote": "approve"], isPrimary: true)
                 }
@@ -100,7 +104,8 @@ struct VoteHandler: RouteHandler {
         let proposal = open.first { "\($0.id)" == call.argument(0) }
         let (verb, command): (String, [UInt8])
         switch (vote, proposal) {
-        case ("approve", let proposal?) where proposal.isAwaited && !proposal.needsCheck:
+        case ("approve", let proposal?)
+        where proposal.isAwaited && !proposal.needsCheck && proposal.restored == nil:
             (verb, command) = ("Approve", Act.approve(proposal.id))
         case ("reject", let proposal?) where proposal.isOwn:
             (verb, command) = ("Withdraw", Act.refuse(proposal.id, reason: "withdrawn"))
@@ -135,9 +140,19 @@ struct VoteHandler: RouteHandler {
                     progress: try await progress(of: proposal),
                     isAwaited: try state.awaits(caller.person, proposal, atMs: nowMs),
                     isOwn: Identifier(proposal.proposer) == caller.person,
-                    needsCheck: intent.contract == "members" && isEtcd))
+                    needsCheck: intent.contract == "members" && isEtcd,
+                    restored: try restored(by: intent)))
         }
         return open
+    }
+
+    private func restored(by intent: Intent) throws -> Identifier? {
+        guard intent.contract == "people" else { return nil }
+        let command: WirePeopleCommand = try Contracts.command(intent.command)
+        guard case .recover = command.command,
+            let person = try command.person.flatMap(node.people.person)
+        else { return nil }
+        return person.entry.recovery(atMs: intent.notBeforeMs) == nil ? person.id : nil
     }
 
     private func progress(of proposal: WireProposalState) async throws -> String {

@@ -14,7 +14,7 @@ extension SampleLoginFeature: EndpointProvider {
 
     package static let endpoints: [Endpoint] = [
         .page(
-            path, name: "samplePeople", permission: .open, traits: [],
+            path, name: "samplePeople", permission: .open, traits: [.translated],
             summary: "The login page with the sample people; only in a demo.", problems: [404]
         ) { try SampleLoginHandler($0).samplePeople() },
         Endpoint(

@@ -2,6 +2,7 @@ package import ConsoleAssets
 package import ConsoleKit
 package import HTTPKit
 package import HTTPTypes
+import Localization
 import NodeSupport
 import SignIn
 
@@ -22,8 +23,11 @@ extension SampleLoginFeature: PageContributor, LogInPageContributor {
             html.script("sample.js")
             html.element(
                 "p",
-                "This is a demo, and everyone in it is invented. Choose a person to log in as, and "
-                    + "log out to choose another.")
+                localized(
+                    """
+                    This is a demo, and everyone in it is invented. Choose a person to log in \
+                    as, and log out to choose another.
+                    """))
             html.element("ul", [("class", "sample-people")]) { html in
                 for login in logins { html.element("li") { link(login, &$0) } }
             }
@@ -36,7 +40,7 @@ extension SampleLoginFeature: PageContributor, LogInPageContributor {
         html.element("a", [("href", "\(page)#as=\(login.label)")]) { html in
             html.element("strong", login.name)
             html.element("span", [("class", "quiet")], login.title)
-            html.element("span", login.suggestion)
+            html.element("span", [("dir", "auto")], login.suggestion)
         }
         // Text inside a link cannot be selected with the mouse.
         if let code = login.code { html.element("code", code) }

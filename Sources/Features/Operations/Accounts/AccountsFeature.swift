@@ -1,0 +1,23 @@
+package import CairnClient
+package import FeatureKit
+import Governance
+import NodeSupport
+import Synchronization
+
+/// Accounts without a terminal: invitations for patients, guardians and staff, and the restoration
+/// of lost access (docs/guides/accounts.md).
+///
+/// A link grants nothing. It lets its holder offer a passkey, which counts once staff have entered
+/// the code from that device and signed for it on the ledger.
+package enum AccountsFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [Roster.self]
+
+    package static func open(_ context: NodeContext) {
+        context.services.add(Invitations(context))
+    }
+
+    /// Sets the mail server for a node's invitations. Without one, they are only shown.
+    package static func sendInvitations(of node: CairnNode, through server: MailServer?) {
+        node.services[Invitations.self].mailServer.withLock { $0 = server }
+    }
+}

@@ -1,0 +1,125 @@
+import AccessPolicy
+import CairnClient
+import CivilTime
+import ConsoleKit
+import Contracts
+import FHIR
+import FeatureKit
+import Governance
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+import Localization
+import NodeSupport
+import RecordStore
+
+/// Somebody who has an account or is invited to one, as staff see them.
+struct Account {
+    let id: Identifier
+    let name: String
+    /// `nil` until an invited patient or guardian is activated.
+    let person: PeopleDirectory.Person?
+    /// `nil` for staff.
+    let chart: PatientChart?
+    /// The address in their record.
+    let email: String?
+    let invitation: Invitation?
+
+    var path: String { "/accounts/\(id)" }
+    /// Whether they have ever had a key, so that a new one is a restoration.
+    var hadKey: Bool { person.map { !$0.keys.isEmpty || $0.entry.hadKeys } ?? false }
+}
+
+/// The staff's pages about accounts.
+struct AccountHandler: RouteHandler {
+    let context: RouteContext
+
+    var store: PatientRecordStore<Invitation> { services[Invitations.self].store }
+    var people: PeopleHandler { PeopleHandler(context: context) }
+
+    func holds(_ roles: Set<Role>) -> Bool { !roles.isDisjoint(with: call.caller?.roles ?? []) }
+
+    /// The account that the path names.
+    func account() async throws -> Account {
+        try requireNoQuery()
+        guard let id = Identifier(hex: call.argument(0)), let account = try await account(id) else {
+            throw NodeError(
+                .notFound, translatable("there is no such account, or it is not open to you"),
+                hint: translatable(
+                    "open it from the patient's chart, or as an administrator under People"))
+        }
+        return account
+    }
+
+    /// `nil` unless the caller reads its chart or, for staff, is an administrator or a witness.
+    func account(_ id: Identifier) async throws -> Account? {
+        let (invitation, person) = (try await store.get("\(id)")?.value, try node.people.person(id))
+        if let person, person.member != node.identity.member { return nil }
+        if let person, !StaffSignatures.arePatientRoles(person.roles) {
+            guard holds([.administrator]) || invitation?.purpose == .restoration else { return nil }
+            return Account(
+                id: id, name: try await people.title(of: person), person: person, chart: nil,
+                email: try await handlers.introduction("Practitioner", of: id)?.parsed().email,
+                invitation: invitation?.patient == nil ? invitation : nil)
+        }
+        guard holds(AccountsFeature.desk) else { return nil }
+        let own = try records.patients(ofPerson: id).first?.record
+        let (guardian, ward) = own == nil ? try await guardianship(of: id) : (nil, nil)
+        let invited = invitation?.progress == .activated ? nil : invitation?.patient
+        guard let record = invited ?? own ?? ward,
+            let row = try records.index.current(record: record),
+            try reader.referenced(type: "Patient", id: row.fhirID) != nil
+        else { return nil }
+        let chart = try await chart(row.fhirID)
+        let name =
+            guardian.map { $0["name"]?.humanName ?? localized("Guardian") }
+            ?? invitation?.guardian?.name
+        return Account(
+            id: id,
+            name: name.map { localized("\($0), guardian of \(chart.title)") } ?? chart.title,
+            person: person, chart: chart, email: name == nil ? chart.json.email : guardian?.email,
+            invitation: invitation)
+    }
+
+    /// A RelatedPerson of somebody that the caller may read, and its Patient's record id.
+    private func guardianship(of id: Identifier) async throws -> (JSONView?, Identifier?) {
+        for row in try records.resources("RelatedPerson", ofPerson: id) {
+            guard let subject = try reader.referenced(type: row.type, id: row.fhirID)?.data.subject
+            else { continue }
+            return (
+                try await reader.read(type: row.type, id: row.fhirID).parsed(),
+                try records.index.records(ofSubject: subject, type: "Patient").first?.record
+            )
+        }
+        return (nil, nil)
+    }
+
+    func chart(_ id: String) async throws -> PatientChart {
+        try PatientChart(try await reader.read(type: "Patient", id: id))
+    }
+
+    /// The people of this member whom a resource names as itself.
+    func accounts(in resource: JSONView) throws -> [PeopleDirectory.Person] {
+        try resource.identifiers.compactMap(\.person).compactMap(node.people.person)
+            .filter { $0.member == node.identity.member }
+    }
+
+    /// Ends an invitation unless it has ended.
+    func withdraw(_ person: Identifier) async throws {
+        try await store.update("\(person)") { stored in
+            guard var invitation = stored, invitation.progress.isOpen else { return nil }
+            invitation.progress = .withdrawn
+            return invitation
+        }
+    }
+
+    func names(of signers: [Identifier]) async throws -> [String] {
+        var names: [String] = []
+        for signer in try signers.compactMap(node.people.person) {
+            names.append(try await people.title(of: signer))
+        }
+        return names
+    }
+}

@@ -1,0 +1,239 @@
+import AccessPolicy
+import CairnClient
+import CivilTime
+import ConsoleKit
+import Contracts
+import FHIR
+import FeatureKit
+import Governance
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+import Localization
+import NodeSupport
+import RecordStore
+
+/// Staff enter the code from the invited person's device, and sign for its passkey.
+extension AccountHandler {
+    /// GET and POST /accounts/{id}
+    func accountPage() async throws -> Response {
+        let account = try await account()
+        if call.head.method == .post {
+            return try await answer(form: codeForm(account.path)) {
+                try await prepareSignature(account, $0)
+            }
+        }
+        guard let invitation = account.invitation else {
+            return .redirect("\(account.path)/invite")
+        }
+        let state = invitation.state(atMs: clock())
+        let proposal = try restoration(by: invitation)
+        let signers = try await names(of: proposal?.signers ?? invitation.signers)
+        return await page(title: localized("Account of \(account.name)"), kind: "form") { html in
+            html.element(
+                "p", [("class", "lead"), ("id", state == .activated ? "active" : "progress")],
+                invitation.sentence(atMs: clock()))
+            let until = Local.minute(Int64(clamping: invitation.untilMs))
+            html.facts([
+                (localized("Mailed to"), invitation.email),
+                (localized("Valid until"), state.isOpen ? until : nil),
+                (localized("Signed by"), Local.list(signers)),
+            ])
+            if state.isOpen, proposal?.isAwaited == false {
+                html.element(
+                    "p", [("id", "second")],
+                    localized("A second member of staff must now sign, from their home page."))
+                html.element(
+                    "p",
+                    account.chart == nil
+                        ? localized("One of the two must be an administrator.")
+                        : localized("One of the two must be a practitioner or nurse."))
+            } else if state.isOpen {
+                writeNextStep(invitation, &html)
+            }
+            html.element("div", [("class", "buttons")]) { html in
+                if state.isOpen {
+                    html.postButton(localized("Withdraw"), action: "\(account.path)/withdraw")
+                }
+                if let chart = account.chart {
+                    html.linkButton(localized("Online access"), chart.path)
+                } else if holds([.administrator]) {
+                    html.linkButton(
+                        account.hadKey ? localized("Restore access") : localized("New link"),
+                        "\(account.path)/invite")
+                    html.linkButton(localized("Roles and keys"), "/people/\(account.id)")
+                }
+            }
+        }
+    }
+
+    func writeNextStep(_ invitation: Invitation, _ html: inout HTML) {
+        guard !maySign(invitation) else { return codeForm(invitation.path).write(&html) }
+        html.element(
+            "p", localized("A practitioner or nurse activates the passkey from their home page."))
+    }
+
+    func maySign(_ invitation: Invitation) -> Bool {
+        switch invitation.purpose {
+        case .patient, .guardian: holds([.practitioner, .nurse])
+        case .staff: holds([.administrator])
+        case .restoration: invitation.person != call.caller?.person
+        }
+    }
+
+    private func codeForm(_ path: String) -> Form {
+        let field = Field(
+            "code", localized("Code on their device"), isRequired: true,
+            hint: localized(
+                """
+                Get it from the person yourself: face to face, or by calling the \
+                number on record.
+                """))
+        return Form(
+            localized("Activate a passkey"), action: path, fields: [field],
+            button: localized("Continue"))
+    }
+
+    /// The key of an invitation, if the caller may sign for it and has entered its code.
+    private func confirmedKey(of invitation: Invitation?, _ values: FormValues) throws -> PublicKey
+    {
+        guard let invitation, invitation.state(atMs: clock()) == .answered,
+            let key = invitation.request?.key
+        else {
+            throw FormError(
+                nil, invitation?.sentence(atMs: clock()) ?? localized("Nobody is invited."))
+        }
+        guard maySign(invitation) else {
+            throw NodeError(
+                .forbidden, translatable("you may not sign for this passkey"),
+                hint: translatable("ask a practitioner or nurse or, for staff, an administrator"))
+        }
+        let digits = (values["code"] ?? "").compactMap(\.wholeNumberValue).map { "\($0)" }
+        guard digits.joined() == invitation.code else {
+            throw FormError(
+                "code",
+                localized(
+                    """
+                    This is not the code. If their device shows none, somebody else has \
+                    used the link: withdraw the invitation.
+                    """))
+        }
+        return key
+    }
+
+    private func prepareSignature(_ account: Account, _ values: FormValues) async throws -> Response
+    {
+        let key = try confirmedKey(of: account.invitation, values)
+        // The signature may have reached the ledger without the request that follows it.
+        guard let invitation = account.invitation, try node.engine.state.keyState(key.id) == nil
+        else { return try await finish(account, values) }
+        let (sentence, command): (String, SignatureRequest.Command)
+        var details = [localized("You confirm that you have checked who they are.")]
+        switch invitation.purpose {
+        case .patient, .guardian:
+            if let chart = account.chart { try requireInvitable(chart, as: invitation.purpose) }
+            sentence = localized("Give online access to \(account.name).")
+            details += invitation.guardian?.sentences ?? []
+            command = try people.command(
+                .enrol(
+                    person: account.id, member: node.identity.member, keys: [key],
+                    roles: [invitation.purpose.rawValue]))
+        case .staff:
+            guard !account.hadKey else {
+                throw FormError(
+                    nil, localized("They have got another key since. Restore access instead."))
+            }
+            sentence = localized("Activate the passkey of \(account.name).")
+            command = try people.command(.addKey(person: account.id, key: key))
+        case .restoration:
+            sentence = localized("Restore the access of \(account.name) with a new passkey.")
+            details.append(
+                localized(
+                    "It takes two signatures. Both stay on the ledger, and the person is told."))
+            if account.person?.entry.vouched.isEmpty == false {
+                details.append(
+                    localized(
+                        "Other members must vouch again for attributes that neither signer has."))
+            }
+            command = try restorationCommand(invitation, key)
+        }
+        return try await signaturePage(
+            SignatureRequest(
+                title: localized("Activate a passkey"), sentence: sentence,
+                detail: details.joined(separator: " "), commands: [command],
+                followUp: .init(
+                    "\(account.path)/finish", fields: [("code", invitation.code ?? "")]),
+                next: account.path))
+    }
+
+    /// POST /accounts/{id}/finish
+    func finishActivation() async throws -> Response {
+        do {
+            return try await finish(try await account(), try await FormValues(call))
+        } catch let error as FormError {
+            throw NodeError(.conflict, error.sentence)
+        }
+    }
+
+    /// Opens the chart once the ledger has the key. The update excludes a concurrent withdrawal.
+    private func finish(_ account: Account, _ values: FormValues) async throws -> Response {
+        try await store.update("\(account.id)") { stored in
+            let key = try confirmedKey(of: stored, values)
+            guard var invitation = stored else { return nil }
+            guard let person = try node.people.person(account.id),
+                person.keys.contains(where: { $0.id == key.id })
+            else {
+                guard let proposal = try restoration(by: invitation) else {
+                    throw FormError(
+                        nil, localized("The ledger does not have this passkey for this person."))
+                }
+                invitation.signers = proposal.signers
+                return invitation
+            }
+            if invitation.purpose == .staff, let email = invitation.email {
+                try services[Roster.self].change(account.id) { $0.email = email }
+            } else if invitation.purpose != .restoration, let chart = account.chart {
+                try await link(person, to: chart, by: invitation)
+            }
+            let signer = try caller.person
+            invitation.signers = invitation.signers.filter { $0 != signer } + [signer]
+            invitation.progress = .activated
+            return invitation
+        }
+        return .saved(next: account.path)
+    }
+
+    private func link(
+        _ person: PeopleDirectory.Person, to chart: PatientChart, by invitation: Invitation
+    ) async throws {
+        // Whoever saw the link knows the id, and could have enrolled it with a key of their own.
+        guard person.keys.count == 1, person.roles == [invitation.purpose.rawValue] else {
+            throw FormError(
+                nil, localized("This account has other keys or roles. Withdraw the invitation."))
+        }
+        let type = invitation.guardian == nil ? "Patient" : "RelatedPerson"
+        guard try records.resources(type, ofPerson: person.id).isEmpty else { return }
+        try requireInvitable(chart, as: invitation.purpose)
+        try await save([chart.linking(invitation)], FormValues([:]))
+    }
+
+    /// POST /accounts/{id}/withdraw
+    func withdrawInvitation() async throws -> Response {
+        let account = try await account()
+        try await withdraw(account.id)
+        guard let proposal = try account.invitation.flatMap(restoration), proposal.isOwn else {
+            return .saved(next: account.path)
+        }
+        return try await signaturePage(
+            SignatureRequest(
+                title: localized("Withdraw"),
+                sentence: localized("Stop restoring the access of \(account.name)."),
+                detail: localized(
+                    "The link no longer works. This also cancels the first signature."),
+                commands: [.init("approvals", Act.refuse(proposal.id, reason: "withdrawn"))],
+                next: account.path))
+    }
+}

@@ -1,0 +1,161 @@
+import AccessPolicy
+import CairnClient
+import CivilTime
+import ConsoleKit
+import Contracts
+import FHIR
+import FeatureKit
+import Governance
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+import Localization
+import NodeSupport
+import RecordStore
+import Synchronization
+import Vault
+
+/// Creates an invitation, and shows or mails its link.
+extension AccountHandler {
+    /// GET and POST /accounts/{id}/invite: a link for somebody who is on the ledger.
+    func inviteAccount() async throws -> Response {
+        let account = try await account()
+        try requireManaging(account)
+        guard let person = account.person, !person.roles.isEmpty else {
+            throw NodeError(
+                .conflict, translatable("this account is not active"),
+                hint: translatable(
+                    "reinstate staff under People, or invite a patient from the chart"))
+        }
+        guard person.entry.recovery(atMs: clock()) == nil else {
+            throw NodeError(
+                .conflict,
+                translatable("this person has chosen trustees, whom staff cannot override"),
+                hint: translatable("the trustees give them a new key with cairn person recover"))
+        }
+        let isFirst = account.chart == nil && !account.hadKey
+        if !isFirst { try requireStaffSignatures() }
+        return try await invite(
+            isFirst ? localized("Invite a member of staff") : localized("Restore access"),
+            name: account.name,
+            chart: account.chart, email: account.email
+        ) { _ in Invitation(person: person.id, purpose: isFirst ? .staff : .restoration) }
+    }
+
+    /// Colleagues may witness for staff, but only administrators make their links.
+    func requireManaging(_ account: Account) throws {
+        guard account.chart == nil, !holds([.administrator]) else { return }
+        throw NodeError(
+            .forbidden, translatable("only an administrator manages the accounts of staff"),
+            hint: translatable("ask an administrator"))
+    }
+
+    func requireStaffSignatures() throws {
+        let isActive = try node.engine.state.contracts().contracts.contains {
+            $0.name == Contracts.Name.people.rawValue && $0.newest >= StaffSignatures.version
+        }
+        guard !isActive else { return }
+        throw NodeError(
+            .conflict, "this needs version \(StaffSignatures.version) of the people contract",
+            hint: translatable("upgrade every member's node, then run cairn network activate"))
+    }
+
+    /// The form of any invitation.
+    ///
+    /// - Parameter email: the address on record.
+    func invite(
+        _ title: String, name: String, chart: PatientChart?, email: String?, fields: [Field] = [],
+        make: (FormValues) async throws -> Invitation
+    ) async throws -> Response {
+        if chart != nil { try requireStaffSignatures() }
+        // Without a date of birth, nothing would stop a stranger from using the link up.
+        let isMailable = chart == nil || chart?.birthDate != nil
+        let server = isMailable ? services[Invitations.self].mailServer.withLock { $0 } : nil
+        let form = Form(
+            title, action: call.path,
+            fields: fields + (server == nil ? [] : InvitationMail.fields(email)),
+            button: localized("Create invitation"), cancel: chart?.path ?? "/people"
+        ) { html in
+            html.paragraph(
+                localized(
+                    """
+                    This creates a link and a QR code with which \(name) makes a passkey. \
+                    The passkey opens nothing until staff have entered the code that their \
+                    device shows.
+                    """),
+                style: "lead")
+            guard !isMailable else { return }
+            html.element(
+                "p", localized("The chart has no full date of birth, so invite them in person."))
+        }
+        return try await answer(form: form) { values in
+            let address = server == nil ? nil : try InvitationMail.address(in: values)
+            if let address, "\(address)".lowercased() != email?.lowercased() {
+                let warning = localized(
+                    "\(address) is not the address on record. Check each letter.")
+                if let page = await confirmation(of: [warning], form, values) { return page }
+            }
+            var invitation = try await make(values)
+            (invitation.patient, invitation.birthDate) = (chart?.row.record, chart?.birthDate)
+            invitation.email = address?.description
+            let link = try await issue(&invitation)
+            guard let server, let address else { return await show(invitation, link, to: name) }
+            do {
+                try await InvitationMail(link: link, sender: try node.memberName, sentMs: clock())
+                    .send(to: address, values, through: server)
+            } catch {
+                try await withdraw(invitation.person)
+                throw error
+            }
+            return .saved(next: invitation.path)
+        }
+    }
+
+    /// Stores an invitation in place of the person's last one, and returns its link.
+    private func issue(_ invitation: inout Invitation) async throws -> String {
+        let secret = "\(Identifier.random())"
+        invitation.digest = .sha256(Array(secret.utf8))
+        invitation.untilMs =
+            clock()
+            + (invitation.purpose == .restoration
+                ? Invitation.restorationMs : Roster.waitingMs)
+        try await store.put(invitation)
+        // Passkeys need a host name. Browsers send no server what follows the #.
+        let origin = call.origin.replacing("//127.0.0.1:", with: "//localhost:")
+        return "\(origin)/invitations/\(invitation.person)#invitation=\(secret)"
+    }
+
+    private func show(_ invitation: Invitation, _ link: String, to name: String) async -> Response {
+        await page(title: localized("Invitation for \(name)"), kind: "form") { html in
+            html.styleSheet("accounts.css")
+            html.element(
+                "p",
+                localized("Let them scan this code, or send them the link. It is shown only now."))
+            html.element("div", [("class", "invitation")]) { html in
+                html.qrCode(link, label: localized("Invitation"))
+                html.element("code", [("id", "invitation")], link)
+            }
+            if !link.hasPrefix("https:") {
+                html.paragraph(
+                    localized(
+                        """
+                        Passkeys on other devices need HTTPS. Until this node has a \
+                        certificate, open the link on its own computer.
+                        """), style: "quiet")
+            }
+            html.facts([
+                (localized("Valid until"), Local.minute(Int64(clamping: invitation.untilMs)))
+            ])
+            writeNextStep(invitation, &html)
+        }
+    }
+}
+
+extension CairnNode {
+    /// The name of the node's own member.
+    var memberName: String {
+        get throws { try engine.state.member(identity.member)?.description_p.name ?? "" }
+    }
+}

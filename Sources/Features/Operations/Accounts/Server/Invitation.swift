@@ -1,0 +1,94 @@
+import CivilTime
+import FeatureKit
+import Governance
+import HTTPKit
+import LedgerCore
+import Localization
+
+/// A person's latest invitation. That of a patient or guardian is erased with the patient.
+struct Invitation: PatientRecordValue {
+    static let kind = "account-invitation"
+    /// The search key of those that wait for staff.
+    static let answeredKey = "answered"
+    /// Enough for slips of the finger, and too few to guess a date of birth.
+    static let attemptsMax = 5
+    /// How long a restoration waits for its passkey and both signatures.
+    static let restorationMs = Duration.days(1).ms
+
+    enum Purpose: String, Codable { case patient, guardian, staff, restoration }
+
+    enum State: String, Codable {
+        case sent, answered, activated, withdrawn, expired, locked
+
+        var isOpen: Bool { self == .sent || self == .answered }
+    }
+
+    /// What becomes a RelatedPerson.
+    struct Guardian: Codable {
+        let name: String
+        let relationship: String
+        let until: String
+        let isReadOnly: Bool
+        let hidesSensitive: Bool
+
+        /// What the signer grants.
+        var sentences: [String] {
+            [
+                localized("Access ends after \(until)."),
+                hidesSensitive
+                    ? localized("Sensitive records stay hidden.")
+                    : localized("It includes sensitive records."),
+            ] + (isReadOnly ? [] : [localized("They decide on consents and erasure.")])
+        }
+    }
+
+    let person: Identifier
+    let purpose: Purpose
+    /// The record id of the Patient whose chart it opens.
+    var patient: Identifier?
+    var guardian: Guardian?
+    /// The patient's, which the invited person must enter.
+    var birthDate: String?
+    var email: String?
+    /// The SHA-256 of the link's secret.
+    var digest = Digest.zero
+    var untilMs: UInt64 = 0
+    var progress = State.sent
+    var failedAttempts = 0
+    var request: Roster.KeyRequest?
+    /// Shown only on the device that made the key. It is drawn at random, since one derived from
+    /// the key could be matched by trying keys.
+    var code: String?
+    /// Who signed for the key.
+    var signers: [Identifier] = []
+
+    var filing: PatientFiling {
+        PatientFiling(
+            name: "\(person)", patient: patient,
+            keys: (patient.map { ["\($0)"] } ?? [])
+                + (progress == .answered ? [Self.answeredKey] : []))
+    }
+
+    var path: String { "/accounts/\(person)" }
+
+    func state(atMs nowMs: UInt64) -> State {
+        progress.isOpen && untilMs <= nowMs ? .expired : progress
+    }
+
+    /// Its state, for staff.
+    func sentence(atMs nowMs: UInt64) -> String {
+        switch state(atMs: nowMs) {
+        case .sent: localized("The link has not been used yet.")
+        case .answered: localized("A passkey was created and waits for its code.")
+        case .activated: localized("The passkey was activated.")
+        case .withdrawn: localized("The invitation was withdrawn.")
+        case .expired: localized("The invitation has expired.")
+        case .locked:
+            localized(
+                """
+                The invitation was locked after \(Self.attemptsMax) wrong dates of \
+                birth. Check that this is the right chart and the right address.
+                """)
+        }
+    }
+}

@@ -1,0 +1,243 @@
+import CairnClient
+import FeatureKit
+import Foundation
+import Identity
+import LedgerCore
+import LedgerRuntime
+import TestSupport
+import Testing
+
+/// Somebody with an invitation's link and a device.
+struct Invitee {
+    static let birthDate = "1980-05-17"
+
+    let server: TestServer
+    let id: String
+    var secret: String
+    var device: SoftAuthenticator
+
+    var path: String { "/accounts/\(id)" }
+
+    init(by staff: OfficerPageTests.User, _ form: String, _ fields: [String: String] = [:])
+        async throws
+    {
+        let page = try await staff.post(form, fields).text
+        let link = try #require(
+            page.firstMatch(of: /invitations\/(\w+)#invitation=(\w+)/), "\(page)")
+        (server, id, secret) = (staff.server, String(link.1), String(link.2))
+        device = try SoftAuthenticator()
+    }
+
+    func answer(born date: String = birthDate) async throws -> TestResponse {
+        let fields = [
+            "invitation": secret, "birth-date": date, "relying-party": device.party.id,
+            "key": "webauthn:\(Base64.encodeURL(try device.publicKey().bytes))",
+            "origin": device.party.origins[0],
+        ]
+        return try await OfficerPageTests.post("/invitations/\(id)", fields, server, as: .none)
+    }
+
+    func code() async throws -> [String: String] {
+        let answer = try await answer()
+        return ["code": try #require(answer.json["code"] as? String, "\(answer.text)")]
+    }
+
+    func confirm(by staff: OfficerPageTests.User) async throws {
+        try await staff.sign(path, code())
+        let finished = try await staff.post("\(path)/finish", code())
+        try #require(finished.status == 204, "\(finished.text)")
+    }
+
+    func logIn() async throws -> TestResponse {
+        let drawn = try await server.send("GET", "/console/challenge").json["challenge"] as? String
+        return try await SessionTests.logIn(
+            device, as: try #require(Identifier(hex: id)), to: drawn ?? "", server)
+    }
+
+    func get(_ path: String) async throws -> TestResponse {
+        let cookie = try #require(try await logIn().headers["set-cookie"]).prefix { $0 != ";" }
+        return try await server.send(
+            "GET", path, as: TestServer.Credential.none, headers: [("cookie", String(cookie))])
+    }
+}
+
+/// Invitations, restored access and the first administrator's passkey.
+@Suite(.serialized, .sharedServer) struct AccountTests {
+    private typealias User = OfficerPageTests.User
+
+    private func user(_ role: Role) async throws -> User {
+        try await User(role, at: SharedServer.server)
+    }
+
+    /// Registers a patient, and returns the path of the chart's accounts.
+    private func chart(_ id: String, _ more: String = "") async throws -> String {
+        let patient = """
+            {"resourceType":"Patient","id":"\(id)","name":[{"text":"Ada \(id)"}],\(more)
+            "identifier":[{"value":"mrn-\(id)"}],"birthDate":"\(Invitee.birthDate)"}
+            """
+        let server = try SharedServer.server
+        try #require(await server.send("PUT", "/fhir/Patient/\(id)", json: patient).status == 201)
+        return "/patients/\(id)/accounts"
+    }
+
+    @Test func aLinkOpensNothingUntilAClinicianSignsForTheCode() async throws {
+        let (clerk, nurse) = try await (user(.registrationClerk), user(.nurse))
+        let (chart, _) = try await (chart("own"), chart("other"))
+        let ada = try await Invitee(by: clerk, "\(chart)/patient")
+        let code = try await ada.code()
+        #expect(try await ada.logIn().text.contains("not been activated"))
+        var stranger = ada
+        stranger.device = try SoftAuthenticator()
+        #expect(try await stranger.answer().text.contains("used already"))
+
+        #expect(try await clerk.post(ada.path, code).status == 403)
+        #expect(try await user(.pharmacist).get(ada.path).status == 404)
+        #expect(try await nurse.post(ada.path, ["code": "000000"]).status == 422)
+        #expect(try await nurse.post("\(ada.path)/finish", code).status == 409)
+        #expect(try await nurse.get("/home").text.contains(ada.path))
+        // The browser fails after the signature, and the nurse enters the code again.
+        #expect(try await nurse.sign(ada.path, code).contains("Ada own (born 1980-05-17)"))
+        #expect(try await nurse.post(ada.path, code).status == 204)
+        #expect(try await ada.answer().json["isActive"] as? Bool == true)
+        #expect(try await ada.get("/patients/own").status == 200)
+        #expect(try await ada.get("/patients/other").status == 403)
+        #expect(try await !ada.get("/home").text.contains("was restored"))
+        #expect(try await nurse.post("\(chart)/patient", [:]).status == 409)
+
+        try await end(ada, chart, by: clerk)
+        #expect(try await ada.get("/patients/own").status == 403)
+        #expect(try await nurse.post("\(ada.path)/finish", code).status == 404)
+        #expect(try await ada.server.send("GET", "/fhir/Patient/own").text.contains("mrn-own"))
+    }
+
+    private func end(_ invitee: Invitee, _ chart: String, by staff: User) async throws {
+        let warning = try await staff.post(chart, ["person": invitee.id]).text
+        let digest = try #require(warning.firstMatch(of: /value="(\w{64})"/), "\(warning)").1
+        let ended = try await staff.post(chart, ["person": invitee.id, "confirmed": "\(digest)"])
+        #expect(ended.status == 204, "\(ended.text)")
+    }
+
+    @Test func aDeadLinkSaysWhy() async throws {
+        let (nurse, form) = try await (user(.nurse), chart("dead") + "/patient")
+        let guessed = try await Invitee(by: nurse, form)
+        #expect(try await guessed.answer(born: "").json["needsBirthDate"] as? Bool == true)
+        for status in [422, 422, 422, 422, 403] {
+            #expect(try await guessed.answer(born: "1980-05-18").status == status)
+        }
+        #expect(try await guessed.answer().text.contains("locked"))
+        #expect(try await nurse.get(guessed.path).text.contains("right chart"))
+
+        let replaced = try await Invitee(by: nurse, form)
+        var last = try await Invitee(by: nurse, form)
+        #expect(try await replaced.answer().text.contains("withdrawn"))
+        let code = try await last.code()
+        try await nurse.sign(last.path, code)
+        #expect(try await nurse.post("\(last.path)/withdraw", [:]).status == 204)
+        #expect(try await nurse.post("\(last.path)/finish", code).status == 409)
+        #expect(try await last.get("/patients/dead").status == 403)
+        last.secret = replaced.secret
+        #expect(try await last.answer().text.contains("incomplete"))
+
+        let late = try await Invitee(by: nurse, form)
+        nurse.server.ahead.turn(toMinutes: 7 * 24 * 60)
+        let answer = try await late.answer()
+        nurse.server.ahead.turn(toMinutes: 0)
+        #expect(answer.text.contains("expired"))
+        let deceased = try await chart("deceased", #""deceasedBoolean":true,"#)
+        #expect(try await nurse.post("\(deceased)/patient", [:]).status == 409)
+    }
+
+    @Test func aGuardianGetsTheChosenScopeAndCanBeRestored() async throws {
+        let (nurse, chart) = try await (user(.nurse), chart("ward"))
+        var fields = ["name": "Grace", "relationship": "PRN", "until": "2001-01-01"]
+        #expect(try await nurse.post("\(chart)/guardian", fields).status == 422)
+        fields["until"] = "2999-01-01"
+        let grace = try await Invitee(by: nurse, "\(chart)/guardian", fields)
+        try await grace.confirm(by: nurse)
+        #expect(try await grace.get("/patients/ward").status == 200)
+        let related = try await nurse.server.send("GET", "/fhir/RelatedPerson?patient=ward").text
+        #expect(related.contains(#""valueCode":"psy""#) && related.contains(#""valueCode":"read""#))
+
+        let again = try await Invitee(by: nurse, "\(grace.path)/invite")
+        #expect(try await nurse.get(again.path).text.contains("Grace, guardian of Ada ward"))
+        for staff in [nurse, try await user(.registrationClerk)] {
+            try await again.confirm(by: staff)
+        }
+        #expect(try await again.get("/home").text.contains("Your access was restored"))
+        #expect(try await again.get("/patients/ward").status == 200)
+        try await end(grace, chart, by: nurse)
+        #expect(try await again.get("/patients/ward").status == 403)
+    }
+
+    @Test func twoOfStaffRestoreADoctorWhoIsTold() async throws {
+        let (doctor, nurse) = try await (user(.practitioner), user(.nurse))
+        let administrator = User(administratorOf: nurse.server)
+        let form = "/accounts/\(doctor.person)/invite"
+        #expect(try await nurse.post(form, [:]).status == 404)
+        let stopped = try await Invitee(by: administrator, form)
+        try await stopped.confirm(by: administrator)
+        #expect(try await doctor.post("\(stopped.path)/withdraw", [:]).status == 204)
+        let state = nurse.server.node.engine.state
+        let proposal = try #require(try state.proposals().first { $0.1.standing == .pending }).0
+        let late = try nurse.server.stamped(
+            Act.approve(proposal), of: "approvals", by: nurse.person, nurse.key)
+        #expect(
+            try await nurse.server.submit(late, as: .wallet(nurse.key)).error.contains("no open"))
+        try await administrator.sign("\(stopped.path)/withdraw", [:])
+        #expect(try state.proposal(proposal)?.standing == .refused)
+        #expect(try await nurse.post(form, [:]).status == 403)
+
+        let lost = try await Invitee(by: administrator, form)
+        try await lost.confirm(by: nurse)
+        #expect(try await nurse.post(lost.path, lost.code()).status == 422)
+        #expect(try await lost.logIn().status == 403)
+        #expect(try await doctor.get("/inbox").text.contains("adding a key for you"))
+        #expect(try await !administrator.get("/votes").text.contains(#"value="approve""#))
+        try await lost.confirm(by: administrator)
+        let home = try await lost.get("/home").text
+        #expect(home.contains("was restored") && home.contains("\(nurse.person)".prefix(8)))
+        _ = try await Invitee(by: administrator, form)
+        #expect(try await doctor.get("/home").text.contains("was restored"))
+    }
+
+    @Test func aWaitingPasskeySaysSo() async throws {
+        let nurse = try await user(.nurse)
+        let lost = try await Invitee(
+            by: User(administratorOf: nurse.server), "/accounts/\(nurse.person)/invite")
+        var command = WirePeopleCommand()
+        command.addKey.person = nurse.person.bytes.field
+        command.addKey.key = try lost.device.publicKey().wire
+        try await nurse.server.govern(command, version: 2)
+        let refused = try await lost.logIn()
+        #expect(refused.status == 403 && refused.text.contains("waiting period"))
+    }
+
+    @Test func theNodeRegistersOnlyTheFoundersFirstPasskey() async throws {
+        let server = try SharedServer.server
+        func isRegistered(from browser: SessionTests.Browser?) async throws -> Bool {
+            let key = try SoftAuthenticator().publicKey()
+            let body =
+                "key=webauthn:\(Base64.encodeURL(key.bytes))&relying-party=hospital.example"
+                + "&origin=https://hospital.example"
+            let session = browser.map { [("cookie", $0.cookie), ("x-cairn-guard", $0.guardToken)] }
+            let credential: TestServer.Credential =
+                browser == nil ? .token(try await server.token()) : .none
+            let answer = try await server.send(
+                "POST", "/key-requests", as: credential,
+                headers: [("content-type", "application/x-www-form-urlencoded")] + (session ?? []),
+                body: Array(body.utf8))
+            try #require(answer.status == 200, "\(answer.text)")
+            return try server.node.people.holder(ofKey: key.id) != nil
+        }
+        let other = try await SessionTests.browser(server, as: .wallet(user(.administrator).key))
+        for browser in [nil, other] { #expect(try await !isRegistered(from: browser)) }
+        let old = try await SessionTests.browser(server)
+        server.ahead.turn(toMinutes: 20)
+        _ = try await old.send("GET", "/keys")
+        server.ahead.turn(toMinutes: 31)
+        #expect(try await !isRegistered(from: old))
+        server.ahead.turn(toMinutes: 0)
+        let fresh = try await SessionTests.browser(server)
+        for expected in [true, false] { #expect(try await isRegistered(from: fresh) == expected) }
+    }
+}
