@@ -48,6 +48,10 @@ def extract(root: Path, problems: list[str]) -> dict[str, Uses]:
                 problems.append(f"{name}:{line}: a message must be one literal in double quotes")
             else:
                 domains[owners[prefix]].setdefault(message, set()).add(path.name)
+    for path in sorted((root / CATALOGS).glob("*/stored.txt")):
+        for line in path.read_text("utf-8").splitlines():
+            if line and not line.startswith("#"):
+                domains[path.parent.name][Message(line, context="stored")] = {path.name}
     return domains
 
 

@@ -1,6 +1,7 @@
 import ConsoleKit
 import FeatureKit
 import HTTPKit
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -27,7 +28,8 @@ struct ActionMenu {
 
     func write(to html: inout HTML) {
         if isIncomplete {
-            html.paragraph("Some actions are missing: a record cannot be read.", style: "alert")
+            html.paragraph(
+                localized("Some actions are missing: a record cannot be read."), style: "alert")
         }
         guard !actions.isEmpty || !administration.isEmpty else { return }
         let main = actions.sorted { $0.rank ?? .max < $1.rank ?? .max }.prefix(Self.buttonsMax)
@@ -37,7 +39,7 @@ struct ActionMenu {
             guard !actions.isEmpty else { return administration.forEach { $0(&html) } }
             guard !rest.isEmpty || !administration.isEmpty else { return }
             html.element("details", [("class", "menu")]) { html in
-                html.element("summary", "More")
+                html.element("summary", localized("More"))
                 html.element("div") { html in
                     for group in PatientAction.Group.allCases {
                         write(group, rest.filter { $0.group == group }, &html)
@@ -51,7 +53,7 @@ struct ActionMenu {
         let sections = group == .administration ? administration : []
         guard !links.isEmpty || !sections.isEmpty else { return }
         html.element("section") { html in
-            html.element("h2", group.rawValue)
+            html.element("h2", group.title)
             for link in links { html.linkButton(link.label, link.path) }
             for section in sections { section(&html) }
         }

@@ -2,6 +2,7 @@ import AccessPolicy
 import ConsoleKit
 import FHIR
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -65,14 +66,17 @@ struct ChartResults {
         let values = try Measurement.all(in: [stored], interpret)
             .filter { $0.interpretation.level == .critical }
             .map { value in
-                ["\(value.title) \(value.valueWithUnit)", value.interpretation.word, value.remark]
-                    .compactMap(\.self).joined(separator: " · ")
+                [
+                    "\(translatedTerm(value.title)) \(value.valueWithUnit)",
+                    translated(value.interpretation.word), value.remark,
+                ]
+                .compactMap(\.self).joined(separator: " · ")
             }
-        let report = [reading.title, reading.finding, "Critical"].compactMap(\.self)
+        let report = [reading.shownTitle, reading.finding, localized("Critical")].compactMap(\.self)
         return Critical(
-            reference: stored.row.reference, title: reading.title,
+            reference: stored.row.reference, title: reading.shownTitle,
             text: values.isEmpty ? report.joined(separator: " · ") : values.joined(separator: "; "),
-            when: reading.time.start.map(FHIRTime.words) ?? "undated", path: path)
+            when: reading.time.start.map(Local.date) ?? localized("undated"), path: path)
     }
 
     private mutating func readVitals() async throws {
@@ -121,22 +125,31 @@ struct ChartResults {
     func writeCritical(to html: inout HTML, patient name: String) {
         if isIncomplete {
             html.paragraph(
-                "Some results or vital signs of \(name) cannot be read at the moment. "
-                    + "They may be critical.", style: "alert")
+                localized(
+                    """
+                    Some results or vital signs of \(name) cannot be read at the moment. They may \
+                    be critical.
+                    """
+                ), style: "alert")
         }
         if isCut {
-            html.paragraph("Older records were not searched for critical values.", style: "source")
+            html.paragraph(
+                localized("Older records were not searched for critical values."), style: "source")
         }
         guard !critical.isEmpty else { return }
         html.element("section", [("id", "critical")]) { html in
-            let noun = critical.count == 1 ? "result" : "results"
-            html.element("h2", "\(name) has \(critical.count) unacknowledged critical \(noun)")
+            let count = critical.count
+            html.element(
+                "h2",
+                localized(
+                    "\(name) has \(count) unacknowledged critical result",
+                    plural: "\(name) has \(count) unacknowledged critical results", count: count))
             list(critical.prefix(Self.criticalShownMax), &html)
             let rest = critical.dropFirst(Self.criticalShownMax)
             guard !rest.isEmpty else { return }
             html.element("details") { html in
                 let titles = Set(rest.map(\.title)).sorted().joined(separator: ", ")
-                html.element("summary", "\(rest.count) more: \(titles)")
+                html.element("summary", localized("\(rest.count) more: \(titles)"))
                 list(rest, &html)
             }
         }
@@ -150,7 +163,7 @@ struct ChartResults {
                         html.element("b", line.text)
                         html.element("small", line.when)
                     }
-                    html.linkButton("Review", line.path)
+                    html.linkButton(localized("Review"), line.path)
                 }
             }
         }
@@ -158,13 +171,15 @@ struct ChartResults {
 
     func writeVitals(to html: inout HTML) {
         guard !vitals.isEmpty else { return }
-        html.element("section", [("id", "vitals"), ("aria-label", "Latest vital signs")]) { html in
+        html.element(
+            "section", [("id", "vitals"), ("aria-label", localized("Latest vital signs"))]
+        ) { html in
             for sign in vitals {
                 html.recordLink(sign.reference, level: sign.interpretation.level) { html in
-                    html.element("small", sign.title)
-                    html.element("b", sign.valueWithUnit)
+                    html.element("small", translatedTerm(sign.title))
+                    html.element("b", Local.isolated(sign.valueWithUnit))
                     html.text(" ")
-                    html.element("span", sign.interpretation.word)
+                    html.element("span", translated(sign.interpretation.word))
                     html.element(
                         "small",
                         [sign.when, sign.remark].compactMap(\.self).joined(separator: ", "))

@@ -1,3 +1,4 @@
+import Localization
 import NodeSupport
 import AccessAudit
 import AccessPolicy
@@ -58,7 +59,7 @@ extension ConsoleHandler {
                     view.write(to: &html)
                     results.table.write(to: &html)
                     if results.usesCatalogue, let label = resultSource?.interpreter.label {
-                        html.paragraph(label, style: "source")
+                        html.paragraph(translated(label), style: "source")
                     }
                     for section in sections { section(&html) }
                     PatientPage.timeline(&html)
@@ -94,7 +95,7 @@ extension ConsoleHandler {
             if person.patients.count > 1 {
                 html.element("p", PatientPage.words(combining: person, reader, members))
             } else if let custodian = origin.flatMap({ members.names[$0.custodian] }) {
-                html.element("p", "A copy of records kept by \(custodian)")
+                html.element("p", localized("A copy of records kept by \(custodian)"))
             }
             if let note { html.element("p", PatientPage.words(note)) }
         }
@@ -121,9 +122,12 @@ enum PatientPage {
     /// The notice that this is an emergency data set, with what the full record contains.
     static func words(_ note: WireEmergencyNote) -> String {
         let all = note.manifest.map { "\($0.count) \($0.type)" }.joined(separator: ", ")
-        return "That organisation's node is not responding. This is its emergency data set "
-            + "as of \(FHIRTime.minute(Int64(clamping: note.asOfMs))). The full record "
-            + "has \(all)."
+        return localized(
+            """
+            That organisation's node is not responding. This is its emergency data set as of \
+            \(Local.minute(Int64(clamping: note.asOfMs))). The full record has \(all).
+            """
+        )
     }
 
     /// Links to the patient's other registrations, which may hold an allergy.
@@ -137,12 +141,15 @@ enum PatientPage {
             let isReplaced = link["type"]?.string == "replaced-by"
             guard isReplaced || !shown.contains(id) else { continue }
             html.element("p", [("role", "note")]) { html in
-                html.text(
-                    isReplaced
-                        ? "This record is no longer used. It was replaced by "
-                        : "There is more about this person in ")
-                html.element("a", [("href", "/patients/\(id)")], "another record")
-                html.text(".")
+                let path = "/patients/\(id)"
+                if isReplaced {
+                    html.localizedText(
+                        "This record is no longer used. It was replaced by <a>another record</a>.",
+                        links: path)
+                } else {
+                    html.localizedText(
+                        "There is more about this person in <a>another record</a>.", links: path)
+                }
             }
         }
     }
@@ -150,13 +157,14 @@ enum PatientPage {
     /// The extra links that patients and their guardians get.
     static func ownLinks(_ html: inout HTML, _ patient: String) {
         html.element("p") { html in
-            html.element("a", [("href", "/patients/\(patient)/access-log")], "Access log")
+            html.element(
+                "a", [("href", "/patients/\(patient)/access-log")], localized("Access log"))
             html.text(" · ")
-            html.element("a", [("href", "/patients/\(patient)/sharing")], "Sharing")
+            html.element("a", [("href", "/patients/\(patient)/sharing")], localized("Sharing"))
             html.text(" · ")
-            html.element("a", [("href", "/releases")], "Release requests")
+            html.element("a", [("href", "/releases")], localized("Release requests"))
             html.text(" · ")
-            html.element("a", [("href", "/keys")], "Your keys")
+            html.element("a", [("href", "/keys")], localized("Your keys"))
         }
     }
 
@@ -164,7 +172,7 @@ enum PatientPage {
     static func launches(_ html: inout HTML, _ launches: [(name: String, address: String)]) {
         guard !launches.isEmpty else { return }
         html.element("p") { html in
-            html.text("Open in ")
+            html.text(localized("Open in") + " ")
             for launch in launches {
                 html.element("a", [("href", launch.address)], launch.name)
                 html.text(" ")
@@ -177,7 +185,7 @@ enum PatientPage {
         combining person: CombinedPatient, _ reader: RecordReader, _ members: MemberNames
     ) -> String {
         let sources = members.list(person.patients.map { reader.custodian(of: $0) ?? members.own })
-        return "Combines \(person.patients.count) linked records: \(sources)"
+        return localized("Combines \(person.patients.count) linked records: \(sources)")
     }
 
     /// A line for each member whose records are missing, with the way to get them.
@@ -185,23 +193,30 @@ enum PatientPage {
         _ html: inout HTML, _ missing: [MissingMember], patient: String, isOwn: Bool
     ) {
         guard !missing.isEmpty else { return }
-        html.element("ul", [("class", "missing"), ("aria-label", "Missing records")]) { html in
+        html.element("ul", [("class", "missing"), ("aria-label", localized("Missing records"))]) {
+            html in
             let silent = missing.filter { $0.reason == .unreachable }.map(\.name)
             if silent.count > 2 {
+                let names = Local.joined(silent)
                 html.element(
                     "li",
-                    silent.joined(separator: ", ")
-                        + " did not answer in time. Their records may be missing or out of date.")
+                    localized(
+                        """
+                        \(names) did not answer in time. Their records may be missing or out of \
+                        date.
+                        """
+                    ))
             }
             for member in missing where silent.count <= 2 || member.reason != .unreachable {
                 html.element("li") { html in
-                    html.element("span", member.sentence)
+                    html.element("span", translated(member.sentence))
                     guard member.reason != .unreachable else { return }
                     if isOwn {
-                        html.linkButton("Connect \(member.name)", "/patients/\(patient)/sharing")
+                        html.linkButton(
+                            localized("Connect \(member.name)"), "/patients/\(patient)/sharing")
                     } else {
                         html.postButton(
-                            "Request access",
+                            localized("Request access"),
                             action: "/patients/\(patient)/access-request?member=\(member.member)")
                     }
                 }
@@ -212,10 +227,12 @@ enum PatientPage {
     static func timeline(_ html: inout HTML) {
         html.element("section", [("class", "time"), ("aria-labelledby", "h-time")]) { html in
             html.element("div", [("class", "tools")]) { html in
-                html.element("h2", [("id", "h-time")], "Timeline")
-                html.element("div", [("role", "group"), ("aria-label", "Span")]) { html in
+                html.element("h2", [("id", "h-time")], localized("Timeline"))
+                html.element("div", [("role", "group"), ("aria-label", localized("Span"))]) {
+                    html in
                     for (name, span) in [
-                        ("All", "all"), ("10 years", "3652"), ("1 year", "365"), ("90 days", "90"),
+                        (localized("All"), "all"), (localized("10 years"), "3652"),
+                        (localized("1 year"), "365"), (localized("90 days"), "90"),
                     ] {
                         html.element(
                             "button",
@@ -223,8 +240,11 @@ enum PatientPage {
                             name)
                     }
                 }
-                html.element("div", [("role", "group"), ("aria-label", "Zoom")]) { html in
-                    for (sign, name, act) in [("−", "Zoom out", "out"), ("+", "Zoom in", "in")] {
+                html.element("div", [("role", "group"), ("aria-label", localized("Zoom"))]) {
+                    html in
+                    for (sign, name, act) in [
+                        ("−", localized("Zoom out"), "out"), ("+", localized("Zoom in"), "in"),
+                    ] {
                         html.element(
                             "button",
                             [("type", "button"), ("data-zoom", act), ("aria-label", name)],
@@ -233,20 +253,30 @@ enum PatientPage {
                 }
             }
             html.raw("<div id=\"lanes\" class=\"lanes\" aria-busy=\"true\"></div>")
-            html.raw("<p class=\"quiet\" id=\"lanes-state\" role=\"status\">Opening records…</p>")
+            html.element(
+                "p", [("class", "quiet"), ("id", "lanes-state"), ("role", "status")],
+                localized("Opening records…"))
         }
         html.element("section", [("class", "list"), ("aria-labelledby", "h-list")]) { html in
             html.element("div", [("class", "tools")]) { html in
-                html.element("h2", [("id", "h-list")], "Records")
-                html.raw("<label class=\"hidden\" for=\"kind\">Record type</label>")
-                html.raw("<select id=\"kind\"><option value=\"\">All types</option></select>")
+                html.element("h2", [("id", "h-list")], localized("Records"))
+                html.element(
+                    "label", [("class", "hidden"), ("for", "kind")], localized("Record type"))
+                html.element("select", [("id", "kind")]) {
+                    $0.element("option", [("value", "")], localized("All types"))
+                }
             }
             html.raw("<ol id=\"list\"></ol>")
-            html.raw("<button type=\"button\" class=\"plain\" id=\"more\" hidden>Older</button>")
+            html.raw("<button type=\"button\" class=\"plain\" id=\"more\" hidden></button>")
         }
     }
 
     static func panel(_ html: inout HTML) {
-        html.raw("<aside id=\"panel\" class=\"panel\" aria-label=\"Record\" hidden></aside>")
+        html.element(
+            "aside",
+            [
+                ("id", "panel"), ("class", "panel"), ("aria-label", localized("Record")),
+                ("hidden", ""),
+            ], "")
     }
 }

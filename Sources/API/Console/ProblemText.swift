@@ -13,7 +13,7 @@ struct ProblemText {
     init(_ error: NodeError) {
         var untranslated: [String] = []
         func sentence(_ text: String) -> String? {
-            let words = localized(key: text)
+            let words = Localization.translated(localized(key: text))
             if Language.current == .english || words != text { return ConsolePage.sentence(words) }
             untranslated.append(ConsolePage.sentence(text))
             return nil

@@ -9,6 +9,7 @@ import Hummingbird
 import LedgerAPI
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 import Proofs
 import RecordStore
@@ -33,7 +34,7 @@ extension ConsoleHandler {
         let members = try MemberNames(node)
         let sections = try await handlers.content(.record(stored, patient: call.argument(0)), call)
         let panel = RecordPanel(
-            title: Reading(resource: shown.root).title, record: row.record, author: author,
+            title: Reading(resource: shown.root).shownTitle, record: row.record, author: author,
             custodian: try memberName(of: author),
             source: members.list([stored.sidecar.origin?.custodian ?? members.own]),
             sections: HTML.fragment { html in for part in sections { part(&html) } },
@@ -44,7 +45,8 @@ extension ConsoleHandler {
                     version: Int($0.row.version), timeMs: Int($0.row.lastUpdatedMs),
                     deleted: $0.row.deleted, height: $0.place.height)
             },
-            files: RecordFiles.attachments(document.root).map { RecordPanel.File($0) })
+            files: RecordFiles.attachments(document.root).map { RecordPanel.File($0) },
+            dosage: Language.current == .english ? nil : DosageText.shown(document.root))
         // The resource keeps its exact bytes, which Codable cannot carry.
         let answer = try JSONDocument(parsing: Response.jsonBytes(panel)).root.setting([
             "resource": document.root
@@ -95,6 +97,8 @@ struct RecordPanel: Codable {
     let block: Digest
     let versions: [Version]
     let files: [File]
+    /// A medicine's directions, for a reader of another language than English.
+    let dosage: String?
     /// Added after encoding.
     var resource: ResourcePlaceholder?
 

@@ -1,5 +1,6 @@
 import ConsoleKit
 import FHIR
+import Localization
 
 /// Recent results: a row for each test and unit, and a column for each day, newest first.
 struct ResultTable {
@@ -25,15 +26,17 @@ struct ResultTable {
             let isShown = shown.count < Self.testsShownMax || level > .normal
             if isShown { shown.append(test) } else { rest.append(test) }
         }
-        html.section("Results", id: "result-table") { html in
+        html.section(localized("Results"), id: "result-table") { html in
             table(shown, &html)
             if !rest.isEmpty {
                 html.element("details") { html in
-                    html.element("summary", "\(rest.count) more")
+                    html.element("summary", localized("\(rest.count) more"))
                     table(rest, &html)
                 }
             }
-            if hasOlder { html.paragraph("Older results are in the timeline.", style: "quiet") }
+            if hasOlder {
+                html.paragraph(localized("Older results are in the timeline."), style: "quiet")
+            }
         }
     }
 
@@ -43,8 +46,10 @@ struct ResultTable {
         let days =
             all.filter { !$0.isEmpty }.sorted(by: >).prefix(Self.daysMax) + all.filter(\.isEmpty)
         let hasEarlier = all.count > days.count
-        let dates = days.map { $0.isEmpty ? "Undated" : FHIRTime.words($0) }
-        let columns = ["Test and range", "Trend"] + dates + (hasEarlier ? ["Earlier"] : [])
+        let dates = days.map { $0.isEmpty ? localized("Undated") : Local.date($0) }
+        let columns =
+            [localized("Test and range"), localized("Trend")] + dates
+            + (hasEarlier ? [localized("Earlier")] : [])
         html.element("div", [("class", "scrolls"), ("tabindex", "0")]) { html in
             html.table([], columns: columns) { html in
                 for test in tests {
@@ -71,9 +76,9 @@ struct ResultTable {
 
     private func heading(_ row: [Measurement], unit: String, _ html: inout HTML) {
         html.element("th", [("scope", "row")]) { html in
-            html.text(row[0].title)
-            let facts = [unit, range(of: row) ?? "no range"].filter { !$0.isEmpty }
-            html.element("small", facts.joined(separator: " · "))
+            html.text(translatedTerm(row[0].title))
+            let facts = [unit, range(of: row) ?? localized("no range")].filter { !$0.isEmpty }
+            html.element("small", Local.joined(facts, separator: " · "))
         }
     }
 
@@ -87,17 +92,18 @@ struct ResultTable {
                     let meaning = value.interpretation
                     var notes = [value.remark]
                     if meaning.range != range(of: row), !value.isCancelled {
-                        notes.append(meaning.range.map { "range \($0)" } ?? "no range")
+                        notes.append(
+                            meaning.range.map { localized("range \($0)") } ?? localized("no range"))
                     } else if meaning.level == .unknown, meaning.range != nil {
-                        notes.append("not compared")
+                        notes.append(localized("not compared"))
                     }
                     if cell.count > 1 { notes.append(value.when) }
-                    if place == days.count { notes.append(FHIRTime.words(value.day)) }
+                    if place == days.count { notes.append(Local.date(value.day)) }
                     html.recordLink(value.reference, level: meaning.level) { html in
-                        html.element("b", value.value)
+                        html.element("b", Local.isolated(value.value))
                         // Also the sender's own word, such as "Positive".
                         if !["Normal", "No range", "Not interpreted"].contains(meaning.word) {
-                            html.element("span", " " + meaning.word)
+                            html.element("span", " " + translated(meaning.word))
                         }
                         for case let note? in notes { html.element("small", note) }
                     }
@@ -113,13 +119,13 @@ struct ResultTable {
             let before = series[1].bounds
         else { return }
         let isOrdered = series[1].time.flatMap(FHIRTime.range)?.highMs ?? .max < series[0].timeMs
-        var word = "Not comparable"
+        var word = localized("Not comparable")
         if series[1].unit != unit {
-            word = "Units differ"
+            word = localized("Units differ")
         } else if isOrdered {
-            if last.lowerBound > before.upperBound { word = "↑ Higher" }
-            if last.upperBound < before.lowerBound { word = "↓ Lower" }
-            if last == before, last.lowerBound == last.upperBound { word = "Unchanged" }
+            if last.lowerBound > before.upperBound { word = localized("↑ Higher") }
+            if last.upperBound < before.lowerBound { word = localized("↓ Lower") }
+            if last == before, last.lowerBound == last.upperBound { word = localized("Unchanged") }
         }
         html.element("small", word)
         let exact = series.prefix {
@@ -129,12 +135,12 @@ struct ResultTable {
         guard points.count > 2, let oldest = points.last, let low = points.map(\.y).min(),
             let high = points.map(\.y).max()
         else { return }
-        let label = "The last \(points.count) values, between \(low) and \(high)"
+        let label = localized("The last \(points.count) values, between \(low) and \(high)")
         // Without a margin, a change of 1% would look as steep as a doubling.
         let scale = (low - abs(low) / 10)...(high + abs(high) / 10)
         html.chart(label, x: oldest.x...points[0].x, y: scale, height: 14) { chart in
             chart.line(points)
-            chart.dot(x: points[0].x, y: points[0].y, title: "Latest")
+            chart.dot(x: points[0].x, y: points[0].y, title: localized("Latest"))
         }
     }
 }

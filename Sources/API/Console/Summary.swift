@@ -3,6 +3,7 @@ import ConsoleKit
 import FHIR
 import FHIRAPI
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -31,7 +32,7 @@ struct Summary {
         func line(_ more: String, isGrave: Bool = false) -> Line {
             let needsCode = ["Condition", "AllergyIntolerance"].contains(resource.resourceType)
             return Line(
-                reference: reference, what: reading.title, more: more, sources: [custodian],
+                reference: reference, what: reading.shownTitle, more: more, sources: [custodian],
                 isGrave: isGrave, isUncoded: needsCode && resource.codes("code").isEmpty)
         }
     }
@@ -107,10 +108,12 @@ struct Summary {
     /// A warning line, because a clinician must know that a list is incomplete.
     private static func unread(_ rows: [VersionRow]) -> [Line] {
         guard let first = rows.first else { return [] }
-        let what = rows.count == 1 ? "1 record" : "\(rows.count) records"
+        let what = localized(
+            "\(rows.count) record cannot be read at the moment",
+            plural: "\(rows.count) records cannot be read at the moment", count: rows.count)
         return [
             Line(
-                reference: first.reference, what: "\(what) cannot be read at the moment", more: "",
+                reference: first.reference, what: what, more: "",
                 isGrave: true)
         ]
     }
@@ -125,7 +128,10 @@ struct Summary {
             let ended = reading.mistake ?? (isOver ? reading.state : nil)
             let risk = resource["criticality"]?.string
             let isGrave = risk == "high" && ended == nil
-            var more = [ended, risk == "high" || risk == "low" ? risk.map { "\($0) risk" } : nil]
+            var more = [
+                ended.map(translatedTerm),
+                ["high": localized("high risk"), "low": localized("low risk")][risk ?? ""],
+            ]
             more += resource.items("reaction").map { reading.name(of: $0["manifestation"]) }
             let line = record.line(
                 more.compactMap(\.self).joined(separator: ", "), isGrave: isGrave)
@@ -165,11 +171,12 @@ struct Summary {
             else { return }
             let hasOnset = resource["onsetDateTime"] != nil || resource["onsetPeriod"] != nil
             let since = reading.time.start.map {
-                "\(hasOnset ? "since" : "recorded") \(FHIRTime.words(String($0.prefix(7))))"
+                let month = Local.date(String($0.prefix(7)))
+                return hasOnset ? localized("since \(month)") : localized("recorded \(month)")
             }
             let doubt = resource.codes("verificationStatus")
                 .first(where: ["provisional", "differential", "unconfirmed"].contains)
-            let more = [doubt, since].compactMap(\.self).joined(separator: ", ")
+            let more = Local.joined([doubt.map(translatedTerm), since].compactMap(\.self))
             lines.append((reading.time.start ?? "", record.line(more)))
         }
         problems = unread + Summary.agreeing(lines.sorted { $0.key > $1.key }.map(\.line))
@@ -191,7 +198,7 @@ struct Summary {
             }
             places[key] = medication.count
             let since = Reading(resource: entry.json).time.start.map {
-                "since \(FHIRTime.words(String($0.prefix(7))))"
+                localized("since \(Local.date(String($0.prefix(7))))")
             }
             medication.append(
                 Line(
@@ -220,13 +227,14 @@ struct Summary {
             let reading = record.reading
             if reading.mistake != nil { continue }
             if record.resource["device"] != nil { monitored.insert(record.reference) }
-            let when = reading.time.start.map { FHIRTime.words(String($0.prefix(10))) }
+            let when = reading.time.start.map { Local.date(String($0.prefix(10))) }
             // Drop a final period, because the date follows.
             let finding = reading.finding.map { $0.hasSuffix(".") ? String($0.dropLast()) : $0 }
             let ending = reading.ending(nowMs: Int64(clamping: reader.records.clock()))
             let meaning = row.type == "Observation" ? interpret(record.resource) : Interpretation()
-            let flag = meaning.level > .normal ? meaning.word.lowercased() : nil
-            let more = [ending, finding, flag, when].compactMap { $0 }.joined(separator: ", ")
+            let flag = meaning.level > .normal ? translated(meaning.word).lowercased() : nil
+            let more = Local.joined(
+                [ending.map(translated), finding, flag, when].compactMap { $0 })
             lines.append(
                 (reading.time.start ?? "", record.line(more, isGrave: meaning.level == .critical)))
         }

@@ -3,6 +3,7 @@ import ConsoleKit
 import FeatureKit
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 
 /// What the members are called, to name the source of a record.
@@ -40,7 +41,7 @@ struct SummaryView {
     func writeConflicts(to html: inout HTML) {
         for conflict in summary.conflicts {
             html.element("section", [("class", "conflict")]) { html in
-                html.element("h2", "These allergy statements disagree")
+                html.element("h2", localized("These allergy statements disagree"))
                 html.element("ul", [("class", "sides")]) { html in
                     for line in conflict { item(&html, line) }
                 }
@@ -49,7 +50,8 @@ struct SummaryView {
     }
 
     func write(to html: inout HTML) {
-        html.element("section", [("class", "summary"), ("aria-label", "Summary")]) { html in
+        html.element("section", [("class", "summary"), ("aria-label", localized("Summary"))]) {
+            html in
             // A disputed allergy is still where a reader looks for allergies.
             let disputed = summary.conflicts.compactMap { conflict -> Summary.Line? in
                 var seen = Set<String>()
@@ -57,30 +59,33 @@ struct SummaryView {
                 return (conflict.first(where: \.isGrave) ?? conflict.first).map {
                     Summary.Line(
                         reference: $0.reference, what: names.joined(separator: " / "),
-                        more: "statements disagree", sources: conflict.flatMap(\.sources),
+                        more: localized("statements disagree"),
+                        sources: conflict.flatMap(\.sources),
                         isGrave: true)
                 }
             }
             group(
-                &html, "Allergies", "allergies", disputed + summary.allergies,
+                &html, localized("Allergies"), "allergies", disputed + summary.allergies,
                 empty: hidden("AllergyIntolerance")
-                    ?? "Not recorded here. The patient may still have some.")
+                    ?? localized("Not recorded here. The patient may still have some."))
             group(
-                &html, "Problems", "problems", summary.problems,
-                empty: hidden("Condition") ?? "No active problem is recorded here.")
+                &html, localized("Problems"), "problems", summary.problems,
+                empty: hidden("Condition") ?? localized("No active problem is recorded here."))
             group(
-                &html, "Medication", "medication", summary.medication,
-                empty: hidden("MedicationRequest") ?? "No current medication is recorded here.")
+                &html, localized("Medication"), "medication", summary.medication,
+                empty: hidden("MedicationRequest")
+                    ?? localized("No current medication is recorded here."))
             group(
-                &html, "New", "new", summary.news,
-                empty: hidden("Observation") ?? "Nothing yet. New records will appear here.")
+                &html, localized("New", context: "recent records"), "new", summary.news,
+                empty: hidden("Observation")
+                    ?? localized("Nothing yet. New records will appear here."))
         }
     }
 
     /// An empty list must not say that there is nothing where a role hides it.
     private func hidden(_ type: String) -> String? {
         summary.hiddenTypes.contains(type)
-            ? "Your role does not show these records. The patient may have some." : nil
+            ? localized("Your role does not show these records. The patient may have some.") : nil
     }
 
     private func group(
@@ -94,7 +99,8 @@ struct SummaryView {
                 }
             }
             guard !lines.isEmpty else {
-                let unknown = "Unavailable: records from \(members.list(missing)) are missing."
+                let unknown = localized(
+                    "Unavailable: records from \(members.list(missing)) are missing.")
                 html.element("p", [("class", "quiet")], missing.isEmpty ? empty : unknown)
                 return
             }
@@ -103,7 +109,7 @@ struct SummaryView {
             }
             guard lines.count > Summary.shownMax else { return }
             html.element("details") { html in
-                html.element("summary", "\(lines.count - Summary.shownMax) more")
+                html.element("summary", localized("\(lines.count - Summary.shownMax) more"))
                 html.element("ul") { html in
                     for line in lines.dropFirst(Summary.shownMax) { item(&html, line) }
                 }
@@ -122,7 +128,10 @@ struct SummaryView {
                     html.text(" ")
                     html.element("span", [("class", "quiet")], line.more)
                 }
-                if line.isUncoded { html.raw(#" <span class="badge">uncoded</span>"#) }
+                if line.isUncoded {
+                    html.text(" ")
+                    html.element("span", [("class", "badge")], localized("uncoded"))
+                }
                 if showsSources, !line.sources.isEmpty {
                     html.text(" ")
                     html.element("span", [("class", "source")], members.list(line.sources))

@@ -5,6 +5,7 @@ import FHIR
 import HTTPKit
 import Hummingbird
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -132,7 +133,7 @@ struct Timeline {
             day = nil
             endMs = 0
             values = [nil, nil]
-            text = "cannot be read at the moment"
+            text = localized("cannot be read at the moment")
             flag = 0
             self.custodian = custodian
         }
@@ -247,7 +248,7 @@ struct Timeline {
 
     /// The text beside the title: the status of problems and medication, otherwise the finding.
     private static func words(_ reading: Reading, lane: Int, nowMs: Int64) -> String {
-        if let end = reading.mistake ?? reading.ending(nowMs: nowMs) { return end }
+        if let end = reading.mistake ?? reading.ending(nowMs: nowMs) { return translated(end) }
         let goesOn = lanes[lane].name == "problems" || lanes[lane].name == "medication"
         return (goesOn ? reading.state : reading.finding) ?? reading.state ?? ""
     }

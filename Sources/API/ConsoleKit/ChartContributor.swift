@@ -1,17 +1,25 @@
 package import HTTPKit
 import LedgerCore
+import Localization
 package import NodeSupport
 package import RecordStore
 
 /// Something that the caller can do for a patient.
 package struct PatientAction: Sendable {
     /// A heading of the chart's menu, in the menu's order.
-    package enum Group: String, CaseIterable, Sendable {
-        case record = "Record"
-        case medication = "Medication"
-        case requests = "Orders and referrals"
-        case visits = "Visits"
-        case administration = "Administration and research"
+    package enum Group: CaseIterable, Sendable {
+        case record, medication, requests, visits, administration
+
+        /// In the reader's language.
+        package var title: String {
+            switch self {
+            case .record: localized("Record", context: "verb")
+            case .medication: localized("Medication")
+            case .requests: localized("Orders and referrals")
+            case .visits: localized("Visits")
+            case .administration: localized("Administration and research")
+            }
+        }
     }
 
     package let label: String

@@ -7,6 +7,7 @@ package import HTTPKit
 package import Hummingbird
 import Identity
 import LedgerCore
+import Localization
 package import NodeSupport
 package import RecordStore
 
@@ -23,17 +24,18 @@ extension RouteContext {
             (found, withheld, isAll, problem) = ([], nil, true, error)
         }
         let page = await page(
-            title: words.isEmpty ? "Patients" : "Patients: \(words)", kind: "find",
+            title: words.isEmpty ? localized("Patients") : localized("Patients: \(words)"),
+            kind: "find",
             query: words)
         let sections =
-            try words.isEmpty && problem == nil
+            try words.isEmpty && problem == nil && !found.isEmpty
             ? []
             : handlers.sections(
                 .patientSearch(words: words, isEmpty: found.isEmpty), for: call.caller)
         let hold = try node.access.hold(on: caller.person)
         return Response.page(
             page.html { html in
-                html.element("h1", "Find a patient")
+                html.element("h1", localized("Find a patient"))
                 if let problem {
                     html.element("p", [("role", "status")], ConsolePage.sentence(problem.message))
                 } else {
@@ -43,13 +45,19 @@ extension RouteContext {
                     html.element(
                         "p", [("role", "status")],
                         ConsolePage.sentence(hold.message)
-                            + " Until it is reviewed, you can open records only with new "
-                            + "emergency access.")
+                            + " "
+                            + localized(
+                                """
+                                Until it is reviewed, you can open records only with new \
+                                emergency access.
+                                """
+                            ))
                 }
                 if let withheld {
                     html.element(
                         "p", [("role", "status")],
-                        "Some patients of other members may be missing: \(withheld.message).")
+                        localized(
+                            "Some patients of other members may be missing: \(withheld.message)."))
                 }
                 defer { for section in sections { section(&html) } }
                 guard !found.isEmpty else { return }
@@ -125,20 +133,28 @@ package enum FindPage {
             switch (words.isEmpty, count) {
             case (_, 0) where !isAll:
                 html.text(
-                    "There are too many patients to search. Enter a full name, a date of "
-                        + "birth such as 17 May 1980, or a full identifier.")
+                    localized(
+                        """
+                        There are too many patients to search. Enter a full name, a date of birth \
+                        such as 17 May 1980, or a full identifier.
+                        """
+                    ))
             case (true, 0):
-                html.text("No patients are recorded at this organisation yet.")
-            case (true, _): html.text("The \(count) most recently updated.")
+                html.text(localized("No patients are recorded at this organisation yet."))
+            case (true, _): html.text(localized("The \(count) most recently updated."))
             case (false, 0):
                 html.text(
-                    "No patients found for “\(words)”. Try part of the name, a date of birth "
-                        + "such as 17 May 1980, or a full identifier.")
+                    localized(
+                        """
+                        No patients found for “\(words)”. Try part of the name, a date of birth \
+                        such as 17 May 1980, or a full identifier.
+                        """
+                    ))
             case (false, _):
                 html.text(
                     isAll
-                        ? "\(count) found."
-                        : "Showing the first \(count). Type more to narrow the search.")
+                        ? localized("\(count) found.")
+                        : localized("Showing the first \(count). Type more to narrow the search."))
             }
         }
     }
@@ -162,7 +178,8 @@ package enum FindPage {
     ) {
         html.element("li") { html in
             html.element("a", [("href", address)]) { html in
-                html.element("span", [("class", "name")], patient["name"]?.humanName ?? "No name")
+                html.element(
+                    "span", [("class", "name")], patient["name"]?.humanName ?? localized("No name"))
                 html.element("span", [("class", "figures")], FindPage.number(patient) ?? "")
                 html.element(
                     "span", [("class", "quiet")],
@@ -177,29 +194,32 @@ package enum Person {
     /// "Woman, 42 years, born 3 March 1980".
     package static func line(_ patient: JSONView, today: String) -> String {
         var parts = [String]()
-        if let gender = patient["gender"]?.filled { parts.append(gender.capitalizedFirst) }
+        if let gender = patient["gender"]?.filled {
+            parts.append(translatedTerm(gender).capitalizedFirst)
+        }
         if let birth = patient["birthDate"]?.filled {
             let died = patient["deceasedDateTime"]?.filled
             if let years = FHIRTime.years(from: birth, to: died ?? today), years >= 0 {
-                parts.append(years > 1 ? "\(years) years" : infantAge(birth, died ?? today))
+                let age = DosageText.count("\(years)", "year")
+                parts.append(years > 1 ? age : infantAge(birth, died ?? today))
             }
-            parts.append("born \(FHIRTime.words(birth))")
-            if let died { parts.append("died \(FHIRTime.words(died))") }
+            parts.append(localized("born \(Local.date(birth))"))
+            if let died { parts.append(localized("died \(Local.date(died))")) }
         }
-        if patient["deceasedBoolean"]?.bool == true { parts.append("deceased") }
+        if patient["deceasedBoolean"]?.bool == true { parts.append(localized("deceased")) }
         let links = patient["link"]?.elements.map { $0["type"]?.string } ?? []
-        if links.contains("replaced-by") { parts.append("replaced by another record") }
-        return parts.joined(separator: ", ")
+        if links.contains("replaced-by") { parts.append(localized("replaced by another record")) }
+        return Local.joined(parts)
     }
 
     /// In months, or in days during the first month.
     private static func infantAge(_ birth: String, _ date: String) -> String {
         let ms = max((FHIRTime.range(date)?.lowMs ?? 0) - (FHIRTime.range(birth)?.lowMs ?? 0), 0)
         let months = ms / 2_629_800_000
-        let (count, unit) =
-            months == 0 && birth.count == 10
-            ? (ms / Duration.days(1).signedMs, "day") : (months, "month")
-        return "\(count) \(unit)\(count == 1 ? "" : "s")"
+        let days = ms / Duration.days(1).signedMs
+        return months == 0 && birth.count == 10
+            ? localized("\(days) day", plural: "\(days) days", count: days)
+            : localized("\(months) month", plural: "\(months) months", count: months)
     }
 }
 

@@ -1,4 +1,5 @@
 import FHIR
+import Localization
 
 /// What somebody typed to find a patient, taken apart: dates of birth in the forms people write
 /// them in, and words that are names or identifiers.
@@ -19,7 +20,14 @@ struct FindWords: Sendable, Hashable {
         var words = text.split(whereSeparator: \.isWhitespace).map(String.init)[...]
         while let word = words.popFirst() {
             let next = Array(words.prefix(2))
-            if next.count == 2, let date = FindWords.date(word, next[0], next[1]) {
+            let long = words.prefix(4).map { $0.lowercased() }
+            // 6 de agosto de 1968.
+            if long.count == 4, long[0] == "de", long[2] == "de",
+                let date = FindWords.date(word, long[1], long[3])
+            {
+                dates.append(date)
+                words = words.dropFirst(4)
+            } else if next.count == 2, let date = FindWords.date(word, next[0], next[1]) {
                 dates.append(date)
                 words = words.dropFirst(2)
             } else if let date = FindWords.date(word) {
@@ -46,8 +54,10 @@ struct FindWords: Sendable, Hashable {
     /// 6 August 1968, 6 Aug 1968.
     private static func date(_ day: String, _ month: String, _ year: String) -> String? {
         let name = month.lowercased()
-        guard name.utf8.count >= 3, let index = months.firstIndex(where: { $0.hasPrefix(name) })
-        else { return nil }
+        let index = months.firstIndex {
+            $0.hasPrefix(name) || localized(key: $0.capitalizedFirst).hasPrefix(name)
+        }
+        guard name.utf8.count >= 3, let index else { return nil }
         return date(day: day, month: index + 1, year: year)
     }
 

@@ -2,6 +2,7 @@ package import AccessPolicy
 import FHIR
 import FHIRAPI
 import LedgerCore
+import Localization
 import NodeSupport
 package import RecordStore
 
@@ -18,15 +19,14 @@ package struct PatientBanner {
     private let path: String
     private let today: String
     private var death: String?
-    private var weight = (value: String?.none, note: "Not recorded")
+    private var weight = (value: String?.none, note: localized("Not recorded"))
     private var allergies: [String] = []
     /// Recorded statements such as "No known drug allergy".
     private var denials: [String] = []
     /// Why there may be more allergies.
     private var gaps: [String] = []
 
-    private static let unreadable = "Cannot be read at the moment"
-    private static let hidden = "Not shown to your role"
+    private static var hidden: String { localized("Not shown to your role") }
     /// Of one type: far more allergies than anybody has, with repetitions by imported documents.
     private static let recordsMax = 2_000
     /// Searched for one that has a value.
@@ -38,7 +38,7 @@ package struct PatientBanner {
         async throws
     {
         patient = try stored.parsed()
-        name = patient["name"]?.humanName ?? "No name"
+        name = patient["name"]?.humanName ?? localized("No name")
         path = "/patients/\(stored.row.fhirID)"
         today = FHIRTime.date(Int64(clamping: reader.records.clock()))
         try await readDeath(stored.row.record, reader)
@@ -47,13 +47,13 @@ package struct PatientBanner {
         let silent = missing.filter { $0.reason == .unreachable }.map(\.name)
         let unshared = missing.filter { $0.reason != .unreachable }.map(\.name)
         if !silent.isEmpty {
-            gaps.append("\(silent.joined(separator: ", ")) did not answer in time")
+            gaps.append(localized("\(silent.joined(separator: ", ")) did not answer in time"))
         }
         if !unshared.isEmpty {
-            gaps.append("Records from \(unshared.joined(separator: ", ")) are missing")
+            gaps.append(localized("Records from \(unshared.joined(separator: ", ")) are missing"))
         }
         if reader.withheldCopies != nil {
-            gaps.append("Other members' records are unavailable")
+            gaps.append(localized("Other members' records are unavailable"))
         }
     }
 
@@ -66,11 +66,11 @@ package struct PatientBanner {
         let (others, unread) = try await reader.readable(linked.filter { $0.record != record })
         let all = try [patient] + others.map { try $0.parsed() }
         if let date = all.compactMap({ $0["deceasedDateTime"]?.filled }).first {
-            death = "Deceased \(FHIRTime.words(String(date.prefix(10))))"
+            death = localized("Deceased \(Local.date(String(date.prefix(10))))")
         } else if all.contains(where: { $0["deceasedBoolean"]?.bool == true }) {
-            death = "Deceased"
+            death = localized("Deceased")
         }
-        if unread > 0 { gaps.append("A linked record cannot be read at the moment") }
+        if unread > 0 { gaps.append(localized("A linked record cannot be read at the moment")) }
     }
 
     private mutating func readAllergies(_ record: Identifier, _ reader: RecordReader) async throws {
@@ -78,8 +78,10 @@ package struct PatientBanner {
         let rows = try reader.versions(ofPatient: record, type: type, atMost: Self.recordsMax)
         let (versions, unread) = try await reader.readable(rows)
         if reader.rolesHide(type) { gaps.append(Self.hidden) }
-        if unread > 0 { gaps.append("Some records cannot be read at the moment") }
-        if rows.count == Self.recordsMax { gaps.append("Only the newest records were read") }
+        if unread > 0 { gaps.append(localized("Some records cannot be read at the moment")) }
+        if rows.count == Self.recordsMax {
+            gaps.append(localized("Only the newest records were read"))
+        }
         var comparison = AllergyComparison<Allergy>()
         var current = [Allergy]()
         for stored in versions {
@@ -87,7 +89,7 @@ package struct PatientBanner {
             let resource = reading.resource
             let substance = resource.items("reaction").compactMap { $0["substance"]?.concept }.first
             let allergy = Allergy(
-                name: reading.name ?? substance ?? "Unnamed substance",
+                name: reading.name ?? substance ?? localized("Unnamed substance"),
                 isHighRisk: resource["criticality"]?.string == "high")
             comparison.add(allergy, resource, from: stored.sidecar)
             let isOver = resource["clinicalStatus"]?.hasCode(["inactive", "resolved"]) == true
@@ -98,12 +100,12 @@ package struct PatientBanner {
         for allergy in current.filter(\.isHighRisk) + current
         where seen.insert(allergy.name.lowercased()).inserted {
             guard !denied.contains(allergy) else {
-                denials.append(allergy.name)
+                denials.append(translatedTerm(allergy.name))
                 continue
             }
             let notes =
-                (allergy.isHighRisk ? ["high risk"] : [])
-                + (disputed.contains(allergy) ? ["statements differ"] : [])
+                (allergy.isHighRisk ? [localized("high risk")] : [])
+                + (disputed.contains(allergy) ? [localized("statements differ")] : [])
             allergies.append(
                 allergy.name + (notes.isEmpty ? "" : " (\(notes.joined(separator: ", ")))"))
         }
@@ -118,21 +120,27 @@ package struct PatientBanner {
         let latest = try reader.latest(
             ofPatient: record, types: ["Observation"], where: filters, atMost: Self.weightsMax)
         let (versions, unread) = try await reader.readable(latest.rows)
-        guard unread == 0 else { return weight.note = Self.unreadable }
+        guard unread == 0 else { return weight.note = localized("Cannot be read at the moment") }
         for stored in versions {
             let reading = Reading(resource: try stored.parsed())
             guard let value = reading.finding else { continue }
-            let date = reading.time.start.map { FHIRTime.words(String($0.prefix(10))) }
+            let date = reading.time.start.map { Local.date(String($0.prefix(10))) }
             let meaning = reader.access.services.all((any ResultSource).self).first?.interpreter
                 .interpret(reading.resource, patient: patient)
-            let flag = meaning.flatMap { $0.level > .normal ? " (\($0.word.lowercased()))" : nil }
-            return weight = (QuantityView.plain(value) + (flag ?? ""), date ?? "undated")
+            let flag = meaning.flatMap {
+                $0.level > .normal ? " (\(translated($0.word).lowercased()))" : nil
+            }
+            return weight = (
+                Local.isolated(QuantityView.plain(value)) + (flag ?? ""),
+                date ?? localized("undated")
+            )
         }
     }
 
     /// - Parameter isHeading: whether the name is the page's heading, or a link to the chart.
     package func write(to html: inout HTML, isHeading: Bool) {
-        html.element("section", [("class", "banner"), ("aria-label", "Patient")]) { html in
+        html.element("section", [("class", "banner"), ("aria-label", localized("Patient"))]) {
+            html in
             html.element("div") { html in
                 if isHeading {
                     html.element("h1", name)
@@ -144,12 +152,12 @@ package struct PatientBanner {
                 html.element("p") { identifiers(&$0) }
             }
             html.element("dl") { html in
-                html.element("dt", "Weight")
+                html.element("dt", localized("Weight"))
                 if let value = weight.value { html.element("dd", [("class", "figure")], value) }
                 html.element("dd", weight.note)
             }
             html.element("dl") { html in
-                html.element("dt", "Allergies")
+                html.element("dt", localized("Allergies"))
                 writeAllergies(&html)
             }
         }
@@ -160,10 +168,12 @@ package struct PatientBanner {
             html.element("dd", [("class", "figure grave")], allergies.joined(separator: " · "))
         } else if gaps.isEmpty, !denials.isEmpty {
             html.element("dd", [("class", "figure")], denials.joined(separator: " · "))
-            html.element("dd", "As stated in the records that you can see")
+            html.element("dd", localized("As stated in the records that you can see"))
         } else {
-            html.element("dd", [("class", "figure warn")], "Unknown")
-            if gaps.isEmpty { html.element("dd", "No current entry in the records you can see") }
+            html.element("dd", [("class", "figure warn")], localized("Unknown"))
+            if gaps.isEmpty {
+                html.element("dd", localized("No current entry in the records you can see"))
+            }
         }
         for gap in gaps { html.element("dd", [("class", "warn")], gap) }
     }
@@ -175,7 +185,9 @@ package struct PatientBanner {
                 continue
             }
             html.element("span", [("class", "id")]) { html in
-                html.text((identifier["type"]?.concept ?? "Identifier") + " ")
+                html.text(
+                    (identifier["type"]?.concept.map(translatedTerm) ?? localized("Identifier"))
+                        + " ")
                 html.element("span", [("class", "figures")], value)
             }
         }
@@ -185,7 +197,7 @@ package struct PatientBanner {
 extension HTML {
     /// The banner of a page that is about a patient, but not about their care.
     package mutating func nameBanner(_ name: String, detail: String? = nil) {
-        element("section", [("class", "banner"), ("aria-label", "Patient")]) { html in
+        element("section", [("class", "banner"), ("aria-label", localized("Patient"))]) { html in
             html.element("div") { html in
                 html.element("strong", [("class", "name")], name)
                 if let detail { html.element("p", detail) }

@@ -1,4 +1,5 @@
 package import FHIR
+import Localization
 
 extension JSONView {
     /// A decimal for display: as sent, or rounded to `places` decimals while keeping at least three
@@ -42,6 +43,9 @@ package struct Reading {
         return name ?? Reading.words(type)
     }
 
+    /// The title for a page: translated if it is a resource type or one of Cairn's own names.
+    package var shownTitle: String { translatedTerm(title) }
+
     /// When it happened, as written; its end, where it has one.
     package var time: (start: String?, end: String?) {
         guard let date = resource.clinicalDate else { return (nil, nil) }
@@ -49,9 +53,9 @@ package struct Reading {
         return (date.text, date.start == nil ? nil : date.end)
     }
 
-    /// What it found, in words; `nil` where there is nothing beyond the title.
+    /// What it found, in the reader's language; `nil` where there is nothing beyond the title.
     package var finding: String? {
-        plainFinding.map { isPatientReported ? "\($0) (patient-reported)" : $0 }
+        plainFinding.map { isPatientReported ? localized("\($0) (patient-reported)") : $0 }
     }
 
     /// Marks an Observation whose value the patient or a relative gave.
@@ -70,7 +74,7 @@ package struct Reading {
         if let components = resource["component"] {
             let parts = components.elements.compactMap { part in
                 self.value(of: part).map { value in
-                    "\(name(of: part["code"]) ?? "?") \(value)"
+                    "\(translatedTerm(name(of: part["code"]) ?? "?")) \(value)"
                 }
             }
             if !parts.isEmpty { return parts.joined(separator: ", ") }
@@ -132,9 +136,11 @@ package struct Reading {
             return [first, second].map { pair.quantity($0)?.displayText ?? "…" }
                 .joined(separator: sign)
         }
-        if let value = part["valueBoolean"]?.bool { return value ? "yes" : "no" }
+        if let value = part["valueBoolean"]?.bool {
+            return value ? localized("yes") : localized("no")
+        }
         return name(of: part["valueCodeableConcept"]) ?? part["valueString"]?.filled
-            ?? part["valueInteger"]?.numberText ?? part["valueDateTime"]?.filled.map(FHIRTime.words)
+            ?? part["valueInteger"]?.numberText ?? part["valueDateTime"]?.filled.map(Local.date)
     }
 
     /// "DiagnosticReport" as "Diagnostic report".

@@ -4,6 +4,7 @@ import FHIR
 import HTTPKit
 import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -24,7 +25,8 @@ extension RouteHandler {
             guard let subject = subjects.first else { return nil }
             let row = try records.index.records(ofSubject: subject, type: "Patient").first
             guard let row, try reader.referenced(type: "Patient", id: row.fhirID) != nil else {
-                return warning("are not available to you")
+                return warning(
+                    localized("This patient's details and allergies are not available to you."))
             }
             guard Set(subjects).isSubset(of: try reader.combined(row.record).subjects) else {
                 return nil
@@ -35,7 +37,8 @@ extension RouteHandler {
             return { banner.write(to: &$0, isHeading: false) }
         } catch {
             FailureLog.note("reading a patient's banner", error)
-            return warning("cannot be read at the moment")
+            return warning(
+                localized("This patient's details and allergies cannot be read at the moment."))
         }
     }
 
@@ -50,13 +53,13 @@ extension RouteHandler {
             else { return nil }
             return try await records.open(row, isDecided: true).parsed()
         }
-        let name = patient?["name"]?.humanName ?? "Patient \(id)"
+        let name = patient?["name"]?.humanName ?? localized("Patient \(id)")
         let detail = patient.map { Person.line($0, today: FHIRTime.date(Int64(clamping: clock()))) }
         return { $0.nameBanner(name, detail: detail) }
     }
 
-    private func warning(_ reason: String) -> PageSection {
-        { $0.paragraph("This patient's details and allergies \(reason).", style: "banner warn") }
+    private func warning(_ sentence: String) -> PageSection {
+        { $0.paragraph(sentence, style: "banner warn") }
     }
 
     private func namedSubjects(_ reader: RecordReader) throws -> [Identifier] {

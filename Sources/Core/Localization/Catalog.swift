@@ -8,6 +8,7 @@ final class Catalog: Sendable {
     let forms: [String: [String]]
     /// Those that scripts use, in JSON.
     let scriptMessages: [UInt8]
+    let storedPatterns: [StoredText]
 
     private static let loaded = Mutex<[Language: Catalog]>([:])
 
@@ -33,7 +34,7 @@ final class Catalog: Sendable {
         for entry in POEntry.all(in: po) {
             guard let id = entry["msgid"] else { continue }
             let key = Self.key(id, context: entry["msgctxt"], plural: entry["msgid_plural"])
-            if entry.isInScript { scriptKeys.insert(key) }
+            if entry.isInScript || StoredText.isTerm(key: key) { scriptKeys.insert(key) }
             let texts = entry.translations.map(Self.directed)
             guard !entry.isFuzzy, !texts.contains(""), forms[key] == nil else { continue }
             forms[key] = isMarked ? texts.map(Self.marked) : texts
@@ -41,6 +42,7 @@ final class Catalog: Sendable {
         var messages = JSONObject()
         for key in scriptKeys.sorted() { messages.add(key, forms[key]) }
         (self.forms, scriptMessages) = (forms, messages.bytes)
+        storedPatterns = StoredText.patterns(in: forms)
     }
 
     /// A browser takes a text's direction from its first letter, which in Arabic may be a name's.

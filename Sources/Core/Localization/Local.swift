@@ -60,7 +60,7 @@ package enum Local {
     private static let dayFormat = translatable("{0} {1} {2}", context: "day month year")
     private static let timeFormat = translatable("{0}, {1}", context: "date, time")
 
-    private static func translated(_ english: String) -> String {
+    static func translated(_ english: String) -> String {
         guard Language.current != .english else { return english }
         let halves = english.split(separator: ", ", maxSplits: 1).map(String.init)
         var words = halves.first?.split(separator: " ").map(String.init) ?? []

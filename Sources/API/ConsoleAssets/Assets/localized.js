@@ -19,6 +19,9 @@ export const localized = (message, ...values) => filled(messages[message]?.[0] ?
 export const localizedIn = (context, message, ...values) =>
   filled(messages[`${context}\u0004${message}`]?.[0] ?? message, values);
 
+/** A code, a state or a name that records have in English. Other text is unchanged. */
+export const translatedTerm = (text) => messages[`stored\u0004${text}`]?.[0] ?? text;
+
 /** A message that depends on a count, which is `{0}`. The values follow from `{1}`. */
 export const localizedPlural = (singular, plural, count, ...values) => filled(
   messages[`${singular}\0${plural}`]?.[plurals[count < 100 ? count : 100 + (count % 100)]] ?? (count === 1 ? singular : plural),

@@ -1,8 +1,8 @@
 // One record: what it says, its files, its stamps, its block, its receipt, and the check.
 
 import { Unanswered, ask, bytes as bytesOf, sentence } from "./ask.js";
-import { EDF, drawECG } from "./ecg.js";
-import { names, unchecked, verify, verifyFile } from "./verify.js";
+import { isolated, locale, localized, localizedIn, localizedPlural, translatedTerm } from "./localized.js";
+import { names, titles, unchecked, verify, verifyFile } from "./verify.js";
 
 const make = (name, attributes = {}, ...children) => {
   const node = document.createElement(name);
@@ -15,9 +15,10 @@ const make = (name, attributes = {}, ...children) => {
 };
 const words = (name) => {
   const said = name.replace(/(?<=.)([A-Z])/g, (letter) => ` ${letter.toLowerCase()}`);
-  return said[0].toUpperCase() + said.slice(1);
+  return translatedTerm(said[0].toUpperCase() + said.slice(1));
 };
-const time = (ms) => new Date(ms).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "short" });
+const time = (ms) => new Date(ms).toLocaleString(locale, { dateStyle: "medium", timeStyle: "short" });
+const step = (name) => titles[name] ?? name;
 const silent = new Set(["resourceType", "id", "meta", "text", "contained", "implicitRules", "language"]);
 
 export class Panel {
@@ -36,7 +37,7 @@ export class Panel {
     this.cover(matchMedia("(max-width: 720px)").matches);
     this.root.classList.remove("wide");
     document.body.classList.add("open");
-    this.root.replaceChildren(this.top("Opening…"));
+    this.root.replaceChildren(this.top(localized("Opening…")));
     try {
       const body = await (await ask(this.base)).json();
       if (this.reference !== reference) return;
@@ -44,7 +45,7 @@ export class Panel {
       this.render();
     } catch (error) {
       if (this.reference !== reference) return;
-      this.root.replaceChildren(this.top("Request failed"), make("p", { class: "bad" }, error.message));
+      this.root.replaceChildren(this.top(localized("Request failed")), make("p", { class: "bad" }, error.message));
     }
     this.root.querySelector("h2").focus();
   }
@@ -67,23 +68,23 @@ export class Panel {
 
   top(title) {
     return make("div", { class: "top" }, make("h2", { tabindex: "-1" }, title),
-      make("button", { type: "button", class: "quiet", "aria-label": "Close", on: () => this.closed() }, "✕"));
+      make("button", { type: "button", class: "quiet", "aria-label": localized("Close"), on: () => this.closed() }, "✕"));
   }
 
   render() {
-    const { title, resource, transaction, versions, files, source, sections } = this.record;
+    const { title, resource, transaction, versions, files, source, sections, dosage } = this.record;
     const newest = versions[0];
     const fields = make("dl");
     for (const [key, value] of Object.entries(resource)) {
       if (silent.has(key) || key.startsWith("_")) continue;
       const isSubject = ["subject", "patient"].includes(key) && value?.reference?.startsWith("Patient/");
       if (isSubject || value?.reference === `Patient/${this.patient}`) continue;
-      const lines = say(value);
+      const lines = dosage && key.startsWith("dosage") ? [dosage] : say(value).map(translatedTerm);
       if (!lines.length) continue;
       fields.append(make("dt", {}, label(key)),
         make("dd", {}, ...lines.map((line) => make("p", {}, this.named(line)))));
     }
-    const stored = make("p", { class: "when" }, `${words(resource.resourceType)}, version ${newest.version}, stored ${time(newest.timeMs)} at ${source}`);
+    const stored = make("p", { class: "when" }, localized("{0}, version {1}, stored {2} at {3}", words(resource.resourceType), newest.version, time(newest.timeMs), source));
     this.files = make("div", { class: "files" });
     files.forEach((file, number) => this.files.append(this.file(file, number)));
     // What features add is markup from the node, which has escaped the text in it.
@@ -91,60 +92,61 @@ export class Panel {
     this.check = make("div");
     this.root.replaceChildren(
       this.top(title), stored, fields, this.files, added,
-      make("h3", {}, "Proof"), this.stamps(transaction),
+      make("h3", {}, localized("Proof")), this.stamps(transaction),
       make("div", { class: "acts" },
-        make("button", { type: "button", class: "first", "data-act": "verify", on: () => this.verify() }, "Verify"),
-        make("a", { href: `${this.base}/proof`, download: `${this.reference.replace("/", "-")}.proof` }, "Download the proof")),
+        make("button", { type: "button", class: "first", "data-act": "verify", on: () => this.verify() }, localized("Verify")),
+        make("a", { href: `${this.base}/proof`, download: `${this.reference.replace("/", "-")}.proof` }, localized("Download the proof"))),
       this.check, this.receipt(transaction, newest), this.history(versions), this.raw(resource));
   }
 
   /** A reference to a record of this page leads there. */
   named(line) {
     const title = this.titled?.(line);
-    return title ? make("a", { href: `#${line}`, "data-record": line }, title) : line;
+    return title ? make("a", { href: `#${line}`, "data-record": line }, title) : isolated(line);
   }
 
   stamps(transaction) {
     const own = transaction.stamps.some((stamp) => stamp.purpose === "author");
-    const who = `person ${this.record.author.slice(0, 8)}${this.record.custodian ? ` of ${this.record.custodian}` : ""}`;
+    const [id, member] = [this.record.author.slice(0, 8), this.record.custodian];
+    const who = member ? localized("person {0} of {1}", id, member) : localized("person {0}", id);
     return make("p", { class: "sentence" }, own
-      ? `Signed by ${who} with their own key, and by the node that submitted it.`
-      : `Written by ${who}. The node signed it on their behalf: they were logged in but did not sign with their own key.`);
+      ? localized("Signed by {0} with their own key, and by the node that submitted it.", who)
+      : localized("Written by {0}. The node signed it on their behalf: they were logged in but did not sign with their own key.", who));
   }
 
   receipt(transaction, newest) {
     const rows = make("dl");
     const row = (name, value) => rows.append(make("dt", {}, name), make("dd", {}, make("code", {}, String(value))));
-    rows.append(make("dt", {}, "Block time"), make("dd", {}, time(transaction.timeMs)));
-    row("Block", transaction.height);
-    row("Block hash", this.record.block);
-    row("Index in the block", transaction.index);
-    row("Index in the log", transaction.leaf);
-    row("Transaction", transaction.id);
-    row("Record", this.record.record);
-    transaction.stamps.forEach((stamp) => row(`Signature, ${stamp.purpose}`, `${stamp.scheme} ${stamp.key}`));
-    row("Node", transaction.node);
+    rows.append(make("dt", {}, localized("Block time")), make("dd", {}, time(transaction.timeMs)));
+    row(localized("Block"), transaction.height);
+    row(localized("Block hash"), this.record.block);
+    row(localized("Index in the block"), transaction.index);
+    row(localized("Index in the log"), transaction.leaf);
+    row(localized("Transaction"), transaction.id);
+    row(localized("Record"), this.record.record);
+    transaction.stamps.forEach((stamp) => row(localized("Signature, {0}", translatedTerm(stamp.purpose)), `${stamp.scheme} ${stamp.key}`));
+    row(localized("Node"), transaction.node);
     const write = transaction.writes.find((one) => one.record === this.record.record);
-    if (write) row("Commitment", write.commitment);
-    return make("details", {}, make("summary", {}, "Signatures, block and write receipt"), rows);
+    if (write) row(localized("Commitment"), write.commitment);
+    return make("details", {}, make("summary", {}, localized("Signatures, block and write receipt")), rows);
   }
 
   history(versions) {
     const lines = versions.map((one) => make("p", {},
-      `Version ${one.version}${one.deleted ? " (deletion)" : ""}, ${time(one.timeMs)}, block ${one.height}`));
-    return make("details", {}, make("summary", {}, versions.length === 1 ? "One version" : `${versions.length} versions`), ...lines);
+      localized("Version {0}, {1}, block {2}", one.deleted ? localized("{0} (deletion)", one.version) : one.version, time(one.timeMs), one.height)));
+    return make("details", {}, make("summary", {}, localizedPlural("One version", "{0} versions", versions.length)), ...lines);
   }
 
   raw(resource) {
-    return make("details", {}, make("summary", {}, "As FHIR"), make("pre", {}, JSON.stringify(resource, null, 2)));
+    return make("details", {}, make("summary", {}, localized("As FHIR")), make("pre", {}, JSON.stringify(resource, null, 2)));
   }
 
   file(file, number) {
     const url = `${this.base}/files/${number}`;
-    const title = file.title || "File";
+    const title = file.title || localized("File");
     if (file.elsewhere !== undefined) {
-      const place = file.elsewhere ? `, but at ${file.elsewhere}` : "";
-      return make("p", { class: "quiet" }, `${title} is not stored here${place}.`);
+      return make("p", { class: "quiet" }, file.elsewhere
+        ? localized("{0} is not stored here, but at {1}.", title, file.elsewhere) : localized("{0} is not stored here.", title));
     }
     const area = make("div");
     const acts = make("div", { class: "acts" });
@@ -152,29 +154,30 @@ export class Panel {
     const isSignal = /edf/i.test(file.mediaType) || /\.edf$/i.test(file.title);
     const act = (name, on) => acts.append(make("button", { type: "button", class: "plain", on }, name));
     if (kind === "pdf") {
-      act(`Open ${title}`, () => {
+      act(localized("Open {0}", title), () => {
         this.root.classList.add("wide");
         area.replaceChildren(make("iframe", { src: `${url}?show=1`, title }));
       });
     } else if (kind) {
       area.append(make("img", { class: "shown", src: `${url}?show=1`, alt: title }));
     }
-    if (isSignal) act("Draw the signal", () => this.signal(url, area));
+    if (isSignal) act(localized("Draw the signal"), () => this.signal(url, area));
     if (file.mediaType === "application/vnd.cairn.sealed") {
-      const words = "End-to-end encrypted by its author: no node can read it. Its recipients open it with cairn open.";
+      const words = localized("End-to-end encrypted by its author: no node can read it. Its recipients open it with cairn open.");
       area.append(make("p", { class: "quiet" }, words));
     }
-    acts.append(make("a", { href: url, download: fileName(title, file.mediaType) }, `Download ${title}`));
+    acts.append(make("a", { href: url, download: fileName(title, file.mediaType) }, localized("Download {0}", title)));
     return make("div", {}, acts, area);
   }
 
   async signal(url, area) {
     this.root.classList.add("wide");
-    area.replaceChildren(make("p", { class: "quiet" }, "Reading the signal…"));
+    area.replaceChildren(make("p", { class: "quiet" }, localized("Reading the signal…")));
     try {
+      const { EDF, drawECG } = await import("./ecg.js");
       drawECG(area, new EDF(await bytesOf(await ask(url))));
     } catch (error) {
-      area.replaceChildren(make("p", { class: "bad" }, `The signal cannot be drawn. ${sentence(error.message)}`));
+      area.replaceChildren(make("p", { class: "bad" }, localized("The signal cannot be drawn. {0}", sentence(error.message))));
     }
   }
 
@@ -183,8 +186,8 @@ export class Panel {
     this.running = true;
     const { reference, record } = this;
     const { version } = record.versions[0];
-    const list = make("ol", { class: "steps", "aria-label": "Checks" });
-    const verdict = make("p", { class: "verdict", role: "status" }, "Checking…");
+    const list = make("ol", { class: "steps", "aria-label": localized("Checks") });
+    const verdict = make("p", { class: "verdict", role: "status" }, localized("Checking…"));
     this.check.replaceChildren(verdict, list);
     const bad = [];
     const open = [];
@@ -194,11 +197,11 @@ export class Panel {
       if (state === "open") open.push(name);
       const mark = { ok: "full", bad: "bad", open: "hollow" }[state];
       list.append(make("li", { class: state, "data-step": name },
-        make("span", { class: `mark ${mark}`, role: "img", "aria-label": { ok: "passed", bad: "failed", open: "not checked" }[state] }),
-        make("span", { class: "name" }, name), make("span", { class: "words" }, said)));
+        make("span", { class: `mark ${mark}`, role: "img", "aria-label": { ok: localized("passed"), bad: localized("failed"), open: localized("not checked") }[state] }),
+        make("span", { class: "name" }, step(name)), make("span", { class: "words" }, said)));
     };
     try {
-      if (!globalThis.crypto?.subtle) throw new Unanswered("Verification requires a page loaded over HTTPS.");
+      if (!globalThis.crypto?.subtle) throw new Unanswered(localized("Verification requires a page loaded over HTTPS."));
       const [discovery, file] = await Promise.all([
         ask("/.well-known/cairn").then((answer) => answer.json()),
         ask(`${this.base}/proof?version=${version}`).then(bytesOf),
@@ -212,20 +215,20 @@ export class Panel {
       if (!bad.length && missing.length) bad.push(...missing);
     } catch (error) {
       if (error instanceof Unanswered) unanswered = error.message;
-      else tell("Verification", "bad", error.message);
+      else tell(localized("Verification"), "bad", error.message);
     }
     this.running = false;
     if (this.record !== record) return;
     if (unanswered !== null && !bad.length) {
       // That nobody could look says nothing about the record.
-      verdict.textContent = `Not checked. ${unanswered}`;
+      verdict.textContent = localized("Not checked. {0}", unanswered);
       return;
     }
     const holds = !bad.length && !open.length;
-    verdict.textContent = bad.length ? `Verification failed: ${bad.join(", ")}`
-      : open.length ? `Partly verified. This browser could not check: ${open.join(", ")}.` : "Verified in this browser";
+    verdict.textContent = bad.length ? localized("Verification failed: {0}", bad.map(step).join(", "))
+      : open.length ? localized("Partly verified. This browser could not check: {0}.", open.map(step).join(", ")) : localized("Verified in this browser");
     verdict.classList.toggle("bad", bad.length > 0);
-    this.check.append(make("details", { class: "limits" }, make("summary", {}, "What this does not check"),
+    this.check.append(make("details", { class: "limits" }, make("summary", {}, localized("What this does not check")),
       make("ul", { class: "not" }, ...unchecked.map((line) => make("li", {}, line)))));
     this.marked(reference, version, bad.length ? "bad" : holds ? "full" : "half");
   }
@@ -234,7 +237,7 @@ export class Panel {
   async verifyFiles(network, tell) {
     for (const [number, file] of this.record.files.entries()) {
       if (!file.isApart) continue;
-      const name = `File ${file.title || number + 1}`;
+      const name = localized("File {0}", file.title || number + 1);
       const url = `${this.base}/files/${number}`;
       try {
         const [proof, bytes] = await Promise.all([
@@ -281,7 +284,7 @@ function question({ linkId, text, answer = [], item = [] }) {
 function say(value) {
   if (value === null || value === undefined) return [];
   if (Array.isArray(value)) return value.flatMap(say);
-  if (typeof value === "boolean") return [value ? "yes" : "no"];
+  if (typeof value === "boolean") return [value ? localized("yes") : localized("no")];
   if (typeof value !== "object") {
     const text = String(value);
     return [/^\d{4}-\d\d-\d\dT/.test(text) ? time(Date.parse(text)) : text];
@@ -293,9 +296,9 @@ function say(value) {
   }
   if (value.reference || value.display) return [value.display ?? value.reference];
   if (value.value !== undefined && (value.unit || value.code)) return [`${value.comparator ?? ""}${value.value} ${value.unit ?? value.code}`];
-  if (value.start || value.end) return [`${value.start ? say(value.start)[0] : "…"} to ${value.end ? say(value.end)[0] : "…"}`];
+  if (value.start || value.end) return [localizedIn("period", "{0} to {1}", say(value.start)[0] ?? "…", say(value.end)[0] ?? "…")];
   if (value.family || value.given) return [[value.given?.join(" "), value.family].filter(Boolean).join(" ")];
   if (value.system && value.value !== undefined) return [String(value.value)];
   return Object.entries(value).filter(([key]) => !["id", "extension", "url", "data", "div"].includes(key))
-    .flatMap(([key, inside]) => say(inside).map((line) => `${label(key)}: ${line}`));
+    .flatMap(([key, inside]) => say(inside).map((line) => `${label(key)}: ${translatedTerm(line)}`));
 }

@@ -2,6 +2,7 @@
 
 import "./shell.js";
 import { ask } from "./ask.js";
+import { isolated, localized, localizedPlural, translatedTerm } from "./localized.js";
 import { typing } from "./shell.js";
 import { Timeline, date, unit } from "./timeline.js";
 import { Panel } from "./panel.js";
@@ -19,11 +20,11 @@ let timeline;
 let shown = [];
 const panel = new Panel(document.getElementById("panel"), patient, marked);
 
-const words = (name) => name.replace(/(?<=.)([A-Z])/g, (letter) => ` ${letter.toLowerCase()}`);
+const words = (name) => translatedTerm(name.replace(/(?<=.)([A-Z])/g, (letter) => ` ${letter.toLowerCase()}`));
 /** States that go without saying. */
 const plain = new Set(["current", "final", "finished", "completed", "active"]);
 const title = (item) => {
-  const { label } = data.series[item[0]];
+  const label = translatedTerm(data.series[item[0]].label);
   return label.charAt(0).toUpperCase() + label.slice(1);
 };
 const source = (item) => data.sources[item[10] ?? 0] ?? "";
@@ -31,9 +32,9 @@ const reference = (item) => `${data.types[item[1]]}/${item[2]}`;
 
 /** What was found, and what its laboratory calls it: a colour says that to some alone. */
 function value(item) {
-  const found = item[6] === null ? plain.has(item[8]) ? "" : item[8]
+  const found = item[6] === null ? plain.has(item[8]) ? "" : translatedTerm(item[8])
     : `${item[8]}${item[6]}${item[7] === null ? "" : `/${item[7]}`} ${unit(data.series[item[0]].unit)}`.trim();
-  return [found, ["", "abnormal", "critical"][item[9]]].filter(Boolean).join(", ");
+  return [found && isolated(found), ["", localized("abnormal"), localized("critical")][item[9]]].filter(Boolean).join(", ");
 }
 
 const describe = (item) =>
@@ -50,7 +51,7 @@ function marked(ref, version, state) {
 function paint(mark, state) {
   mark.className = `mark ${state}`;
   mark.setAttribute("aria-label",
-    { half: "on the ledger", full: "verified here", bad: "verification failed" }[state]);
+    { half: localized("on the ledger"), full: localized("verified here"), bad: localized("verification failed") }[state]);
 }
 
 function row(item) {
@@ -91,7 +92,7 @@ function grow() {
   const start = list.children.length;
   list.append(...shown.slice(start, start + page).map(row));
   more.hidden = list.children.length >= shown.length;
-  more.textContent = `Older: ${shown.length - list.children.length} more`;
+  more.textContent = localized("Older: {0} more", shown.length - list.children.length);
 }
 
 function open(ref, from) {
@@ -181,9 +182,9 @@ function show() {
     item[4] = Date.parse(`${item.day}T00:00`);
   }
   const count = data.items.length;
-  state.textContent = data.hasOlder ? `The newest ${count} records. Opening older ones…` : count
-    ? `${count.toLocaleString("en-GB")} ${count === 1 ? "record" : "records"}. Drag to move, + and − to zoom. Bands show reference ranges, or typical adult ranges if a record has none.`
-    : "Nothing is recorded yet. New records for this patient will appear here.";
+  state.textContent = data.hasOlder ? localized("The newest {0} records. Opening older ones…", count) : count
+    ? `${localizedPlural("{0} record", "{0} records", count)}. ${localized("Drag to move, + and − to zoom. Bands show reference ranges, or typical adult ranges if a record has none.")}`
+    : localized("Nothing is recorded yet. New records for this patient will appear here.");
   const counts = new Map();
   for (const item of data.items) counts.set(data.types[item[1]], (counts.get(data.types[item[1]]) ?? 0) + 1);
   const chosen = kind.value;
@@ -226,7 +227,7 @@ async function load() {
     }
     performance.mark("complete");
   } catch (error) {
-    state.textContent = `${data ? "Older" : "The"} records cannot be shown. ${error.message}`;
+    state.textContent = `${data ? localized("Older records cannot be shown.") : localized("The records cannot be shown.")} ${error.message}`;
     state.className = "bad";
   }
 }

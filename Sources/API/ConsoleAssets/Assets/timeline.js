@@ -1,13 +1,15 @@
 // The timeline: lanes over one horizontal axis, drawn on canvas. Zoom and pan move all of them.
 
+import { locale, localized, localizedPlural, translatedTerm } from "./localized.js";
+
 const day = 86_400_000;
 const year = 365.25 * day;
 const laneHeight = { chart: 58, marks: 44 };
 const barLanes = new Set(["problems", "medication", "encounters"]);
 const titles = {
-  vitals: "Vital signs", results: "Results", findings: "Findings", problems: "Problems",
-  medication: "Medication", encounters: "Encounters", procedures: "Procedures, vaccines",
-  documents: "Documents, images", plans: "Orders and plans", administration: "Administration",
+  vitals: localized("Vital signs"), results: localized("Results"), findings: localized("Findings"), problems: localized("Problems"),
+  medication: localized("Medication"), encounters: localized("Encounters"), procedures: localized("Procedures, vaccines"),
+  documents: localized("Documents, images"), plans: localized("Orders and plans"), administration: localized("Administration"),
 };
 // Adults' usual bands, where a record brings none of its own.
 const usual = [
@@ -22,7 +24,7 @@ export const unit = (text) => text.replace(/\{[^}]*\}/g, "").replace(/[[\]]/g, "
   .replace(/^Cel$/, "°C").replace(/m2\b/, "m²");
 
 /** When it was, as precise as it was written: 2019 is not 1 January 2019. */
-export const date = (item) => new Date(item[4]).toLocaleDateString("en-GB", {
+export const date = (item) => new Date(item[4]).toLocaleDateString(locale, {
   day: item.day?.length < 8 ? undefined : "numeric", month: item.day?.length < 5 ? undefined : "short",
   year: "numeric",
 });
@@ -83,7 +85,7 @@ export class Timeline {
 
   fold(rest, name) {
     const button = Object.assign(document.createElement("button"), { type: "button", className: "quiet" });
-    button.textContent = `${rest.length} more ${name === "results" ? "results" : "vital signs"}`;
+    button.textContent = name === "results" ? localized("{0} more results", rest.length) : localized("{0} more vital signs", rest.length);
     const row = this.root.appendChild(document.createElement("div"));
     row.className = "rest";
     row.append(button);
@@ -113,11 +115,11 @@ export class Timeline {
   chart(series, items) {
     items = items.filter((item) => item[6] !== null);
     const band = this.band(series);
-    const lane = this.lane("chart", series.label, unit(series.unit), laneHeight.chart);
+    const lane = this.lane("chart", translatedTerm(series.label), unit(series.unit), laneHeight.chart);
     const newest = items.at(-1);
     const isOut = (value) => value !== null && band && (value < band[0] || value > band[1]);
-    // Every digit counts: 0.72 is not 0.7.
-    const number = (value) => new Intl.NumberFormat("en-GB", { maximumFractionDigits: 12 }).format(value);
+    // Every digit counts: 0.72 is not 0.7, and in Spanish 1,200 is 1.2.
+    const number = (value) => new Intl.NumberFormat("en-GB", { maximumFractionDigits: 12, useGrouping: false }).format(value);
     const words = newest[8] + number(newest[6]) + (newest[7] === null ? "" : `/${number(newest[7])}`);
     const figure = document.createElement("b");
     figure.textContent = words;
@@ -129,7 +131,7 @@ export class Timeline {
     }
     lane.last.append(figure, Object.assign(document.createElement("small"), { textContent: date(newest) }));
     lane.canvas.setAttribute("role", "img");
-    lane.canvas.setAttribute("aria-label", `${series.label}: ${items.length} values, the newest ${words} ${unit(series.unit)}`);
+    lane.canvas.setAttribute("aria-label", localized("{0}: {1} values, the newest {2}", translatedTerm(series.label), items.length, `${words} ${unit(series.unit)}`));
     const values = items.flatMap((item) => [item[6], item[7]]).filter((v) => v !== null);
     let [low, high] = [Math.min(...values), Math.max(...values)];
     if (band) [low, high] = [Math.min(low, Math.max(band[0], low - (high - low))), Math.max(high, Math.min(band[1], high + (high - low)))];
@@ -162,9 +164,9 @@ export class Timeline {
       rows = Math.max(1, ends.length);
     }
     const height = Math.max(laneHeight.marks, rows * 7 + 14);
-    const lane = this.lane("marks", titles[name] ?? name, items.length === 1 ? "1 record" : `${items.length} records`, height);
+    const lane = this.lane("marks", titles[name] ?? name, localizedPlural("{0} record", "{0} records", items.length), height);
     lane.canvas.setAttribute("role", "img");
-    lane.canvas.setAttribute("aria-label", `${titles[name]}: ${items.length} records; all are in the list below`);
+    lane.canvas.setAttribute("aria-label", localized("{0}: {1} records; all are in the list below", titles[name], items.length));
     lane.last.append(Object.assign(document.createElement("small"), { textContent: date(newest) }));
     Object.assign(lane, { items, name, rows });
   }
@@ -225,7 +227,7 @@ export class Timeline {
       : unit === "m" ? new Date(start.getFullYear(), Math.floor(start.getMonth() / count) * count)
         : new Date(start.getFullYear(), start.getMonth(), start.getDate());
     while (at.getTime() < to) {
-      const label = unit === "y" ? `${at.getFullYear()}` : at.toLocaleDateString("en-GB",
+      const label = unit === "y" ? `${at.getFullYear()}` : at.toLocaleDateString(locale,
         unit === "m" ? { month: "short", year: "numeric" } : { day: "numeric", month: "short" });
       if (at.getTime() >= from) ticks.push({ time: at.getTime(), label });
       at = unit === "y" ? new Date(at.getFullYear() + count, 0)
@@ -237,7 +239,7 @@ export class Timeline {
 
   paintAxis(pen, width, height, ticks) {
     pen.font = "12px system-ui, sans-serif";
-    pen.textBaseline = "top";
+    Object.assign(pen, { textBaseline: "top", textAlign: "left" });
     for (const { time, label } of ticks) {
       const x = Math.round(this.x(time, width));
       pen.fillStyle = this.ink.rule;
@@ -249,14 +251,14 @@ export class Timeline {
       if (this.data.birthMs === null) continue;
       const age = Math.floor((time - this.data.birthMs) / year + 0.01);
       pen.fillStyle = this.ink.quiet;
-      if (age >= 0) pen.fillText(`age ${age}`, x + 4, 17);
+      if (age >= 0) pen.fillText(localized("age {0}", age), x + 4, 17);
     }
     const today = this.x(this.now, width);
     if (today > width + 1) return;
     pen.fillStyle = this.ink.accent;
     pen.fillRect(Math.round(today), 0, 1, height);
     pen.textAlign = "right";
-    pen.fillText("today", today - 4, 2);
+    pen.fillText(localized("today"), today - 4, 2);
     pen.textAlign = "left";
   }
 

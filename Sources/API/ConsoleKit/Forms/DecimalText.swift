@@ -1,5 +1,6 @@
 package import FHIR
 import FHIRAPI
+import Localization
 
 /// A decimal number that keeps the precision with which it was typed.
 package struct DecimalText: Sendable, JSONWritable {
@@ -16,6 +17,29 @@ package struct DecimalText: Sendable, JSONWritable {
         text = "\(parts.1)\(parts.2.isEmpty ? "0" : parts.2)" + (parts.4.map { ".\($0)" } ?? "")
         guard let value = Double(text) else { return nil }
         self.value = value
+    }
+
+    /// Whether this reader may take it for thousands or for a decimal. Spanish uses both the point
+    /// and the comma for either, depending on the country.
+    private static func isAmbiguous(_ text: String) -> Bool {
+        Language.current.hasDecimalComma
+            && text.wholeMatch(of: /-?0*[1-9][0-9]*[.,][0-9]{3}/) != nil
+    }
+
+    /// Why a form must refuse "1.250" in this language; `nil` for a number with one meaning.
+    /// `init` does not ask, because it also reads stored values.
+    package static func ambiguity(_ typed: String) -> String? {
+        guard isAmbiguous(typed) else { return nil }
+        let whole = typed.filter { $0 != "." && $0 != "," }
+        let decimal = dose(typed.replacing(",", with: "."))
+        return localized("This number can be read in two ways. Enter \(whole) or \(decimal).")
+    }
+
+    /// A dose or a quantity as it is shown and can be typed again. Where a point may separate
+    /// thousands, 1.500 becomes 1.5, and 3.125 becomes 3.1250.
+    package static func dose(_ digits: String) -> String {
+        guard isAmbiguous(digits) else { return digits }
+        return digits.hasSuffix("0") ? digits.replacing(/\.?0+$/, with: "") : digits + "0"
     }
 
     package var isEmptyJSON: Bool { false }

@@ -77,16 +77,8 @@ package struct Field: Sendable {
         case .text, .hidden: return Field.problem(text: value, allowsLines: false)
         case .lines: return Field.problem(text: value, allowsLines: true)
         case .number(let range, let unit):
+            if let ambiguity = DecimalText.ambiguity(value) { return ambiguity }
             if let number = DecimalText(typed: value), range.contains(number.value) { return nil }
-            if Language.current != .english, DecimalText(typed: value) == nil,
-                value.wholeMatch(of: /[0-9]+[.,][0-9]{3}/) != nil
-            {
-                return localized(
-                    """
-                    This could be thousands or decimals. Write thousands without a separator, \
-                    or add a zero to the decimals.
-                    """)
-            }
             let bounds = [range.lowerBound, range.upperBound].map { bound in
                 Int(exactly: bound).map { "\($0)" } ?? "\(bound)"
             }

@@ -1,5 +1,6 @@
 import CivilTime
 package import FHIR
+import Localization
 
 /// How a medicine is to be taken, as entered in a form: a dose with its route and frequency,
 /// directions in words, or both.
@@ -15,16 +16,17 @@ package struct Dosage: Sendable {
 
     private struct Frequency {
         let code: String
-        let words: String
+        /// In the current language.
+        let words: @Sendable () -> String
         /// The members of `Timing.repeat`.
         let rule: JSONObject
 
         static let once = Frequency(
-            code: "ONCE", words: "as a single dose", rule: JSONObject(["count": 1]))
+            code: "ONCE", words: { localized("as a single dose") }, rule: JSONObject(["count": 1]))
 
         static func of(_ code: String, _ times: Int, per period: Int, _ unit: String) -> Frequency {
             Frequency(
-                code: code, words: DosageText.frequency("\(times)", per: "\(period)", unit),
+                code: code, words: { DosageText.frequency("\(times)", per: "\(period)", unit) },
                 rule: JSONObject(["frequency": times, "period": period, "periodUnit": unit]))
         }
     }
@@ -62,24 +64,31 @@ package struct Dosage: Sendable {
     ///
     /// - Parameter resource: a MedicationRequest or MedicationStatement to start from.
     package static func fields(from resource: JSONView? = nil) -> [Field] {
-        let old = resource.map(Dosage.init(resource:))
+        let old = inEnglish { resource.map(Dosage.init(resource:)) }
         return [
-            Field("dose", "Dose", .number(amounts), initial: old?.amount?.text ?? ""),
-            choice("doseUnit", "Dose unit", units.map { ($0.name, $0.name) }, old?.unit?.name),
-            choice("route", "Route", routes, old?.route?.value),
+            Field(
+                "dose", localized("Dose"), .number(amounts),
+                initial: DecimalText.dose(old?.amount?.text ?? "")),
             choice(
-                "frequency", "Frequency", frequencies.map { ($0.code, $0.words) },
+                "doseUnit", localized("Dose unit"),
+                units.map { ($0.name, translatedTerm($0.name)) }, old?.unit?.name),
+            choice(
+                "route", localized("Route"), routes.map { ($0.value, translatedTerm($0.label)) },
+                old?.route?.value),
+            choice(
+                "frequency", localized("Frequency"), frequencies.map { ($0.code, $0.words()) },
                 old?.frequency?.code),
             Field(
-                "asNeeded", "Only as needed, at most this often", .checkbox,
+                "asNeeded", localized("Only as needed, at most this often"), .checkbox,
                 initial: old?.isAsNeeded == true ? "yes" : ""),
             Field(
-                "days", "Duration", .integer(durations, unit: "days"),
-                hint: "Of the whole course. Leave empty for a long-term medicine.",
+                "days", localized("Duration"), .integer(durations, unit: localized("days")),
+                hint: localized("Of the whole course. Leave empty for a long-term medicine."),
                 initial: old?.days.map { "\($0)" } ?? ""),
             Field(
-                "dosage", "Directions",
-                hint: "Such as “with food”, or a schedule that the fields above cannot express.",
+                "dosage", localized("Directions"),
+                hint: localized(
+                    "Such as “with food”, or a schedule that the fields above cannot express."),
                 initial: old?.directions ?? ""),
         ]
     }
@@ -109,15 +118,21 @@ package struct Dosage: Sendable {
         isAsNeeded = values["asNeeded"] != nil
         days = values["days"].flatMap { Int($0) }
         directions = values["dosage"]
-        if isSingle, days != nil { throw FormError("days", "A single dose has no duration.") }
-        guard amount != nil else {
-            if unit != nil { throw FormError("dose", "Enter the dose, or clear its unit.") }
-            guard isRequired, directions == nil else { return }
-            throw FormError("dose", "Enter a dose, or write it out under Directions.")
+        if isSingle, days != nil {
+            throw FormError("days", localized("A single dose has no duration."))
         }
-        if unit == nil { throw FormError("doseUnit", "Choose the unit of the dose.") }
-        if isRequired, route == nil { throw FormError("route", "Choose a route.") }
-        if isRequired, frequency == nil { throw FormError("frequency", "Choose a frequency.") }
+        guard amount != nil else {
+            if unit != nil {
+                throw FormError("dose", localized("Enter the dose, or clear its unit."))
+            }
+            guard isRequired, directions == nil else { return }
+            throw FormError("dose", localized("Enter a dose, or write it out under Directions."))
+        }
+        if unit == nil { throw FormError("doseUnit", localized("Choose the unit of the dose.")) }
+        if isRequired, route == nil { throw FormError("route", localized("Choose a route.")) }
+        if isRequired, frequency == nil {
+            throw FormError("frequency", localized("Choose a frequency."))
+        }
     }
 
     /// What this form did not write goes whole into the directions, so that no part is lost.
@@ -129,11 +144,12 @@ package struct Dosage: Sendable {
         }
         let dose = step["doseAndRate"]?.first?.quantity("doseQuantity")
         let rule = step["timing"]?["repeat"]
-        let often = rule?["count"]?.integer == 1 ? Frequency.once.words : DosageText.frequency(rule)
+        let often =
+            rule?["count"]?.integer == 1 ? Frequency.once.words() : DosageText.frequency(rule)
         amount = dose?.digits.flatMap(DecimalText.init(typed:))
         unit = Self.units.first { $0.name == dose?.unit }
         route = Self.routes.first { $0.value == step["route"]?.code }
-        frequency = Self.frequencies.first { $0.words == often }
+        frequency = Self.frequencies.first { $0.words() == often }
         isAsNeeded = step["asNeededBoolean"]?.bool == true
         if !isSingle, let bounds = rule?.period("boundsPeriod"), let start = bounds.startMs,
             let end = bounds.endMs
@@ -154,15 +170,26 @@ package struct Dosage: Sendable {
     private var isSingle: Bool { frequency?.code == Frequency.once.code }
 
     /// "500 mg by mouth 3 times a day for 7 days; with food". Empty if nothing was entered.
-    package var text: String {
+    /// It is stored and signed, so it is always English.
+    package var text: String { inEnglish { sentence } }
+
+    /// The directions in the reader's language, if the coded parts give exactly the stored text.
+    static func retold(_ resource: JSONView) -> String? {
+        let (dosage, whole) = (
+            inEnglish { Dosage(resource: resource) }, DosageText.words(of: resource)
+        )
+        return dosage.text == whole && dosage.directions != whole ? dosage.sentence : nil
+    }
+
+    private var sentence: String {
         let parts: [String?] = [
-            amount.map { DosageText.count($0.text, unit?.name ?? "") }, route?.label,
-            frequency?.words, isAsNeeded ? "as needed" : nil,
-            days.map { "for " + DosageText.count("\($0)", "day") },
+            amount.map { DosageText.count($0.text, unit?.name ?? "") },
+            route.map { translatedTerm($0.label) },
+            frequency?.words(), isAsNeeded ? localized("as needed") : nil,
+            days.map { DosageText.lasting(DosageText.count("\($0)", "day")) },
         ]
-        let both = [parts.compactMap(\.self).joined(separator: " "), directions ?? ""]
-        return (amount == nil ? both.reversed() : both).filter { !$0.isEmpty }
-            .joined(separator: "; ")
+        let both = [DosageText.joined(parts, " "), directions]
+        return DosageText.joined(amount == nil ? both.reversed() : both, "; ") ?? ""
     }
 
     /// When a course that begins at `startMs` is over; `nil` if it is open-ended.

@@ -1,16 +1,29 @@
 package import FHIR
+import Localization
 
 /// Any system's FHIR Dosage in words.
 package enum DosageText {
     /// The directions of a MedicationRequest, MedicationStatement or MedicationDispense.
-    package static func words(of resource: JSONView) -> String? {
+    /// Always English: the safety check reads them, and overrides are filed under them.
+    package static func words(of resource: JSONView) -> String? { inEnglish { sentence(resource) } }
+
+    /// The same for a page. Coded parts are in the reader's language, and free text is as written.
+    package static func shown(_ resource: JSONView) -> String? {
+        (Language.current == .english ? nil : Dosage.retold(resource)) ?? sentence(resource)
+    }
+
+    private static func sentence(_ resource: JSONView) -> String? {
         let steps = steps(of: resource)
         let parts = steps.map { step in
             // The steps of a taper differ by their dates.
             let bounds = steps.count > 1 ? step["timing"]?["repeat"]?.period("boundsPeriod") : nil
-            let dates = [("from", bounds?.start), ("until", bounds?.end)].map { word, date in
-                date.map { "\(word) \(FHIRTime.words(String($0.prefix(10))))" }
+            let days = [bounds?.start, bounds?.end].map {
+                $0.map { Local.date(String($0.prefix(10))) }
             }
+            let dates = [
+                days[0].map { localized("from \($0)", context: "date") },
+                days[1].map { localized("until \($0)") },
+            ]
             return joined([words(step: step)] + dates, " ")
         }
         return joined(parts, " / ")
@@ -46,28 +59,42 @@ package enum DosageText {
         let times = ["dayOfWeek", "timeOfDay", "when"].flatMap { rule?.strings($0) ?? [] }
         let parts: [String?] = [
             amount(amounts?.choice("dose")?.value),
-            amount(amounts?.choice("rate")?.value).map { "at \($0)" }, step["route"]?.concept,
+            amount(amounts?.choice("rate")?.value).map { localized("at \($0)", context: "rate") },
+            step["route"]?.concept.map(translatedTerm),
             step["site"]?.concept, frequency(rule) ?? step["timing"]?["code"]?.concept,
             joined(times, ", ").map { "(\($0))" },
-            rule?["offset"]?.numberText.map { "offset by " + count($0, "minute") },
+            rule?["offset"]?.numberText.map { localized("offset by \(count($0, "minute"))") },
             rule?["duration"]?.numberText.map {
-                "over " + count($0, name(rule?["durationUnit"]?.string))
+                let length = count($0, name(rule?["durationUnit"]?.string))
+                return localized("over \(length)", context: "infusion")
             },
-            step["asNeededBoolean"]?.bool == true ? "as needed" : nil,
-            step["asNeededCodeableConcept"]?.concept.map { "as needed for \($0)" },
-            amount(rule?["boundsDuration"] ?? rule?["boundsRange"]).map { "for \($0)" },
-            rule?["count"]?.numberText.map { "for " + count($0, "dose") },
-            amount(step["maxDosePerPeriod"]).map { "(at most \($0))" },
+            step["asNeededBoolean"]?.bool == true ? localized("as needed") : nil,
+            step["asNeededCodeableConcept"]?.concept.map { localized("as needed for \($0)") },
+            amount(rule?["boundsDuration"] ?? rule?["boundsRange"]).map(lasting),
+            rule?["count"]?.numberText.map {
+                localized("for \(count($0, "dose"))", context: "number of doses")
+            },
+            amount(step["maxDosePerPeriod"]).map { localized("(at most \($0))") },
         ]
         return joined(parts, " ")
+    }
+
+    static func lasting(_ length: String) -> String {
+        localized("for \(length)", context: "duration")
+    }
+
+    private static func span(_ low: String?, _ high: String?) -> String? {
+        guard let low, let high else { return low ?? high }
+        return localized("\(low) to \(high)", context: "amounts")
     }
 
     /// A Quantity, Range or Ratio.
     private static func amount(_ json: JSONView?) -> String? {
         guard let json else { return nil }
         guard let quantity = QuantityView(json), var digits = quantity.digits else {
-            return joined([amount(json["low"]), amount(json["high"])], " to ")
-                ?? joined([amount(json["numerator"]), amount(json["denominator"])], " per ")
+            let (top, bottom) = (amount(json["numerator"]), amount(json["denominator"]))
+            if let top, let bottom { return localized("\(top) per \(bottom)") }
+            return span(amount(json["low"]), amount(json["high"])) ?? top ?? bottom
         }
         if digits.hasSuffix(".0") { digits.removeLast(2) }
         return (quantity.comparator ?? "") + count(digits, name(quantity.unitText ?? "dose"))
@@ -79,7 +106,7 @@ package enum DosageText {
             let bounds = [rule?[name], rule?[name + "Max"]].map { bound in
                 bound?.double.flatMap { Int(exactly: $0) }.map { "\($0)" } ?? bound?.numberText
             }
-            return joined(bounds, " to ")
+            return span(bounds[0], bounds[1])
         }
         guard let period = range("period"), let unit = rule?["periodUnit"]?.string else {
             return nil
@@ -88,15 +115,20 @@ package enum DosageText {
     }
 
     static func frequency(_ times: String, per period: String, _ unit: String) -> String {
-        let often = ["1": "once", "2": "twice"][times] ?? "\(times) times"
-        if period == "1" { return "\(often) \(unit == "h" ? "an" : "a") \(name(unit))" }
-        return (times == "1" ? "" : often + " ") + "every " + count(period, name(unit))
-    }
-
-    /// "2 tablets", "2 mg".
-    static func count(_ number: String, _ unit: String) -> String {
-        let isPlural = Double(number) ?? 2 > 1 && nouns.contains(unit)
-        return "\(number) \(unit)" + (isPlural ? unit == "patch" ? "es" : "s" : "")
+        let often =
+            ["1": localized("once"), "2": localized("twice")][times] ?? localized("\(times) times")
+        switch (period, unit) {
+        case ("1", "h"): return localized("\(often) an hour")
+        case ("1", "d"): return localized("\(often) a day")
+        case ("1", "wk"): return localized("\(often) a week")
+        case ("1", "mo"): return localized("\(often) a month")
+        case ("1", _):
+            return localized("\(often) a \(translatedTerm(name(unit)))", context: "frequency")
+        default:
+            let length = count(period, name(unit))
+            return times == "1"
+                ? localized("every \(length)") : localized("\(often) every \(length)")
+        }
     }
 
     private static let timeUnits = [
@@ -104,15 +136,10 @@ package enum DosageText {
         "a": "year",
     ]
 
-    private static let nouns = Set(timeUnits.values).union([
-        "application", "capsule", "dose", "drop", "microgram", "patch", "puff", "sachet", "spray",
-        "tablet", "unit",
-    ])
-
     private static func name(_ unit: String?) -> String { timeUnits[unit ?? ""] ?? unit ?? "" }
 
     static func joined(_ parts: [String?], _ separator: String) -> String? {
         let present = parts.compactMap(\.self)
-        return present.isEmpty ? nil : present.joined(separator: separator)
+        return present.isEmpty ? nil : Local.joined(present, separator: separator)
     }
 }

@@ -3,6 +3,7 @@ package import AccessPolicy
 import Contracts
 package import FHIR
 package import LedgerCore
+import Localization
 import NodeSupport
 package import RecordStore
 
@@ -31,12 +32,12 @@ package struct MedicationEntry: Sendable {
         Reading(resource: json).name ?? DosageText.joined(concepts.map(\.concept), " / ")
     }
 
-    /// What the patient has, for a list.
+    /// What the patient has, in the reader's language.
     package var title: String {
-        let prescribed = name ?? "Unnamed medicine"
+        let prescribed = name ?? localized("Unnamed medicine")
         guard let substitute else { return prescribed }
-        let given = Reading(resource: substitute.json).name ?? "Unnamed medicine"
-        return "\(given), dispensed instead of \(prescribed)"
+        let given = Reading(resource: substitute.json).name ?? localized("Unnamed medicine")
+        return localized("\(given), dispensed instead of \(prescribed)")
     }
 
     /// The CodeableConcepts in the record: the medicine's, and a contained one's ingredients.
@@ -64,7 +65,9 @@ package struct MedicationEntry: Sendable {
     }
 
     /// The caveat and the directions: what a list shows beside the name.
-    package var detail: String? { DosageText.joined([caveat, DosageText.words(of: json)], ", ") }
+    package var detail: String? {
+        DosageText.joined([caveat.map(translated), DosageText.shown(json)], ", ")
+    }
 
     /// The transaction entry that stops one of this member's records.
     package func stopping(reason: String, by author: JSONObject, nowMs: Int64) -> JSONObject {

@@ -1,3 +1,4 @@
+import Localization
 import NodeSupport
 package import ConsoleAssets
 package import ConsoleKit
@@ -16,11 +17,12 @@ package enum CareFeature: EndpointProvider {
     ]
 
     package static let endpoints: [Endpoint] = [
-        EntryForm.all.flatMap(\.endpoints), StatusChange.all.flatMap(\.endpoints),
+        EntryForm.all.flatMap(\.endpoints).translated,
+        StatusChange.all.flatMap(\.endpoints).translated,
         Endpoint.form(
             "/care/register", name: "registerPatient", permission: .roles(CareRoles.reception),
             summary: "Registers a patient."
-        ) { try await CareHandler($0).register() },
+        ) { try await CareHandler($0).register() }.translated,
         Endpoint.form(
             "/care/requests/{id}", name: "careRequest", permission: .roles(CareRoles.doctors),
             summary: "A referral or request for an opinion, with its answers."
@@ -45,7 +47,7 @@ package enum CareFeature: EndpointProvider {
             CareHandler.medicinesPath("{id}"), name: "medicationList",
             permission: .roles(CareRoles.medication),
             summary: "A patient's current and past medicines, and vaccinations."
-        ) { try await CareHandler($0).medicationPage() },
+        ) { try await CareHandler($0).medicationPage() }.translated,
     ]
 }
 
@@ -61,14 +63,14 @@ extension CareFeature: PageContributor {
         guard case .patientSearch = slot, let caller,
             !CareRoles.reception.isDisjoint(with: caller.roles)
         else { return nil }
-        return { $0.buttonRow("Register a new patient", "/care/register") }
+        return { $0.buttonRow(localized("Register a new patient"), "/care/register") }
     }
 
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
         [
-            (CareRoles.reception, PageLink("Schedule", "/care/schedule")),
-            (CareRoles.doctors, PageLink("Referrals", "/care/requests")),
-            (Set([Role.registrationClerk]), PageLink("Register", "/care/register")),
+            (CareRoles.reception, PageLink(localized("Schedule"), "/care/schedule")),
+            (CareRoles.doctors, PageLink(localized("Referrals"), "/care/requests")),
+            (Set([Role.registrationClerk]), PageLink(localized("Register"), "/care/register")),
         ].filter { !$0.0.isDisjoint(with: caller.roles) }.map(\.1)
     }
 

@@ -1,5 +1,6 @@
 @testable import Formulary
 import LedgerCore
+import Localization
 import Testing
 
 /// The starter set's rules. Each row ends with its alerts (`!` for severe) and with words of what
@@ -35,6 +36,31 @@ import Testing
             (kinds.isEmpty ? "-" : kinds.sorted().joined(separator: " ")) == alerts
             && (gap == "-" ? gaps.isEmpty : gap == "*" || gaps.contains(gap))
         #expect(isRight, "\(row): \(report.lines.dropLast(2))")
+        for text in report.alerts.map(\.text) + report.notChecked + [report.summary, report.scope] {
+            expectSpanish(text)
+        }
+    }
+
+    /// Only names and quotations stay English, and no number changes.
+    private func expectSpanish(_ english: String) {
+        let spanish = Language.$current.withValue(.spanish) { translated(english) }
+        let unquoted = spanish.split(separator: "\"", omittingEmptySubsequences: false).enumerated()
+            .filter { $0.offset % 2 == 0 }.map(\.element).joined()
+        let words = Set(unquoted.lowercased().split { !$0.isLetter })
+        #expect(
+            spanish != english
+                && words.isDisjoint(with: ["and", "at", "is", "not", "of", "the", "was", "with"]),
+            "\(spanish)")
+        #expect(spanish.split { !$0.isNumber } == english.split { !$0.isNumber })
+    }
+
+    @Test func everyEffectIsTranslated() throws {
+        let knowledge = try DrugKnowledge.starter()
+        Language.$current.withValue(.markedSpanish) {
+            for rule in knowledge.interactions + knowledge.crossReactions {
+                #expect(translatedTerm(rule.text) != rule.text)
+            }
+        }
     }
 
     @Test func allergiesAreFoundInBothDirections() throws {

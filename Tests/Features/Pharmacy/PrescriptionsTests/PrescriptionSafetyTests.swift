@@ -23,6 +23,7 @@ struct PrescriptionSafetyTests {
             try await stage.checkWhatStillActs()
             try await stage.shareOverrides()
             try await stage.dieElsewhere()
+            try await stage.workInSpanish()
         }
     }
 }

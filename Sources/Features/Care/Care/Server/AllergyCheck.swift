@@ -2,6 +2,7 @@ import ConsoleKit
 import Formulary
 import HTTPKit
 import Hummingbird
+import Localization
 import NodeSupport
 
 /// Checks an allergy against current medicines. It is saved first: no warning may hold it back.
@@ -22,16 +23,17 @@ extension Chart {
             throw NodeError(.notFound, "this patient has no such allergy")
         }
         let result = try await check(allergy)
-        return await handler.page(title: "Allergy saved") { html in
-            html.element("p", "Recorded allergy: \(allergy.reading.title)")
+        return await handler.page(title: localized("Allergy saved")) { html in
+            html.element("p", localized("Recorded allergy: \(allergy.reading.title)"))
             switch result {
             case .success(let report): html.safetyReport(report)
             case .failure(let error):
                 html.paragraph(
-                    "Not checked against current medicines: \(error.message).", style: "alert")
+                    localized("Not checked against current medicines: \(error.message)."),
+                    style: "alert")
             }
-            html.buttonRow("Review medicines", CareHandler.medicinesPath(patient.id))
-            html.buttonRow("Back to the chart", "/patients/\(patient.id)")
+            html.buttonRow(localized("Review medicines"), CareHandler.medicinesPath(patient.id))
+            html.buttonRow(localized("Back to the chart"), "/patients/\(patient.id)")
         }
     }
 

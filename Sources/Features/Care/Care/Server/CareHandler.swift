@@ -8,6 +8,7 @@ import HTTPKit
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -169,7 +170,7 @@ struct CareHandler: RouteHandler {
         }
         let own = may(CareRoles.clinicians) ? "\(caller.person)" : ""
         if !own.isEmpty, !options.contains(where: { $0.value == own }) {
-            options.insert((own, "Me"), at: 0)
+            options.insert((own, localized("Me")), at: 0)
         }
         return Field("clinician", label, .select(options), isRequired: true, initial: own)
     }

@@ -1,6 +1,7 @@
 import CivilTime
 import ConsoleKit
 import FHIR
+import Localization
 
 /// Code and identifier systems.
 enum Systems {
@@ -37,6 +38,9 @@ extension JSONObject {
 }
 
 extension [Field.Option] {
+    /// For a field. The records get the English labels.
+    var shown: [Field.Option] { map { ($0.value, translatedTerm($0.label)) } }
+
     func label(of value: String?) -> String? { first { $0.value == value }?.label }
 }
 
@@ -74,9 +78,9 @@ struct LocalTime {
     /// reader's time zone.
     static func words(_ text: String?) -> String? {
         guard let text, text.contains("T"), let time = LocalTime(text) else {
-            return text.map(FHIRTime.words)
+            return text.map(Local.date)
         }
-        return FHIRTime.minute(time.ms)
+        return Local.minute(time.ms)
     }
 }
 
@@ -89,7 +93,7 @@ extension CareHandler {
         // A day begins up to 14 hours before it does in UTC.
         let slackMs = text.contains("T") ? LocalTime.toleranceMs : Duration.hours(14).signedMs
         guard time.ms <= nowMs + slackMs else {
-            throw FormError(name, "This must not be in the future.")
+            throw FormError(name, localized("This must not be in the future."))
         }
         return text
     }

@@ -3,6 +3,7 @@ import FHIR
 import HTTPKit
 import Hummingbird
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -13,7 +14,7 @@ struct EntryForm: Sendable {
     /// Of its button on the patient's page.
     let label: String
     let title: String
-    var button = "Save"
+    var button = translatable("Save")
     var hint: String?
     let roles: Set<Role>
     /// The query parameters that it takes.
@@ -50,11 +51,14 @@ struct EntryForm: Sendable {
             ? CareHandler.medicinesPath(chart.patient.id) : "/patients/\(chart.patient.id)"
         let visit = name == "appointment" ? nil : chart.visit
         let form = Form(
-            title, action: path(chart.patient.id) + (call.query.map { "?\($0)" } ?? ""),
-            fields: try await fields(chart), button: button, cancel: back
+            localized(key: title),
+            action: path(chart.patient.id) + (call.query.map { "?\($0)" } ?? ""),
+            fields: try await fields(chart), button: localized(key: button), cancel: back
         ) { html in
-            if let visit { html.paragraph("Open visit: \(visit.summary)", style: "quiet") }
-            if let hint { html.paragraph(hint, style: "quiet") }
+            if let visit {
+                html.paragraph(localized("Open visit: \(visit.summary)"), style: "quiet")
+            }
+            if let hint { html.paragraph(localized(key: hint), style: "quiet") }
         }
         return try await handler.answer(form: form) { values in
             let entries = try await entries(chart, values)
@@ -118,7 +122,7 @@ struct Chart {
     func day(_ name: String, _ values: FormValues) throws -> String? {
         guard let day = try handler.past(name, values) else { return nil }
         guard day >= patient.json["birthDate"]?.string ?? "" else {
-            throw FormError(name, "This must not be before the patient's birth.")
+            throw FormError(name, localized("This must not be before the patient's birth."))
         }
         return day
     }
@@ -140,7 +144,7 @@ extension CareRecord {
     var isReplaced: Bool { json.items("link").contains { $0["type"]?.string == "replaced-by" } }
 
     /// Title and time.
-    var summary: String { line(reading.title, LocalTime.words(reading.time.start)) }
+    var summary: String { line(reading.shownTitle, LocalTime.words(reading.time.start)) }
 }
 
 extension CareHandler {
@@ -160,13 +164,17 @@ extension Field {
     }
 
     /// The labelling rules read codes and titles, but neither a note's text nor a file.
-    static let sensitivity = Field(
-        "sensitivity", "Sensitive information",
-        .select([
-            ("PSY", "Mental health"), ("SUD", "Substance use"), ("HIV", "HIV"),
-            ("SEX", "Sexual and reproductive health"), ("GDIS", "Genetic findings"),
-            ("SDV", "Abuse and violence"),
-        ]), hint: "Sensitive records are left out of ordinary sharing.")
+    static var sensitivity: Field {
+        Field(
+            "sensitivity", localized("Sensitive information"),
+            .select([
+                ("PSY", localized("Mental health")), ("SUD", localized("Substance use")),
+                ("HIV", localized("HIV")),
+                ("SEX", localized("Sexual and reproductive health")),
+                ("GDIS", localized("Genetic findings")),
+                ("SDV", localized("Abuse and violence")),
+            ]), hint: localized("Sensitive records are left out of ordinary sharing."))
+    }
 }
 
 extension FormValues {

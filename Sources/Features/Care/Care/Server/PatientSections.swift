@@ -2,6 +2,7 @@ import CivilTime
 import ConsoleKit
 import FHIR
 import LedgerCore
+import Localization
 
 /// What this feature adds to a patient's page.
 extension CareHandler {
@@ -18,12 +19,12 @@ extension CareHandler {
     /// On a copy, the forms are those of this member's record of the patient, or registration.
     func actions(_ shown: CareRecord) async throws -> [PatientAction] {
         let list = PatientAction(
-            "Medication list", Self.medicinesPath(shown.id), group: .medication, rank: 7)
+            localized("Medication list"), Self.medicinesPath(shown.id), group: .medication, rank: 7)
         let pages = may(CareRoles.medication) ? [list] : []
         guard may(CareRoles.reception) else { return pages }
         guard let patient = try await localPatient(for: shown) else {
             let register = PatientAction(
-                "Register here to add records", "/care/register?from=\(shown.id)",
+                localized("Register here to add records"), "/care/register?from=\(shown.id)",
                 group: .administration, rank: 0)
             return shown.isCopy ? pages + [register] : pages
         }
@@ -33,10 +34,11 @@ extension CareHandler {
                 let (group, rank) = Self.places[form.name] ?? (.record, nil)
                 guard form.name == EntryForm.visit.name, let visit else {
                     return PatientAction(
-                        form.label, form.path(patient.id), group: group, rank: rank)
+                        localized(key: form.label), form.path(patient.id), group: group, rank: rank)
                 }
                 let close = StatusChange.visit
-                return PatientAction(close.label, close.path(visit.id), group: group, rank: rank)
+                return PatientAction(
+                    localized(key: close.label), close.path(visit.id), group: group, rank: rank)
             }
     }
 
@@ -53,9 +55,10 @@ extension CareHandler {
         ).map { found in
             let isManaged = may(CareRoles.reception) && !found.isCopy
             return WorkItem(
-                "Appointment",
+                localized("Appointment"),
                 path: isManaged ? StatusChange.appointment.path(found.id) : "#\(found.reference)",
-                detail: found.appointmentLine, badge: found.meetingLink == nil ? nil : "Remote")
+                detail: found.appointmentLine,
+                badge: found.meetingLink == nil ? nil : localized("Remote"))
         }
         if may(CareRoles.doctors) {
             var seen: Set<String> = []
@@ -64,14 +67,14 @@ extension CareHandler {
                 atMost: Self.plannedMax
             ).filter { seen.insert($0.isCopy ? $0.id : $0.requisition ?? $0.id).inserted }.map {
                 WorkItem(
-                    RequestKind($0)?.label ?? "", path: "/care/requests/\($0.id)",
+                    translatedTerm(RequestKind($0)?.label ?? ""), path: "/care/requests/\($0.id)",
                     detail: $0.summary)
             }
         }
         guard !items.isEmpty else { return nil }
         return { [items] html in
             html.styleSheet("care.css")
-            html.section("Planned care", id: "planned", listing: items)
+            html.section(localized("Planned care"), id: "planned", listing: items)
         }
     }
 
@@ -96,10 +99,14 @@ extension CareHandler {
             guard hasButtons else { return }
             html.element("p", [("class", "buttons")]) { html in
                 keep(record, &html)
-                if let change { html.linkButton(change.label, change.path(record.id)) }
-                if let list { html.linkButton("Medication list", Self.medicinesPath(list)) }
+                if let change {
+                    html.linkButton(localized(key: change.label), change.path(record.id))
+                }
+                if let list {
+                    html.linkButton(localized("Medication list"), Self.medicinesPath(list))
+                }
                 if isRequest {
-                    html.linkButton("Request and answers", "/care/requests/\(record.id)")
+                    html.linkButton(localized("Request and answers"), "/care/requests/\(record.id)")
                 }
             }
         }
@@ -111,13 +118,13 @@ extension CareHandler {
             html.element(
                 "a",
                 [("class", "button"), ("href", link), ("target", "_blank"), ("rel", "noreferrer")],
-                "Join meeting")
+                localized("Join meeting"))
         }
         guard may(CareRoles.reception), StatusChange.appointment.applies(to: record),
             let patient = record.patientID
         else { return }
         html.linkButton(
-            "Open visit", EntryForm.visit.path(patient) + "?appointment=\(record.id)",
+            localized("Open visit"), EntryForm.visit.path(patient) + "?appointment=\(record.id)",
             isPrimary: true)
     }
 }

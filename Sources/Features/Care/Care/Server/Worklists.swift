@@ -62,7 +62,9 @@ extension CareHandler {
             html.section(
                 "Appointments on \(FHIRTime.words(day))", id: "appointments", listing: booked,
                 empty: "None. Book one on a patient's page.")
-            html.section("Open visits", id: "visits", listing: visits, empty: "None.")
+            html.section(
+                "Open visits", id: "visits", listing: visits,
+                empty: "None. Open one from an appointment or a patient's page.")
         }
     }
 
@@ -204,7 +206,8 @@ extension CareRecord {
     /// When, why and with whom.
     var appointmentLine: String {
         line(
-            LocalTime.words(json["start"]?.string), json["description"]?.filled ?? reading.title,
+            LocalTime.words(json["start"]?.string),
+            json["description"]?.filled ?? reading.shownTitle,
             clinician?.display)
     }
 }

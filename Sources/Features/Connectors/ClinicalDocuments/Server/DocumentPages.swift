@@ -8,6 +8,7 @@ package import HTTPKit
 import Hummingbird
 import Intake
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 import SearchIndex
@@ -39,13 +40,16 @@ extension ClinicalDocumentsFeature: PageContributor {
         case .patient(let patient):
             let items = try await documents(of: patient.row, handlers.reader(call))
             guard !items.isEmpty else { return nil }
-            return { $0.section("Clinical documents", id: "clinical-documents", listing: items) }
+            return {
+                $0.section(
+                    localized("Clinical documents"), id: "clinical-documents", listing: items)
+            }
         case .record(let stored, let patient) where stored.row.type == "DocumentReference":
             let type = try stored.parsed().attachment?["contentType"]
             let bare = String(type?.string?.prefix { $0 != ";" } ?? "")
             guard (mediaTypes + ["text/xml", "application/xml"]).contains(bare) else { return nil }
             let path = "/patients/\(patient)/documents/\(stored.row.fhirID)"
-            return { $0.buttonRow("Read document", path, isPrimary: true) }
+            return { $0.buttonRow(localized("Read document"), path, isPrimary: true) }
         default: return nil
         }
     }
@@ -65,10 +69,11 @@ extension ClinicalDocumentsFeature: PageContributor {
             let stored = try await reader.opened(found.row)
             let reading = Reading(resource: try stored.parsed())
             let facts = [
-                reading.mistake, reading.state == "superseded" ? "replaced" : nil,
+                reading.mistake.map(translatedTerm),
+                reading.state == "superseded" ? localized("replaced") : nil,
                 reading.resource.reference("custodian")?.display,
                 reading.resource.attachment?["creation"]?.string.map {
-                    FHIRTime.words(String($0.prefix(10)))
+                    Local.date(String($0.prefix(10)))
                 },
             ]
             items.append(
@@ -114,8 +119,8 @@ private struct DocumentPage: RouteHandler {
             html.element("p", [("class", "quiet")]) { html in
                 html.element("a", [("href", path)], person["name"]?.humanName ?? "No name")
                 let facts = [
-                    person["birthDate"]?.string.map { "born \(FHIRTime.words($0))" },
-                    document.date.map { "written \(FHIRTime.words($0))" },
+                    person["birthDate"]?.string.map { "born \(Local.date($0))" },
+                    document.date.map { "written \(Local.date($0))" },
                     document.authors.isEmpty ? nil : document.authors.joined(separator: ", "),
                     document.custodian,
                 ]

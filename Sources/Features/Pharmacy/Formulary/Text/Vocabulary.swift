@@ -1,4 +1,4 @@
-/// The English and Latin of prescriptions, apart from the names of medicines.
+/// The English and Latin of prescriptions, and some Spanish, apart from the names of medicines.
 enum Vocabulary {
     static let synonyms = table(
         """
@@ -19,7 +19,8 @@ enum Vocabulary {
         monday: mon mondays; tuesday: tue tuesdays; wednesday: wed wednesdays; thursday: thu
         thursdays; friday: fri fridays; saturday: sat saturdays; sunday: sundays; hydrochloride:
         hcl; sulfate: sulphate; besylate: besilate; modified: mr sr er xr xl cr la retard extended
-        prolonged sustained slow controlled
+        prolonged sustained slow controlled; tablet: comprimido comprimidos tableta tabletas;
+        capsule: capsula capsulas
         """
     ).mapValues { $0.split(separator: " ").map(String.init) }
 

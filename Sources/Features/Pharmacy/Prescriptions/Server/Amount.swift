@@ -1,5 +1,7 @@
+import ConsoleKit
 import FHIR
 import HTTPKit
+import Localization
 import PrescriptionsContract
 
 /// A quantity of a medicine, exact to three decimal places.
@@ -32,6 +34,18 @@ struct Amount: Equatable, Sendable, CustomStringConvertible {
 
     /// With its unit, if there is one.
     func words(_ unit: String?) -> String { description + (unit.map { " \($0)" } ?? "") }
+}
+
+/// In the console.
+extension Amount {
+    init?(typed: String) {
+        let text = Local.asciiDigits(typed)
+        guard DecimalText.ambiguity(text) == nil else { return nil }
+        self.init(text: DecimalText(typed: text)?.text ?? "")
+    }
+
+    /// Like `words`, in the reader's language.
+    func shown(_ unit: String? = nil) -> String { DosageText.quantity(description, unit) }
 }
 
 extension Amount: JSONWritable {

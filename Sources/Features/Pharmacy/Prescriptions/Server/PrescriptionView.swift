@@ -1,5 +1,6 @@
 import FHIR
 import LedgerCore
+import Localization
 import NodeSupport
 import PrescriptionsContract
 
@@ -32,6 +33,8 @@ struct PrescriptionView: Sendable {
     var medicine: String { concept?.concept ?? order.medicine ?? "Unnamed medicine" }
 
     func words(_ thousandths: UInt64) -> String { Amount(thousandths).words(order.unit) }
+
+    func shown(_ thousandths: UInt64) -> String { Amount(thousandths).shown(order.unit) }
 
     /// The state in a line, in lower case.
     var summary: String {
@@ -78,5 +81,9 @@ extension PrescriptionStatus {
         self == .dispensed ? "fully dispensed" : String(rawValue.map { $0 == "-" ? " " : $0 })
     }
 
-    var label: String { words.prefix(1).uppercased() + words.dropFirst() }
+    /// In the reader's language.
+    var label: String {
+        let words = translatedTerm(words)
+        return words.prefix(1).uppercased() + words.dropFirst()
+    }
 }

@@ -6,6 +6,7 @@ import FeatureKit
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import Notifications
 import RecordStore
 import SearchIndex
@@ -19,7 +20,8 @@ extension Notice.Kind {
 
     /// For a patient or a guardian: the same.
     static let medicineRecalled = Notice.Kind(
-        "medicine-recalled", headline: "A medicine that you received has been recalled"
+        "medicine-recalled",
+        headline: translatable("A medicine that you received has been recalled")
     ) { _ in "a medicine that you received was recalled; contact your pharmacy" }
 }
 

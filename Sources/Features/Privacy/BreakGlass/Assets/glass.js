@@ -1,5 +1,6 @@
 // Opens a patient's records in an emergency, and goes there.
 
+import { localized } from "./localized.js";
 import { ask } from "./ask.js";
 import { show } from "./opened.js";
 import { byOwnKey, fail } from "./stamp.js";
@@ -22,11 +23,11 @@ async function send(path, headers = {}) {
 /** Opens the records, or leads to who asks for the person; whether this page is left. */
 async function openRecords(isByAccount) {
   if (isByAccount) {
-    status.textContent = "Redirecting to your work account…";
+    status.textContent = localized("Redirecting to your work account…");
     location.assign((await send("/console/account")).location);
     return true;
   }
-  status.textContent = "Confirm on your device if prompted…";
+  status.textContent = localized("Confirm on your device if prompted…");
   const headers = await byOwnKey("POST", place);
   status.textContent = "Opening…";
   return show(status, await send(place, headers));

@@ -1,31 +1,41 @@
 import ConsoleKit
 import FHIR
+import Localization
 import RecordStore
 
 extension EntryForm {
     /// Records a death, corrects its date, or withdraws it.
     static let death = EntryForm(
-        name: "death", label: "Death", title: "Record a death", roles: CareRoles.doctors,
+        name: "death", label: translatable("Death"), title: translatable("Record a death"),
+        roles: CareRoles.doctors,
         fields: { chart in
             let known = String(chart.patient.json["deceasedDateTime"]?.string?.prefix(10) ?? "")
             let date = Field(
-                "died", "Date of death", .date, isRequired: !chart.isDeceased, initial: known)
-            let mistake = Field("alive", "Recorded in error: the patient is alive", .checkbox)
+                "died", localized("Date of death"), .date, isRequired: !chart.isDeceased,
+                initial: known)
+            let mistake = Field(
+                "alive", localized("Recorded in error: the patient is alive"), .checkbox)
             return chart.isDeceased ? [date, mistake] : [date]
         },
         entries: { chart, values in
             let patient = chart.patient
             var died: String?
             if chart.isDeceased, values["alive"] != nil {
-                chart.confirm(["Prescriptions that the death ended must be written again."])
+                chart.confirm([
+                    localized("Prescriptions that the death ended must be written again.")
+                ])
             } else if let day = try chart.day("died", values) {
                 died = day
                 chart.confirm([
-                    "This records that \(patient.name) died on \(FHIRTime.words(day)), and ends "
-                        + "their open prescriptions here for good."
+                    localized(
+                        """
+                        This records that \(patient.name) died on \(Local.date(day)), and ends \
+                        their open prescriptions here for good.
+                        """
+                    )
                 ])
             } else {
-                throw FormError("died", "Enter the date, or tick the box below.")
+                throw FormError("died", localized("Enter the date, or tick the box below."))
             }
             let changed = patient.json.setting(["deceasedBoolean": nil, "deceasedDateTime": died])
             return [.updating(patient.reference, with: changed, etag: patient.stored.row.etag)]

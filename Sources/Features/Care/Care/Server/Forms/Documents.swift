@@ -1,6 +1,7 @@
 import ConsoleKit
 import FHIR
 import LedgerCore
+import Localization
 
 /// Notes and uploaded files.
 extension EntryForm {
@@ -12,14 +13,16 @@ extension EntryForm {
     ]
 
     static let note = EntryForm(
-        name: "note", label: "Note", title: "Write a note", roles: CareRoles.clinicians,
+        name: "note", label: translatable("Note"), title: translatable("Write a note"),
+        roles: CareRoles.clinicians,
         fields: { chart in
             [
                 Field(
-                    "type", "Type", .select(noteTypes), isRequired: true,
+                    "type", localized("Type"), .select(noteTypes.shown), isRequired: true,
                     initial: chart.handler.may(CareRoles.doctors) ? "11506-3" : "34746-8"),
-                Field("title", "Title"), Field("text", "Note", .lines, isRequired: true),
-                .time("Date"), .sensitivity,
+                Field("title", localized("Title")),
+                Field("text", localized("Note"), .lines, isRequired: true),
+                .time(localized("Date")), .sensitivity,
             ]
         },
         entries: { chart, values in
@@ -34,18 +37,22 @@ extension EntryForm {
         })
 
     static let document = EntryForm(
-        name: "document", label: "Upload", title: "Upload a document", button: "Upload",
+        name: "document", label: translatable("Upload"), title: translatable("Upload a document"),
+        button: translatable("Upload"),
         roles: CareRoles.reception,
         fields: { _ in
             [
                 Field(
-                    "file", "File", .file, isRequired: true,
-                    hint: "Up to \(FormValues.fileBytesMax >> 20) MiB."),
-                Field("title", "Title", isRequired: true), .time("Date"), .sensitivity,
+                    "file", localized("File"), .file, isRequired: true,
+                    hint: localized("Up to \(FormValues.fileBytesMax >> 20) MiB.")),
+                Field("title", localized("Title"), isRequired: true), .time(localized("Date")),
+                .sensitivity,
             ]
         },
         entries: { chart, values in
-            guard let file = values.file("file") else { throw FormError("file", "Choose a file.") }
+            guard let file = values.file("file") else {
+                throw FormError("file", localized("Choose a file."))
+            }
             let binary = JSONObject([
                 "contentType": file.mediaType, "data": Base64.encode(file.bytes),
             ])

@@ -3,19 +3,25 @@ import FHIR
 import FeatureKit
 import HTTPKit
 import LedgerCore
+import Localization
 import Terminology
 
 /// Problems, allergies and care plans.
 extension EntryForm {
     static let problem = EntryForm(
-        name: "problem", label: "Problem", title: "Add a problem", roles: CareRoles.doctors,
+        name: "problem", label: translatable("Problem"), title: translatable("Add a problem"),
+        roles: CareRoles.doctors,
         fields: { chart in
             chart.diagnosisFields + [
                 Field(
-                    "certainty", "Certainty",
-                    .radio([("confirmed", "Confirmed"), ("provisional", "Provisional")]),
+                    "certainty", localized("Certainty"),
+                    .radio([
+                        ("confirmed", localized("Confirmed")),
+                        ("provisional", localized("Provisional")),
+                    ]),
                     isRequired: true, initial: "confirmed"),
-                Field("onset", "Since", .date), Field("comment", "Comment", .lines), .sensitivity,
+                Field("onset", localized("Since"), .date),
+                Field("comment", localized("Comment"), .lines), .sensitivity,
             ]
         },
         entries: { chart, values in
@@ -38,37 +44,47 @@ extension EntryForm {
         })
 
     static let allergy = EntryForm(
-        name: "allergy", label: "Allergy", title: "Record an allergy", roles: CareRoles.clinicians,
+        name: "allergy", label: translatable("Allergy"), title: translatable("Record an allergy"),
+        roles: CareRoles.clinicians,
         query: ["check"],
         fields: { _ in
-            Field("substance", "Substance").typeAhead(.allergen) + [
+            Field("substance", localized("Substance")).typeAhead(.allergen) + [
                 Field(
-                    "category", "Category",
+                    "category", localized("Category"),
                     .select([
-                        ("medication", "Medication"), ("food", "Food"),
-                        ("environment", "Environment"), ("biologic", "Biologic"),
+                        ("medication", localized("Medication")), ("food", localized("Food")),
+                        ("environment", localized("Environment")),
+                        ("biologic", localized("Biologic")),
                     ])),
-                Field("reaction", "Reaction", hint: "Such as a rash or anaphylaxis."),
                 Field(
-                    "criticality", "Risk of a serious reaction",
-                    .select([("high", "High"), ("low", "Low"), ("unable-to-assess", "Unknown")])),
-                Field("none", "No known allergy", .checkbox),
+                    "reaction", localized("Reaction"),
+                    hint: localized("Such as a rash or anaphylaxis.")),
+                Field(
+                    "criticality", localized("Risk of a serious reaction"),
+                    .select([
+                        ("high", localized("High")), ("low", localized("Low")),
+                        ("unable-to-assess", localized("Unknown")),
+                    ])),
+                Field("none", translatedTerm("No known allergy"), .checkbox),
             ]
         }, entries: { try await $0.allergy($1) })
 
     static let plan = EntryForm(
-        name: "plan", label: "Care plan", title: "Write a care plan", roles: CareRoles.clinicians,
+        name: "plan", label: translatable("Care plan"), title: translatable("Write a care plan"),
+        roles: CareRoles.clinicians,
         fields: { chart in
             let problems: [Field.Option] = try await chart.active("Condition").map {
                 ($0.reference, $0.reading.title)
             }
-            return [Field("title", "Title", isRequired: true)]
-                + (problems.isEmpty ? [] : [Field("problems", "Problems", .checkboxes(problems))])
+            return [Field("title", localized("Title"), isRequired: true)]
+                + (problems.isEmpty
+                    ? [] : [Field("problems", localized("Problems"), .checkboxes(problems))])
                 + [
-                    Field("goals", "Goals", .lines),
+                    Field("goals", localized("Goals"), .lines),
                     Field(
-                        "activities", "Activities", .lines, isRequired: true, hint: "One a line."),
-                    .time("Starts"), Field("end", "Ends", .date),
+                        "activities", localized("Activities"), .lines, isRequired: true,
+                        hint: localized("One a line.")),
+                    .time(localized("Starts")), Field("end", localized("Ends"), .date),
                 ]
         }, entries: { try await [$0.plan($1)] })
 }
@@ -82,16 +98,25 @@ extension Chart {
     fileprivate var diagnosisFields: [Field] {
         let missing = [(TermSystem.icd10CM, "ICD-10"), (.snomed, "SNOMED CT")]
             .filter { !terms.isImported($0.0) }.map(\.1)
-        var hint = "ICD-10, such as J45.9, or a SNOMED CT id. It replaces a suggestion's code."
+        var hint = localized(
+            "ICD-10, such as J45.9, or a SNOMED CT id. It replaces a suggestion's code.")
         if !missing.isEmpty {
             hint +=
-                " \(missing.joined(separator: " and ")) codes are not checked, because the "
-                + "terminology is not imported."
+                " "
+                + localized(
+                    """
+                    \(Local.list(missing)) codes are not checked, because the terminology is not \
+                    imported.
+                    """
+                )
         }
-        let label = missing.count == 2 ? "Code (not checked)" : "Code"
-        let source = "Suggestions are from a short, model-written list."
-        return Field("problem", "Problem", isRequired: true, hint: missing.count == 2 ? source : "")
-            .typeAhead(.diagnosis) + [Field("code", label, hint: hint)]
+        let label = missing.count == 2 ? localized("Code (not checked)") : localized("Code")
+        let source = localized("Suggestions are from a short, model-written list.")
+        return Field(
+            "problem", localized("Problem"), isRequired: true,
+            hint: missing.count == 2 ? source : ""
+        )
+        .typeAhead(.diagnosis) + [Field("code", label, hint: hint)]
     }
 
     /// A typed code takes the place of a suggestion's.
@@ -101,8 +126,9 @@ extension Chart {
         }
         let check = try DiagnosisCheck(code: code, text: text, terms)
         switch check.verdict {
-        case .invalid(let reason): throw FormError("code", reason)
-        case .differs(let reason): confirm(["The code may not match “\(text)”. \(reason)"])
+        case .invalid(let reason): throw FormError("code", translated(reason))
+        case .differs(let reason):
+            confirm([localized("The code may not match “\(text)”. \(translated(reason))")])
         case .agrees, .notChecked: break
         }
         let coding = JSONObject.coding(check.system, check.code).adding(["display": check.display])
@@ -126,15 +152,17 @@ extension Chart {
                 ["substance", "category", "reaction", "criticality"].allSatisfy({
                     values[$0] == nil
                 })
-            else { throw FormError("none", "Clear this box, or the fields above.") }
+            else { throw FormError("none", localized("Clear this box, or the fields above.")) }
             guard known.count == denials.count else {
-                throw FormError("none", "An allergy is recorded. Resolve or correct it first.")
+                throw FormError(
+                    "none", localized("An allergy is recorded. Resolve or correct it first."))
             }
             code = .concept(Systems.snomed, Self.noKnownAllergy, "No known allergy")
-        } else if ["", "none", "nil", "no", "n/a", "-"].contains(
+        } else if ["", "none", "nil", "no", "n/a", "-", "ninguna", "ninguno", "nada"].contains(
             values["substance"]?.lowercased() ?? "")
         {
-            throw FormError("substance", "Name the substance, or tick “No known allergy”.")
+            throw FormError(
+                "substance", localized("Name the substance, or tick “No known allergy”."))
         }
         let status = { JSONObject.hl7("allergyintolerance-clinical", $0) }
         let reaction = values["reaction"].map {
@@ -156,7 +184,7 @@ extension Chart {
     fileprivate func plan(_ values: FormValues) async throws -> JSONObject {
         let start = LocalTime(values["time"])?.day
         if let start, let end = values["end"], end < start {
-            throw FormError("end", "This must not be before the start.")
+            throw FormError("end", localized("This must not be before the start."))
         }
         let activities = (values["activities"] ?? "").split(separator: "\n")
             .filter { !$0.allSatisfy(\.isWhitespace) }.map {

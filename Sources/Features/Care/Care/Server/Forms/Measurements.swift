@@ -2,6 +2,7 @@ import AccessPolicy
 import ConsoleKit
 import FHIR
 import LedgerCore
+import Localization
 import Orders
 
 /// One number of FHIR's vital-signs profile.
@@ -104,13 +105,14 @@ private struct Scale {
     ]
 
     func field(prefix: String = "") -> Field {
-        let options: [Field.Option] = zip(lowest..., grades).map { grade, words in
-            (
+        let options: [Field.Option] = zip(lowest..., grades).map { grade, english in
+            let words = translatedTerm(english)
+            return (
                 "\(grade)",
                 words.isEmpty ? "\(grade)" : concepts.isEmpty ? "\(grade): \(words)" : words
             )
         }
-        return Field(name, prefix + label, .select(options))
+        return Field(name, prefix + translatedTerm(label), .select(options))
     }
 
     func grade(_ values: FormValues) -> Int? { values[name].flatMap { Int($0) } }
@@ -128,16 +130,17 @@ private struct Scale {
 
 extension EntryForm {
     static let vitals = EntryForm(
-        name: "vitals", label: "Vital signs", title: "Record vital signs",
+        name: "vitals", label: translatable("Vital signs"),
+        title: translatable("Record vital signs"),
         roles: CareRoles.clinicians,
         fields: { chart in
             let plausibility = Plausibility(
                 chart.handler.reader.access, patient: chart.patient.json)
             return VitalSign.all.map {
                 Field(
-                    $0.name, $0.label, .number(VitalSign.numbers, unit: $0.unit),
+                    $0.name, translatedTerm($0.label), .number(VitalSign.numbers, unit: $0.unit),
                     hint: plausibility.gap($0.loinc, unit: $0.ucum, at: chart.handler.now) ?? "")
-            } + [.time("Measured")]
+            } + [.time(localized("Measured"))]
         },
         entries: { chart, values in
             let pressure = try panel(
@@ -153,11 +156,14 @@ extension EntryForm {
         })
 
     static let score = EntryForm(
-        name: "score", label: "Scores", title: "Record scores", roles: CareRoles.clinicians,
+        name: "score", label: translatable("Scores"), title: translatable("Record scores"),
+        roles: CareRoles.clinicians,
         fields: { _ in
             Scale.single.map { $0.field() }
-                + Scale.glasgow.map { $0.field(prefix: "Glasgow Coma Scale: ") } + [
-                    .time("Assessed")
+                + Scale.glasgow.map {
+                    $0.field(prefix: translatedTerm("Glasgow Coma Scale") + ": ")
+                } + [
+                    .time(localized("Assessed"))
                 ]
         },
         entries: { chart, values in
@@ -175,7 +181,8 @@ extension EntryForm {
         let given = parts.compactMap(\.members)
         guard !given.isEmpty else { return nil }
         if let missing = parts.first(where: { $0.members == nil }) {
-            throw FormError(missing.field, "\(label) needs this value too.")
+            throw FormError(
+                missing.field, localized("\(translatedTerm(label)) needs this value too."))
         }
         return JSONObject([
             "code": JSONObject.coded(Systems.loinc, loinc, text: label), "component": given,
@@ -203,7 +210,7 @@ extension Chart {
         _ category: String, _ findings: [JSONObject?], _ values: FormValues
     ) throws -> [JSONObject] {
         let (given, time) = (findings.compactMap { $0 }, try handler.past("time", values))
-        guard !given.isEmpty else { throw FormError(nil, "Enter at least one value.") }
+        guard !given.isEmpty else { throw FormError(nil, localized("Enter at least one value.")) }
         let dated = try (findings + [VitalSign.bodyMassIndex(values)]).compactMap {
             try $0?.adding(["effectiveDateTime": time]).parsed()
         }

@@ -6,6 +6,7 @@ import Hummingbird
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 import PatientIdentity
 import RecordStore
@@ -15,9 +16,12 @@ import SearchIndex
 extension CareHandler {
     /// Recent patients from whom the identifier systems in use are learned.
     private static let samplesMax = 20
-    private static let genders: [Field.Option] = [
-        ("female", "Female"), ("male", "Male"), ("other", "Other"), ("unknown", "Unknown"),
-    ]
+    private static var genders: [Field.Option] {
+        [
+            ("female", localized("Female")), ("male", localized("Male")),
+            ("other", localized("Other")), ("unknown", localized("Unknown")),
+        ]
+    }
 
     /// With `from`, starts from another member's copy of the patient, and links the two.
     func register() async throws -> Response {
@@ -33,16 +37,21 @@ extension CareHandler {
         }
         let systems = try await usualSystems()
         let form = Form(
-            "Register a patient", action: "/care/register" + (copy.map { "?from=\($0.id)" } ?? ""),
+            localized("Register a patient"),
+            action: "/care/register" + (copy.map { "?from=\($0.id)" } ?? ""),
             fields: Self.fields(copy?.json, nationalSystem: systems["NI"]) + [
                 try await visitField()
             ],
-            button: "Register", cancel: copy.map { "/patients/\($0.id)" } ?? "/patients"
+            button: localized("Register"), cancel: copy.map { "/patients/\($0.id)" } ?? "/patients"
         ) { html in
             guard copy != nil else { return }
             html.paragraph(
-                "These details come from another member. Check them with the patient. The two "
-                    + "records will be linked.", style: "lead")
+                localized(
+                    """
+                    These details come from another member. Check them with the patient. The two \
+                    records will be linked.
+                    """
+                ), style: "lead")
         }
         return try await answer(form: form) { values in
             let numberSystem = systems["MR"] ?? "urn:cairn:patient-number:\(caller.member)"
@@ -80,28 +89,34 @@ extension CareHandler {
         }
         let isTwin = known?["multipleBirthBoolean"]?.bool ?? (known?["multipleBirthInteger"] != nil)
         return [
-            Field("given", "Given names", initial: text(name?["given"])),
-            Field("family", "Family name", isRequired: true, initial: text(name?["family"])),
-            Field("born", "Date of birth", .date, initial: text(known?["birthDate"])),
-            Field("gender", "Gender", .select(genders), initial: text(known?["gender"])),
-            Field("twin", "Twin or other multiple birth", .checkbox, initial: isTwin ? "yes" : ""),
-            Field("national", "National identifier", initial: text(national?["value"])),
+            Field("given", localized("Given names"), initial: text(name?["given"])),
             Field(
-                "system", "Issuer of the national identifier",
-                hint: "A URI, the same at every member.",
+                "family", localized("Family name"), isRequired: true, initial: text(name?["family"])
+            ),
+            Field("born", localized("Date of birth"), .date, initial: text(known?["birthDate"])),
+            Field("gender", localized("Gender"), .select(genders), initial: text(known?["gender"])),
+            Field(
+                "twin", localized("Twin or other multiple birth"), .checkbox,
+                initial: isTwin ? "yes" : ""),
+            Field(
+                "national", translatedTerm("National identifier"), initial: text(national?["value"])
+            ),
+            Field(
+                "system", localized("Issuer of the national identifier"),
+                hint: localized("A URI, the same at every member."),
                 initial: national?["system"]?.string ?? nationalSystem ?? ""),
-            Field("number", "Medical record number"),
-            Field("street", "Street", initial: text(address?["line"])),
-            Field("postcode", "Postcode", initial: text(address?["postalCode"])),
-            Field("city", "City", initial: text(address?["city"])),
-            Field("phone", "Phone", initial: contact("phone")),
-            Field("email", "Email", initial: contact("email")),
+            Field("number", translatedTerm("Medical record number")),
+            Field("street", localized("Street"), initial: text(address?["line"])),
+            Field("postcode", localized("Postcode"), initial: text(address?["postalCode"])),
+            Field("city", localized("City"), initial: text(address?["city"])),
+            Field("phone", localized("Phone"), initial: contact("phone")),
+            Field("email", localized("Email"), initial: contact("email")),
         ]
     }
 
     /// Where staff see only whom they treat, a patient without a visit would be invisible.
     private func visitField() async throws -> Field {
-        var field = try await clinicianField("Open a visit now with")
+        var field = try await clinicianField(localized("Open a visit now with"))
         field.isRequired = try records.state.accessPolicy(of: caller.member)
             .needsRelationship
         if !field.isRequired { field.initial = "" }
@@ -140,7 +155,7 @@ extension CareHandler {
         if let number = values["number"] {
             let token = "\(searchLiteral(numberSystem))|\(searchLiteral(number))"
             guard try await search("Patient", [("identifier", token)], atMost: 1).isEmpty else {
-                throw FormError("number", "Another patient has this number.")
+                throw FormError("number", localized("Another patient has this number."))
             }
             add("MR", "Medical record number", numberSystem, number)
         }
@@ -148,11 +163,14 @@ extension CareHandler {
             // Cairn's own systems grant access, and are not for this form to set.
             guard let system = values["system"], !system.hasPrefix("urn:cairn:"),
                 system.wholeMatch(of: /(https?:\/\/|urn:)[!-~]+/) != nil
-            else { throw FormError("system", "Enter the issuer's URI, such as urn:oid:1.2.3.") }
+            else {
+                throw FormError(
+                    "system", localized("Enter the issuer's URI, such as urn:oid:1.2.3."))
+            }
             add("NI", "National identifier", system, national)
         }
         if let email = values["email"], email.wholeMatch(of: /[^@\s]+@[^@\s]+/) == nil {
-            throw FormError("email", "Enter an address such as name@example.org.")
+            throw FormError("email", localized("Enter an address such as name@example.org."))
         }
         let given = values["given"]?.split(whereSeparator: \.isWhitespace).map(String.init)
         let address = JSONObject([
@@ -176,17 +194,17 @@ extension CareHandler {
     {
         var form = form
         form.fields.insert(
-            Field("distinct", "This is none of the patients above", .checkbox), at: 0)
+            Field("distinct", localized("This is none of the patients above"), .checkbox), at: 0)
         let items = try matches.map { match in
             WorkItem(
                 try CareRecord(match.stored).name, path: "/patients/\(match.row.fhirID)",
-                detail: match.summary, badge: match.isCopy ? "At another member" : nil)
+                detail: match.summary, badge: match.isCopy ? localized("At another member") : nil)
         }
         form.introduction = { html in
-            html.section("Possibly registered already", id: "duplicates", listing: items)
+            html.section(localized("Possibly registered already"), id: "duplicates", listing: items)
         }
         let error = FormError(
-            nil, "Open the matching patient, or confirm that this is somebody else.")
+            nil, localized("Open the matching patient, or confirm that this is somebody else."))
         return await page(form: form, draft: values, errors: [error])
     }
 

@@ -6,6 +6,7 @@ import HTTPKit
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import Orders
 import RecordStore
 
@@ -55,32 +56,44 @@ extension EntryForm {
         let isReferral = kind == .referral
         return EntryForm(
             name: isReferral ? "referral" : "opinion",
-            label: isReferral ? "Refer" : "Ask for opinions",
-            title: isReferral ? "Refer to another member" : "Ask specialists for an opinion",
-            button: "Send",
-            hint: "Clinical staff at the receiving member can read the request, the patient's "
-                + "details and the attachments. Answers come back only to you.",
+            label: isReferral ? translatable("Refer") : translatable("Ask for opinions"),
+            title: isReferral
+                ? translatable("Refer to another member")
+                : translatable("Ask specialists for an opinion"),
+            button: translatable("Send"),
+            hint: translatable(
+                """
+                Clinical staff at the receiving member can read the request, the patient's \
+                details and the attachments. Answers come back only to you.
+                """
+            ),
             roles: CareRoles.doctors,
             fields: { chart in
                 let options = try await chart.recipients(kind).map { $0.option }
                 let attachable = try await chart.attachable()
                 let attachments = Field(
-                    "attachments", "Attachments", .checkboxes(attachable),
-                    hint: "The latest records kept here. Name any medication in the text above.")
+                    "attachments", localized("Attachments"), .checkboxes(attachable),
+                    hint: localized(
+                        "The latest records kept here. Name any medication in the text above."))
                 return [
                     Field(
-                        "to", isReferral ? "Refer to" : "Specialists",
+                        "to", isReferral ? localized("Refer to") : localized("Specialists"),
                         isReferral ? .select(options) : .checkboxes(options), isRequired: true,
-                        hint: options.isEmpty ? "The directory lists nobody at another member." : ""
+                        hint: options.isEmpty
+                            ? localized("The directory lists nobody at another member.") : ""
                     ),
-                    Field("topic", "Subject", isRequired: true, hint: "Such as the specialty."),
-                    Field("question", isReferral ? "Reason" : "Question", .lines, isRequired: true),
-                    Field("urgent", "Urgent", .checkbox),
+                    Field(
+                        "topic", localized("Subject", context: "topic"), isRequired: true,
+                        hint: localized("Such as the specialty.")),
+                    Field(
+                        "question", isReferral ? localized("Reason") : localized("Question"),
+                        .lines, isRequired: true),
+                    Field("urgent", localized("Urgent"), .checkbox),
                 ] + (attachable.isEmpty ? [] : [attachments])
             },
             entries: { chart, values in
                 guard values.list("to").count <= specialistsMax else {
-                    throw FormError("to", "Choose at most \(specialistsMax).")
+                    throw FormError("to", localized("Choose at most \(specialistsMax)."))
                 }
                 return try await chart.requests(kind, values)
             })
@@ -123,7 +136,7 @@ extension Chart {
                     $0.reference,
                     line(
                         $0.summary, $0.type == "Observation" ? $0.reading.finding : nil,
-                        $0.stored.sidecar.sensitivity.isEmpty ? nil : "sensitive")
+                        $0.stored.sidecar.sensitivity.isEmpty ? nil : localized("sensitive"))
                 )
             }
         }

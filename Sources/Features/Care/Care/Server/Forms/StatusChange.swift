@@ -4,6 +4,7 @@ import FHIR
 import HTTPKit
 import Hummingbird
 import LedgerCore
+import Localization
 import NodeSupport
 
 /// A form that ends a visit, appointment, problem, allergy or care plan with a new version.
@@ -15,46 +16,54 @@ struct StatusChange: Sendable {
     let roles: Set<Role>
     /// The states that it ends.
     let states: [String]
-    var fields: [Field] = []
+    var fields: @Sendable () -> [Field] = { [] }
     /// The members that change.
     let members: @Sendable (CareHandler, CareRecord, FormValues) throws -> JSONObject
 
     static let visit = StatusChange(
-        name: "visits", type: "Encounter", label: "Close visit", roles: CareRoles.reception,
-        states: ["arrived", "triaged", "in-progress", "onleave"], fields: [.time("Ended")]
-    ) { handler, visit, values in
-        let end = try handler.end(of: visit, values)
-        return JSONObject(["status": "finished", "period": JSONObject(["end": end])])
-    }
+        name: "visits", type: "Encounter", label: translatable("Close visit"),
+        roles: CareRoles.reception,
+        states: ["arrived", "triaged", "in-progress", "onleave"],
+        fields: { [.time(localized("Ended", context: "time"))] },
+        members: { handler, visit, values in
+            let end = try handler.end(of: visit, values)
+            return JSONObject(["status": "finished", "period": JSONObject(["end": end])])
+        })
 
     static let appointment = StatusChange(
-        name: "appointments", type: "Appointment", label: "Cancel appointment",
+        name: "appointments", type: "Appointment", label: translatable("Cancel appointment"),
         roles: CareRoles.reception, states: ["booked", "arrived", "checked-in"],
-        fields: [Field("reason", "Reason for cancelling", isRequired: true)]
-    ) { _, _, values in
-        JSONObject(["status": "cancelled", "cancelationReason": JSONObject.text(values["reason"])])
-    }
+        fields: { [Field("reason", localized("Reason for cancelling"), isRequired: true)] },
+        members: { _, _, values in
+            JSONObject([
+                "status": "cancelled", "cancelationReason": JSONObject.text(values["reason"]),
+            ])
+        })
 
     static let all = [
         visit, appointment,
         StatusChange(
-            name: "problems", type: "Condition", label: "Resolve problem", roles: CareRoles.doctors,
-            states: ["active", "recurrence", "relapse"], fields: [.time("Resolved")]
-        ) { handler, _, values in
-            JSONObject([
-                "clinicalStatus": resolved("condition-clinical"),
-                "abatementDateTime": try handler.past("time", values),
-            ])
-        },
+            name: "problems", type: "Condition", label: translatable("Resolve problem"),
+            roles: CareRoles.doctors,
+            states: ["active", "recurrence", "relapse"],
+            fields: { [.time(localized("Resolved", context: "time"))] },
+            members: { handler, _, values in
+                JSONObject([
+                    "clinicalStatus": resolved("condition-clinical"),
+                    "abatementDateTime": try handler.past("time", values),
+                ])
+            }),
         StatusChange(
-            name: "allergies", type: "AllergyIntolerance", label: "Resolve allergy",
-            roles: CareRoles.doctors, states: ["active"]
-        ) { _, _, _ in JSONObject(["clinicalStatus": resolved("allergyintolerance-clinical")]) },
+            name: "allergies", type: "AllergyIntolerance", label: translatable("Resolve allergy"),
+            roles: CareRoles.doctors, states: ["active"],
+            members: { _, _, _ in
+                JSONObject(["clinicalStatus": resolved("allergyintolerance-clinical")])
+            }),
         StatusChange(
-            name: "plans", type: "CarePlan", label: "Complete care plan",
+            name: "plans", type: "CarePlan", label: translatable("Complete care plan"),
             roles: CareRoles.clinicians,
-            states: ["active", "on-hold"]
-        ) { _, _, _ in JSONObject(["status": "completed"]) },
+            states: ["active", "on-hold"],
+            members: { _, _, _ in JSONObject(["status": "completed"]) }),
     ]
 
     /// With its text, which replaces any that the earlier status had.
@@ -87,8 +96,10 @@ struct StatusChange: Sendable {
         let back = patient.map { "/patients/\($0.id)" } ?? "/home"
         // Worklists lead here for an appointment, so its page also offers to keep it.
         let isAppointment = type == "Appointment"
+        let label = localized(key: label)
         let form = Form(
-            isAppointment ? "Appointment" : label, action: path(record.id), fields: fields,
+            isAppointment ? localized("Appointment") : label, action: path(record.id),
+            fields: fields(),
             button: label, cancel: isAppointment ? nil : back
         ) { html in
             html.element("p", isAppointment ? record.appointmentLine : record.summary)
@@ -113,7 +124,7 @@ extension CareHandler {
             end.ms < start.ms
         else { return text }
         guard start.ms - end.ms < Duration.minutes(1).signedMs else {
-            throw FormError("time", "This must not be before the visit began.")
+            throw FormError("time", localized("This must not be before the visit began."))
         }
         return visit.reading.time.start
     }

@@ -3,48 +3,62 @@ import ConsoleKit
 import FHIR
 import HTTPKit
 import Identity
+import Localization
 
 /// Appointments and visits.
 extension EntryForm {
     static let appointment = EntryForm(
-        name: "appointment", label: "Appointment", title: "Book an appointment", button: "Book",
+        name: "appointment", label: translatable("Appointment"),
+        title: translatable("Book an appointment"), button: translatable("Book"),
         roles: CareRoles.reception,
         fields: { chart in
             [
-                Field("reason", "Reason", isRequired: true),
-                try await chart.handler.clinicianField("With"),
-                Field("time", "Starts", .dateTime, isRequired: true),
+                Field("reason", localized("Reason"), isRequired: true),
+                try await chart.handler.clinicianField(localized("With")),
+                Field("time", localized("Starts"), .dateTime, isRequired: true),
                 Field(
-                    "minutes", "Duration", .integer(5...480, unit: "minutes"), isRequired: true,
+                    "minutes", localized("Duration"), .integer(5...480, unit: localized("minutes")),
+                    isRequired: true,
                     initial: "20"),
                 Field(
-                    "mode", "Type", .radio([("in-person", "In person"), ("remote", "Remote")]),
+                    "mode", localized("Type"),
+                    .radio([("in-person", localized("In person")), ("remote", localized("Remote"))]
+                    ),
                     isRequired: true, initial: "in-person"),
-                Field("link", "Meeting link", .url, hint: "For a remote appointment."),
-                Field("instructions", "Instructions for the patient", hint: "Such as the room."),
+                Field(
+                    "link", localized("Meeting link"), .url,
+                    hint: localized("For a remote appointment.")),
+                Field(
+                    "instructions", localized("Instructions for the patient"),
+                    hint: localized("Such as the room.")),
             ]
         }, entries: { try await [$0.appointment($1)] })
 
     static let visit = EntryForm(
-        name: "visit", label: "Open visit", title: "Open a visit", button: "Open visit",
+        name: "visit", label: translatable("Open visit"), title: translatable("Open a visit"),
+        button: translatable("Open visit"),
         roles: CareRoles.reception, query: ["appointment"],
         fields: { chart in
             let booked = try await chart.bookedAppointment()
-            var clinician = try await chart.handler.clinicianField("Responsible clinician")
+            var clinician = try await chart.handler.clinicianField(
+                localized("Responsible clinician"))
             if let named = booked?.clinician?.identifier?.value {
                 clinician.initial = named
             }
             return [
                 Field(
-                    "class", "Type", .select(Visit.classes), isRequired: true,
+                    "class", localized("Type"), .select(Visit.classes.shown), isRequired: true,
                     initial: booked?.meetingLink == nil ? "AMB" : "VR"),
-                Field("reason", "Reason", initial: booked?.json["description"]?.string ?? ""),
-                clinician, .time("Started"),
+                Field(
+                    "reason", localized("Reason"),
+                    initial: booked?.json["description"]?.string ?? ""),
+                clinician, .time(localized("Started")),
             ]
         },
         entries: { chart, values in
             guard chart.visit == nil else {
-                throw FormError(nil, "This patient already has an open visit. Close it first.")
+                throw FormError(
+                    nil, localized("This patient already has an open visit. Close it first."))
             }
             let booked = try await chart.bookedAppointment()
             let visit = try await Visit.members(
@@ -95,12 +109,14 @@ extension Chart {
         guard let start = LocalTime(values["time"]),
             let minutes = values["minutes"].flatMap({ Int($0) }),
             start.ms >= handler.nowMs - LocalTime.toleranceMs
-        else { throw FormError("time", "This must not be in the past.") }
+        else { throw FormError("time", localized("This must not be in the past.")) }
         let link = values["link"]
         guard (link != nil) == (values["mode"] == "remote") else {
             throw FormError(
                 "link",
-                link == nil ? "A remote appointment needs a link." : "Choose Remote, or clear this."
+                link == nil
+                    ? localized("A remote appointment needs a link.")
+                    : localized("Choose Remote, or clear this.")
             )
         }
         func participant(_ actor: JSONObject?, _ role: String?) -> JSONObject {

@@ -5,6 +5,7 @@ import Formulary
 import HTTPKit
 import Hummingbird
 import LedgerCore
+import Localization
 import RecordStore
 
 /// /care/patients/{id}/medicines
@@ -29,36 +30,39 @@ extension CareHandler {
         let list = try await MedicationList(of: record, in: reader, withPast: true)
         let doses = try await searchPage(
             "Immunization", [("patient", patient.id), ("_sort", "-date")])
-        var gaps = try await reader.missingMembers(asking: record).map(\.sentence)
+        var gaps = try await reader.missingMembers(asking: record).map { translated($0.sentence) }
         if !list.unread.isEmpty || !doses.unread.isEmpty || reader.withheldCopies != nil {
-            gaps.append("Some records cannot be read at the moment.")
+            gaps.append(localized("Some records cannot be read at the moment."))
         }
         if reader.rolesHide("MedicationRequest") {
-            gaps.append("Your role does not show medicines.")
+            gaps.append(localized("Your role does not show medicines."))
         }
         let check = try await check(in: list, patient)
         let review =
             list.current.isEmpty || !(may(CareRoles.clinicians) || may([.pharmacist]))
             ? nil : try await SafetyHandler(context).safetyReview(of: patient.stored)
         let sections = [
-            ("Current medicines", "current", try list.current.map { try row($0, patient, local) }),
             (
-                "Vaccinations", "vaccinations",
+                localized("Current medicines"), "current",
+                try list.current.map { try row($0, patient, local) }
+            ),
+            (
+                localized("Vaccinations"), "vaccinations",
                 try doses.versions.compactMap { try row($0, patient) }
             ),
-            ("History", "history", try list.past.map { try row($0, patient, local) }),
+            (localized("History"), "history", try list.past.map { try row($0, patient, local) }),
         ]
-        return await page(title: "Medication list", kind: "medicines") { html in
+        return await page(title: localized("Medication list"), kind: "medicines") { html in
             html.styleSheet("medicines.css")
             for gap in gaps {
-                html.paragraph("This list may be incomplete. \(gap)", style: "alert")
+                html.paragraph(localized("This list may be incomplete. \(gap)"), style: "alert")
             }
             check?(&html)
             if let local { addButtons(local, &html) }
             for (title, id, rows) in sections {
                 // Above the medicines if it has a severe alert, and else below them.
                 if let review, id == (review.interrupts ? "current" : "vaccinations") {
-                    html.section("Allergies and interactions", id: "review") {
+                    html.section(localized("Allergies and interactions"), id: "review") {
                         $0.safetyReport(review)
                     }
                 }
@@ -70,10 +74,10 @@ extension CareHandler {
     private func addButtons(_ patient: CareRecord, _ html: inout HTML) {
         html.element("p", [("class", "buttons")]) { html in
             if may(CareRoles.doctors) {
-                html.linkButton("Prescribe", "/prescribe/\(patient.id)", isPrimary: true)
+                html.linkButton(localized("Prescribe"), "/prescribe/\(patient.id)", isPrimary: true)
             }
             for form in [EntryForm.medicine, .vaccination] {
-                html.linkButton(form.title, form.path(patient.id))
+                html.linkButton(localized(key: form.title), form.path(patient.id))
             }
         }
     }
@@ -88,18 +92,23 @@ extension CareHandler {
         let report = try await SafetyHandler(context).safetyCheck(
             ProposedMedicine(resource: entry.json), for: patient.stored,
             except: [entry.stored.row.record])
-        return { $0.section("Saved: \(entry.title)", id: "check") { $0.safetyReport(report) } }
+        return {
+            $0.section(localized("Saved: \(entry.title)"), id: "check") { $0.safetyReport(report) }
+        }
     }
 
     /// Who prescribed or recorded it, and for when.
     func source(_ entry: MedicationEntry) throws -> String {
         let person = entry.json.reference("requester") ?? entry.json.reference("informationSource")
-        let start = entry.json.clinicalDate?.start.map { FHIRTime.words(String($0.prefix(10))) }
-        let verb = entry.json["effectivePeriod"] == nil ? "Reported" : "Reported as taken from"
+        let start = entry.json.clinicalDate?.start.map { Local.date(String($0.prefix(10))) }
+        let verb =
+            entry.json["effectivePeriod"] == nil
+            ? localized("Reported") : localized("Reported as taken from")
         return line(
-            (entry.isPrescription ? "Prescribed" : verb) + (start.map { " \($0)" } ?? ""),
-            entry.dispenses.last.map { "dispensed \(FHIRTime.day($0.atMs))" },
-            entry.state.isCurrent ? entry.endMs.map { "until \(FHIRTime.day($0))" } : nil,
+            (entry.isPrescription ? localized("Prescribed") : verb)
+                + (start.map { " \($0)" } ?? ""),
+            entry.dispenses.last.map { localized("dispensed \(Local.day($0.atMs))") },
+            entry.state.isCurrent ? entry.endMs.map { localized("until \(Local.day($0))") } : nil,
             person?.display,
             try entry.stored.sidecar.origin.flatMap { try memberName($0.custodian) })
     }
@@ -108,26 +117,36 @@ extension CareHandler {
         -> Row
     {
         let (id, reference) = (entry.stored.row.fhirID, entry.stored.row.reference)
-        let purpose = entry.json["reasonCode"]?.concept.map { "for \($0)" }
+        let purpose = entry.json["reasonCode"]?.concept.map {
+            localized("for \($0)", context: "indication")
+        }
         let isUncoded = entry.json["medicationCodeableConcept"].map { $0.code == nil } == true
         var row = Row(
-            title: entry.title, path: "/patients/\(patient.id)#\(reference)", badge: entry.caveat,
-            directions: DosageText.words(of: entry.json),
-            notes: [line(try source(entry), purpose, isUncoded ? "uncoded" : nil)])
+            title: entry.title, path: "/patients/\(patient.id)#\(reference)",
+            badge: entry.caveat.map(translated),
+            directions: DosageText.shown(entry.json),
+            notes: [line(try source(entry), purpose, isUncoded ? localized("uncoded") : nil)])
         if let reason = (entry.reportedStop ?? entry.json)["statusReason"]?.concept {
+            let why =
+                reason.hasPrefix("Changed: ")
+                ? localized("Changed: \(reason.trimmingPrefix("Changed: "))")
+                : translatedTerm(reason)
             let note = entry.json.items("note").last { $0["text"]?.string == "Stopped" }
             let person = entry.reportedStop?["informationSource"] ?? note?["authorReference"]
             let time = entry.reportedStop?["dateAsserted"] ?? note?["time"]
             row.notes.append(
-                line("Reason: \(reason)", person?["display"]?.string, LocalTime.words(time?.string))
+                line(
+                    localized("Reason: \(why)"), person?["display"]?.string,
+                    LocalTime.words(time?.string))
             )
         }
         if entry.reportedStop != nil, entry.isPrescription {
             row.notes.append(
-                "It can still be dispensed, with a reason, until its prescriber stops it.")
+                localized(
+                    "It can still be dispensed, with a reason, until its prescriber stops it."))
         }
         if entry.substitute != nil {
-            row.notes.append("The directions were written for the prescribed medicine.")
+            row.notes.append(localized("The directions were written for the prescribed medicine."))
         }
         guard let local else { return row }
         // What somebody stopped on purpose is prescribed anew, not renewed.
@@ -135,13 +154,17 @@ extension CareHandler {
             entry.json["doNotPerform"]?.bool != true, entry.json["statusReason"] == nil,
             ["active", "completed"].contains(entry.json["status"]?.string)
         {
-            row.buttons.append(("Renew", "/prescribe/\(local.id)?renew=\(id)"))
+            row.buttons.append((localized("Renew"), "/prescribe/\(local.id)?renew=\(id)"))
         }
         guard mayStop(entry) else { return row }
         let form =
             entry.isPrescription ? "/prescribe/\(local.id)" : EntryForm.medicine.path(local.id)
-        if !entry.isCopy { row.buttons.append(("Change", "\(form)?change=\(id)")) }
-        row.buttons.append(("Stop", EntryForm.stop.path(local.id) + "?medicine=\(reference)"))
+        if !entry.isCopy { row.buttons.append((localized("Change"), "\(form)?change=\(id)")) }
+        row.buttons.append(
+            (
+                localized("Stop", context: "medicine"),
+                EntryForm.stop.path(local.id) + "?medicine=\(reference)"
+            ))
         return row
     }
 
@@ -151,17 +174,20 @@ extension CareHandler {
         let number = dose.json["protocolApplied"]?.first?.choice("doseNumber")?.value.scalarText
         let facts = line(
             LocalTime.words(dose.json.choice("occurrence")?.value.string),
-            number.map { "dose \($0)" }, dose.json["lotNumber"]?.string.map { "lot \($0)" },
-            dose.json["primarySource"]?.bool == false ? "reported" : nil,
+            number.map { localized("dose \($0)") },
+            dose.json["lotNumber"]?.string.map { localized("lot \($0)") },
+            dose.json["primarySource"]?.bool == false ? localized("reported") : nil,
             try immunization.sidecar.origin.flatMap { try memberName($0.custodian) })
-        let flaw = dose.json["isSubpotent"]?.bool == true ? "subpotent" : nil
+        let flaw = dose.json["isSubpotent"]?.bool == true ? localized("subpotent") : nil
         return Row(
-            title: dose.reading.title, path: "/patients/\(patient.id)#\(dose.reference)",
-            badge: dose.reading.state == "not-done" ? "not given" : flaw, notes: [facts])
+            title: dose.reading.shownTitle, path: "/patients/\(patient.id)#\(dose.reference)",
+            badge: dose.reading.state == "not-done" ? localized("not given") : flaw, notes: [facts])
     }
 
     private static func write(_ rows: [Row], _ html: inout HTML) {
-        if rows.isEmpty { html.paragraph("None in the records that you can read.", style: "quiet") }
+        if rows.isEmpty {
+            html.paragraph(localized("None in the records that you can read."), style: "quiet")
+        }
         for row in rows {
             html.element("article", [("class", "medicine")]) { html in
                 html.element("div") { html in

@@ -5,6 +5,7 @@ import FHIR
 import Formulary
 import HTTPKit
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 import Terminology
@@ -12,26 +13,34 @@ import Terminology
 /// Home medicines, and stopping any medicine. Prescriptions are renewed at /prescribe.
 extension EntryForm {
     static let medicine = EntryForm(
-        name: "medicine", label: "Home medicine", title: "Record a home medicine",
-        hint: "What the patient takes without a prescription from here. This orders nothing.",
+        name: "medicine", label: translatable("Home medicine"),
+        title: translatable("Record a home medicine"),
+        hint: translatable(
+            "What the patient takes without a prescription from here. This orders nothing."),
         roles: CareRoles.clinicians, query: ["change"], returnsToMedicines: true,
         fields: { chart in
             let old = try await chart.changedMedicine()
-            var fields = Field("medicine", "Medicine", isRequired: true, initial: old?.name ?? "")
-                .typeAhead(.medicine)
-            fields += Dosage.fields(from: old?.json) + [Field("since", "Since", .date)]
+            var fields = Field(
+                "medicine", localized("Medicine"), isRequired: true, initial: old?.name ?? ""
+            )
+            .typeAhead(.medicine)
+            fields += Dosage.fields(from: old?.json) + [Field("since", localized("Since"), .date)]
             fields.append(
-                Field("indication", "Taken for", initial: old?.json["reasonCode"]?.concept ?? ""))
+                Field(
+                    "indication", localized("Taken for"),
+                    initial: old?.json["reasonCode"]?.concept ?? ""))
             if old != nil {
-                fields.append(Field("reason", "Reason for the change", isRequired: true))
+                fields.append(Field("reason", localized("Reason for the change"), isRequired: true))
             }
             let override = Field(
-                "override", "Reason for overriding", hint: "Needed only after a severe alert.")
+                "override", localized("Reason for overriding"),
+                hint: localized("Needed only after a severe alert."))
             return fields + [.sensitivity, override]
         }, entries: { try await $0.homeMedicine($1) })
 
     static let stop = EntryForm(
-        name: "stop", label: "Stop a medicine", title: "Stop a medicine", button: "Stop",
+        name: "stop", label: translatable("Stop a medicine"),
+        title: translatable("Stop a medicine"), button: translatable("Stop"),
         roles: CareRoles.clinicians, query: ["medicine"], returnsToMedicines: true,
         fields: { chart in
             let options: [Field.Option] = try await chart.stoppable().map {
@@ -39,10 +48,11 @@ extension EntryForm {
             }
             return [
                 Field(
-                    "medicines", "Medicines", .checkboxes(options), isRequired: true,
-                    hint: options.isEmpty ? "There is no current medicine that you can stop." : "",
+                    "medicines", localized("Medicines"), .checkboxes(options), isRequired: true,
+                    hint: options.isEmpty
+                        ? localized("There is no current medicine that you can stop.") : "",
                     initial: try chart.handler.parameters.value("medicine") ?? ""),
-                Field("reason", "Reason for stopping", isRequired: true),
+                Field("reason", localized("Reason for stopping"), isRequired: true),
             ]
         }, entries: { try await $0.stop($1) })
 }
@@ -86,7 +96,7 @@ extension Chart {
         let since = try day("since", values)
         let startMs = LocalTime(since)?.ms ?? handler.nowMs
         if since == nil, dosage.endMs(startMs: startMs) != nil {
-            throw FormError("since", "Enter the first day of the course.")
+            throw FormError("since", localized("Enter the first day of the course."))
         }
         // An unchanged name keeps the codes that another system gave it.
         let kept = old?.name == values["medicine"] ? old?.json["medicationCodeableConcept"] : nil
@@ -116,8 +126,9 @@ extension Chart {
     {
         let reason = values["override"] ?? ""
         if report.interrupts, !reason.contains(where: \.isLetter) {
-            let alerts = report.alerts.filter { $0.severity == .severe }.map(\.text)
-            throw FormError("override", "Give a reason. " + alerts.joined(separator: " "))
+            let alerts = report.alerts.filter { $0.severity == .severe }.map { translated($0.text) }
+            throw FormError(
+                "override", localized("Give a reason. \(alerts.joined(separator: " "))"))
         }
         return try report.alerts.filter { $0.severity == .severe }.map { alert in
             let about = try alert.records.compactMap { try handler.records.index.found(record: $0) }
@@ -157,16 +168,22 @@ extension Chart {
             all.filter { other in
                 !named.contains(other.stored.row.reference)
                     && chosen.contains { $0.title == other.title }
-            }.map { "Another entry for \($0.title) stays current unless you tick it too." })
+            }.map {
+                localized("Another entry for \($0.title) stays current unless you tick it too.")
+            })
         let own = try await stopping(chosen.filter { !$0.isCopy }, values["reason"] ?? "")
         return try own
             + chosen.compactMap { entry in
                 guard let origin = entry.stored.sidecar.origin else { return nil }
                 let member = try handler.memberName(origin.custodian) ?? "another member"
                 confirm([
-                    "Only \(member) can end its record of \(entry.title). Until then it is listed "
-                        + "as reported stopped. Your report goes to the doctors there, unless the "
-                        + "patient has objected. If it is urgent, call them too."
+                    localized(
+                        """
+                        Only \(member) can end its record of \(entry.title). Until then it is \
+                        listed as reported stopped. Your report goes to the doctors there, unless \
+                        the patient has objected. If it is urgent, call them too.
+                        """
+                    )
                 ])
                 let key = JSONObject.identifier(StopReport.system, "\(entry.stored.row.record)")
                 return asserting(
@@ -175,7 +192,7 @@ extension Chart {
                         "identifier": [key],
                         "statusReason": JSONObject.texts(values["reason"]),
                         "medicationCodeableConcept": entry.json["medicationCodeableConcept"]
-                            .map { JSONObject(copying: $0) } ?? .text(entry.title),
+                            .map { JSONObject(copying: $0) } ?? .text(inEnglish { entry.title }),
                         "derivedFrom": [JSONObject.reference(entry.stored.row.reference)],
                     ]))
             }

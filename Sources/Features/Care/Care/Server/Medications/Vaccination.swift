@@ -1,5 +1,6 @@
 import ConsoleKit
 import FHIR
+import Localization
 
 extension EntryForm {
     /// CVX codes that name no particular product.
@@ -12,23 +13,27 @@ extension EntryForm {
     ]
 
     static let vaccination = EntryForm(
-        name: "vaccination", label: "Vaccination", title: "Record a vaccination",
-        hint: "For a dose that was given. Vaccines are not checked against allergies or medicines.",
+        name: "vaccination", label: translatable("Vaccination"),
+        title: translatable("Record a vaccination"),
+        hint: translatable(
+            "For a dose that was given. Vaccines are not checked against allergies or medicines."),
         roles: CareRoles.clinicians, returnsToMedicines: true,
         fields: { _ in
             [
-                Field("vaccine", "Vaccine", .select(vaccines)),
-                Field("product", "Product", hint: "The brand, or a vaccine that is not listed."),
-                Field("given", "Given on", .date, isRequired: true),
-                Field("number", "Dose number in the series", .integer(1...99)),
-                Field("lot", "Lot number"),
-                Field("reported", "Given elsewhere", .checkbox),
+                Field("vaccine", localized("Vaccine"), .select(vaccines.shown)),
+                Field(
+                    "product", localized("Product"),
+                    hint: localized("The brand, or a vaccine that is not listed.")),
+                Field("given", localized("Given on"), .date, isRequired: true),
+                Field("number", localized("Dose number in the series"), .integer(1...99)),
+                Field("lot", localized("Lot number")),
+                Field("reported", localized("Given elsewhere"), .checkbox),
             ]
         },
         entries: { chart, values in
             let name = line(vaccines.label(of: values["vaccine"]), values["product"])
             guard !name.isEmpty else {
-                throw FormError("vaccine", "Choose a vaccine, or name the product.")
+                throw FormError("vaccine", localized("Choose a vaccine, or name the product."))
             }
             let code: JSONObject =
                 values["vaccine"].map { .coded("http://hl7.org/fhir/sid/cvx", $0, text: name) }

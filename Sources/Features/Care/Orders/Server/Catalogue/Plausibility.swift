@@ -1,6 +1,7 @@
 package import AccessPolicy
 import ConsoleKit
 package import FHIR
+import Localization
 
 /// Checks what is typed into a form against the catalogue. FHIR and HL7 writes are not checked.
 package struct Plausibility {
@@ -31,7 +32,7 @@ package struct Plausibility {
         let scale = catalogue.analytes[code]?.scale([Analyte.folded(unit)])
         let subject = RangeSubject(patient, at: time)
         let range = scale?.range(.plausible, subject) ?? scale?.range(.possible, subject)
-        return range == nil ? "Not checked for plausibility." : nil
+        return range == nil ? localized("Not checked for plausibility.") : nil
     }
 
     /// The sentences that the user must confirm before Observations are saved.
@@ -50,8 +51,8 @@ package struct Plausibility {
             throw FormError(doubt.code.flatMap(field), doubt.text)
         }
         let isLate = earlier.map(isAfterDeath) != true && observations.contains(where: isAfterDeath)
-        return (isLate ? ["This patient has died. Check the time and the patient."] : [])
-            + (all.isEmpty ? [] : all.map(\.text) + [catalogue.label])
+        return (isLate ? [localized("This patient has died. Check the time and the patient.")] : [])
+            + (all.isEmpty ? [] : all.map(\.text) + [translated(catalogue.label)])
     }
 
     /// Also true where the date of death is unknown.
@@ -78,8 +79,13 @@ package struct Plausibility {
         let ratio = kg / (value * scale)
         guard ratio < 1 / Self.weightRatioMax || ratio > Self.weightRatioMax && !mayHaveGrown
         else { return nil }
-        return "The weight was \(ValueRange.digits(value)) \(quantity.unitText ?? "") on "
-            + "\(FHIRTime.words(date)). Check the number, the unit and the patient."
+        let weight = "\(ValueRange.digits(value)) \(quantity.unitText ?? "")"
+        return localized(
+            """
+            The weight was \(weight) on \(Local.date(date)). Check the number, the unit and the \
+            patient.
+            """
+        )
     }
 
     private func doubts(_ observation: JSONView) -> [Doubt] {
@@ -87,7 +93,7 @@ package struct Plausibility {
         let parts = [observation] + observation.items("component")
         var doubts = parts.compactMap { doubt($0, subject) }
         if subject.isUnborn {
-            let text = "The time is before the patient's birth."
+            let text = localized("The time is before the patient's birth.")
             doubts.append(Doubt(code: nil, isImpossible: true, text: text))
         }
         let pressures = Self.pressures.compactMap { code in
@@ -95,9 +101,13 @@ package struct Plausibility {
         }
         // Both are 0 in cardiac arrest.
         if pressures.count == 2, pressures[1].bound >= pressures[0].bound, pressures[1].bound > 0 {
-            let text =
-                "\(pressures[0].text)/\(pressures[1].text) is not possible. "
-                + "The diastolic pressure must be below the systolic pressure."
+            let pair = "\(pressures[0].text)/\(pressures[1].text)"
+            let text = localized(
+                """
+                \(pair) is not possible. The diastolic pressure must be below the systolic \
+                pressure.
+                """
+            )
             doubts.append(Doubt(code: Self.pressures[1], isImpossible: true, text: text))
         }
         return doubts
@@ -114,11 +124,20 @@ package struct Plausibility {
             guard let range = scale.range(kind, subject), !range.contains(observed.value.number)
             else { continue }
             let isByAge = analyte.rule(kind, subject)?.days != nil
+            let value = "\(translatedTerm(analyte.name)) \(observed.value.text)\(unit)"
+            let limits = (range.text ?? "") + unit
+            let text =
+                switch (kind == .possible, isByAge) {
+                case (true, true):
+                    localized("\(value) is not possible at this age (possible: \(limits)).")
+                case (true, false): localized("\(value) is not possible (possible: \(limits)).")
+                case (false, true):
+                    localized("\(value) is not plausible at this age (plausible: \(limits)).")
+                case (false, false): localized("\(value) is not plausible (plausible: \(limits)).")
+                }
             return Doubt(
                 code: analyte.code, isImpossible: kind == .possible,
-                text: "\(analyte.name) \(observed.value.text)\(unit) is not \(kind)"
-                    + "\(isByAge ? " at this age" : "") (\(kind): \(range.text ?? "")\(unit)). "
-                    + "Check the number, the unit and the patient.")
+                text: text + " " + localized("Check the number, the unit and the patient."))
         }
         return nil
     }

@@ -1,5 +1,6 @@
 import ConsoleKit
 import FHIR
+import Localization
 
 extension HTML {
     /// Results: a table of the values, then narrative findings and conclusions.
@@ -12,7 +13,10 @@ extension HTML {
         let values = parts.filter { !isNarrative($0) }
         if !values.isEmpty {
             element("table", [("class", "values")]) { html in
-                html.raw("<thead><tr><th>Test</th><th>Value</th><th>Reference</th></tr></thead>")
+                let columns = [localized("Test"), localized("Value"), localized("Reference")]
+                html.element("thead") { html in
+                    html.element("tr") { for name in columns { $0.element("th", name) } }
+                }
                 html.element("tbody") { html in
                     for value in values { html.row(value) }
                 }
@@ -22,13 +26,13 @@ extension HTML {
             $0.interpretation.isFromCatalogue
                 ? label : Catalogue.source(of: $0.resource).map(Catalogue.label)
         }
-        for label in Set(labels).sorted() { paragraph(label, style: "quiet") }
+        for label in Set(labels).sorted() { paragraph(translated(label), style: "quiet") }
         let texts = parts.filter(isNarrative)
         for part in texts.filter({ !$0.isReport }) + texts.filter(\.isReport) {
             let text = part.isReport ? part.resource["conclusion"]?.filled : part.finding
             guard text != nil || part.isWithdrawn else { continue }
             element("h3") { html in
-                html.text(part.isReport ? "Conclusion " : "Findings ")
+                html.text((part.isReport ? localized("Conclusion") : localized("Findings")) + " ")
                 html.revision(part)
             }
             if let text { paragraph(text, style: "typed") }
@@ -37,7 +41,7 @@ extension HTML {
 
     mutating func criticalAlert(_ advice: String?) {
         element("p", [("class", "alert order-alert"), ("id", "critical")]) { html in
-            html.element("strong", "Critical result, not yet acknowledged.")
+            html.element("strong", localized("Critical result, not yet acknowledged."))
             if let advice { html.text(" " + advice) }
         }
     }
@@ -50,17 +54,18 @@ extension HTML {
         element("tr", [("class", style)]) { html in
             html.element("th", [("scope", "row")], value.title)
             html.element("td") { html in
-                html.element("span", [("class", "value")], value.finding ?? "No value")
+                html.element("span", [("class", "value")], value.finding ?? localized("No value"))
                 html.text(" ")
                 if let flag {
                     let badge = flag.isCritical ? "badge urgent" : "badge"
-                    html.element("span", [("class", badge)], value.interpretation.word)
+                    html.element("span", [("class", badge)], translated(value.interpretation.word))
                 } else if value.flag == nil, value.interpretation.word != Interpretation().word {
-                    html.element("span", [("class", "badge")], value.interpretation.word)
+                    html.element(
+                        "span", [("class", "badge")], translated(value.interpretation.word))
                 }
                 html.revision(value)
             }
-            html.element("td", [("class", "quiet figures")], value.range ?? "No range")
+            html.element("td", [("class", "quiet figures")], value.range ?? localized("No range"))
         }
     }
 
@@ -74,7 +79,8 @@ extension HTML {
 extension Order {
     /// "entered-in-error" as "Entered in error".
     static func words(status: String) -> String {
-        let words = status == "revoked" ? "cancelled" : status.replacing("-", with: " ")
+        let words = translatedTerm(
+            status == "revoked" ? "cancelled" : status.replacing("-", with: " "))
         return words.prefix(1).uppercased() + words.dropFirst()
     }
 }

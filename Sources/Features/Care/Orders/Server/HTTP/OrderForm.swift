@@ -5,6 +5,7 @@ import FeatureKit
 import HTTPKit
 import Hummingbird
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 import SearchIndex
@@ -27,22 +28,28 @@ extension OrderHandler {
         let gaps = try await gaps(about: patient.row.record)
         let performers = try Performers(node.people)
         let form = Form(
-            "Order a test or image", action: "/new-order/\(patient.row.fhirID)",
+            localized("Order a test or image"), action: "/new-order/\(patient.row.fhirID)",
             fields: fields(performers),
-            button: "Order", cancel: "/patients/\(patient.row.fhirID)",
+            button: localized("Order", context: "verb"), cancel: "/patients/\(patient.row.fhirID)",
             introduction: { html in
                 html.styleSheet("orders.css")
                 if !gaps.isEmpty {
                     html.element(
                         "p", [("class", "alert"), ("id", "gaps")],
-                        "Earlier results may be missing. " + gaps.joined(separator: " "))
+                        localized(
+                            """
+                            Earlier results may be missing. \
+                            \(translated(gaps.joined(separator: " ")))
+                            """
+                        ))
                 }
             })
         return try await answer(form: form) { values in
             let choice = try choice(values)
             let performer = try performer(of: choice, values["performer"], performers)
             let banner = try await PatientBanner(patient, missing: [], reader)
-            let warnings = banner.hasDied ? ["\(banner.name) has died. Check the patient."] : []
+            let warnings =
+                banner.hasDied ? [localized("\(banner.name) has died. Check the patient.")] : []
             if let page = await confirmation(of: warnings, form, values) { return page }
             let repeats = try await RepeatCheck(choice.test, patient: patient.row.fhirID, reader)
             let problem = OrderHandler.problem(withReason: values["reason"])
@@ -66,22 +73,28 @@ extension OrderHandler {
             Department.allCases.flatMap { performers.of($0, among: members) }
             + performers.of(.laboratory, named: Array(named), among: members)
         let places = members.filter { member in able.contains { $0.id == member.id } }.map {
-            ("\($0.id)", $0.name + ($0.id == reader.access.member ? " (here)" : ""))
+            ("\($0.id)", $0.id == reader.access.member ? localized("\($0.name) (here)") : $0.name)
         }
         let isObvious = places.count == 1 || able.contains { $0.id == reader.access.member }
-        let priorities = [Priority.routine, .urgent, .stat].map { ($0.rawValue, $0.title) }
-        return Field("test", "Test or image", isRequired: true).typeAhead(.test) + [
+        let priorities = [Priority.routine, .urgent, .stat].map {
+            ($0.rawValue, translatedTerm($0.title))
+        }
+        return Field("test", localized("Test or image"), isRequired: true).typeAhead(.test) + [
             Field("other", "", .hidden),
             Field(
-                "department", "Department",
-                .radio(Department.allCases.map { ($0.rawValue, $0.title) })),
-            Field("indication", "Indication", hint: "The performer sees this."),
-            Field("priority", "Priority", .radio(priorities), isRequired: true, initial: "routine"),
+                "department", localized("Department"),
+                .radio(Department.allCases.map { ($0.rawValue, translatedTerm($0.title)) })),
             Field(
-                "performer", "Performed at", .select(places), isRequired: true,
+                "indication", localized("Indication"), hint: localized("The performer sees this.")),
+            Field(
+                "priority", localized("Priority"), .radio(priorities), isRequired: true,
+                initial: "routine"),
+            Field(
+                "performer", localized("Performed at"), .select(places), isRequired: true,
                 hint: places.isEmpty
-                    ? "No member has a laboratory technician or a radiographer."
-                    : "Another member receives the order and the patient's demographics.",
+                    ? localized("No member has a laboratory technician or a radiographer.")
+                    : localized(
+                        "Another member receives the order and the patient's demographics."),
                 initial: isObvious ? places[0].0 : ""),
         ]
     }
@@ -99,7 +112,7 @@ extension OrderHandler {
         let named = values["test"].flatMap(Department.init)
         guard let term = try node.terms.term(named == nil ? "test" : "other", .test, in: values)
         else {
-            throw FormError("test", "Enter the name of the test or image.")
+            throw FormError("test", localized("Enter the name of the test or image."))
         }
         let code = term.system == Catalogue.loinc ? term.code : nil
         if let entry = code.flatMap(catalogue.entry(_:)) ?? catalogue.entry(named: term.display) {
@@ -109,7 +122,8 @@ extension OrderHandler {
         }
         guard let department = named ?? values["department"].flatMap(Department.init) else {
             throw FormError(
-                "department", "This test is not in the catalogue. Choose who carries it out.")
+                "department",
+                localized("This test is not in the catalogue. Choose who carries it out."))
         }
         let codings = term.code.map { [(system: term.system, code: $0)] } ?? []
         return Choice(
@@ -123,20 +137,22 @@ extension OrderHandler {
         let able = performers.of(choice.department, named: choice.performers, among: members)
         if let chosen = able.first(where: { "\($0.id)" == id }) { return chosen }
         let names = (able.isEmpty ? choice.performers ?? [] : able.map(\.name))
-            .joined(separator: " or ")
+            .joined(separator: " " + localized("or") + " ")
         let advice =
             !able.isEmpty
-            ? "Choose \(names)."
+            ? localized("Choose \(names).")
             : names.isEmpty
-                ? "No member does." : "The catalogue names \(names), which is no member."
-        throw FormError("performer", "This member does not perform \(choice.test.name). \(advice)")
+                ? localized("No member does.")
+                : localized("The catalogue names \(names), which is no member.")
+        throw FormError(
+            "performer", localized("This member does not perform \(choice.test.name). \(advice)"))
     }
 
     private static func problem(withReason reason: String?) -> String? {
-        guard let reason else { return "Say why it must be repeated." }
+        guard let reason else { return localized("Say why it must be repeated.") }
         let isLine = reason.unicodeScalars.allSatisfy { $0.value >= 0x20 }
         return isLine && reason.unicodeScalars.count <= reasonCharactersMax
-            ? nil : "Use one line of at most \(reasonCharactersMax) characters."
+            ? nil : localized("Use one line of at most \(reasonCharactersMax) characters.")
     }
 
     /// The second step: what there is already, and the order as it was typed, in hidden fields.
@@ -153,33 +169,33 @@ extension OrderHandler {
                 WorkItem(
                     order.title, path: order.path,
                     detail: "\(try await requesterLabel(of: order)) · \(age(order.orderedMs))",
-                    badge: order.isOpen ? "On order" : "Completed"))
+                    badge: order.isOpen ? localized("On order") : localized("Completed")))
         }
         var form = first
         form.title =
             repeats.results.isEmpty
-            ? "\(test.name) was already ordered" : "\(test.name) was done recently"
-        form.button = "Order anyway"
+            ? localized("\(test.name) was already ordered")
+            : localized("\(test.name) was done recently")
+        form.button = localized("Order anyway")
         form.fields =
             first.fields.map { Field($0.name, "", .hidden, initial: values[$0.name] ?? "") } + [
                 Field("confirmed", "", .hidden, initial: values["confirmed"] ?? ""),
                 Field("asked", "", .hidden, initial: "yes"),
                 Field(
-                    "reason", "Reason for the repeat", isRequired: true,
-                    hint: "It is saved with the order."),
+                    "reason", localized("Reason for the repeat"), isRequired: true,
+                    hint: localized("It is saved with the order.")),
             ]
         form.introduction = { html in
             first.introduction?(&html)
             for (place, earlier) in repeats.results.enumerated() {
                 html.element("section", [("class", "part result earlier")]) { html in
-                    html.element("h2", "\(FHIRTime.day(earlier.atMs)), \(sources[place])")
-                    html.paragraph(
-                        "\(ConsolePage.sentence(ages[place])) Status: \(earlier.part.status).",
-                        style: "quiet")
+                    html.element("h2", "\(Local.day(earlier.atMs)), \(sources[place])")
+                    let status = localized("Status: \(translatedTerm(earlier.part.status)).")
+                    html.paragraph("\(ConsolePage.sentence(ages[place])) \(status)", style: "quiet")
                     html.parts([earlier.part] + earlier.values, label: self.catalogue.label)
                 }
             }
-            html.section("Earlier orders", id: "earlier-orders", listing: orders)
+            html.section(localized("Earlier orders"), id: "earlier-orders", listing: orders)
         }
         return form
     }

@@ -9,6 +9,7 @@ import HTTPKit
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 import RecordStore
 import Synchronization
@@ -65,7 +66,7 @@ final class OrderHandler: RouteHandler {
 
     /// "Maren Castellanos, born 3 March 1961".
     static func label(_ patient: JSONView) -> String {
-        let born = patient["birthDate"]?.filled.map { ", born \(FHIRTime.words($0))" }
+        let born = patient["birthDate"]?.filled.map { ", born \(Local.date($0))" }
         let hasDied = patient["deceasedDateTime"] != nil || patient["deceasedBoolean"]?.bool == true
         return (patient["name"]?.humanName ?? "Unnamed patient") + (born ?? "")
             + (hasDied ? ", deceased" : "")
@@ -108,10 +109,10 @@ final class OrderHandler: RouteHandler {
     func age(_ ms: Int64) -> String {
         let age = Duration.milliseconds(max(0, nowMs - ms))
         switch age {
-        case ..<Duration.minutes(2): return "just now"
-        case ..<Duration.hours(2): return "\(age.wholeMinutes) minutes ago"
-        case ..<Duration.days(2): return "\(age.wholeHours) hours ago"
-        default: return "\(age.wholeDays) days ago"
+        case ..<Duration.minutes(2): return localized("just now")
+        case ..<Duration.hours(2): return localized("\(age.wholeMinutes) minutes ago")
+        case ..<Duration.days(2): return localized("\(age.wholeHours) hours ago")
+        default: return localized("\(age.wholeDays) days ago")
         }
     }
 

@@ -33,7 +33,7 @@ extension OrdersFeature: EndpointProvider {
         Endpoint.form(
             "/new-order/{id}", name: "orderTest", permission: .roles([.practitioner]),
             summary: "Order a test or an image."
-        ) { try await OrderHandler($0).orderForm() },
+        ) { try await OrderHandler($0).orderForm() }.translated,
         Endpoint.form(
             "/orders/{id}/result", name: "enterResult", permission: .roles(performing),
             summary: "Enter the result of an order."

@@ -5,6 +5,7 @@ import FeatureKit
 package import HTTPKit
 package import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 package import RecordStore
 
@@ -15,8 +16,8 @@ extension OrdersFeature: PageContributor {
 
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
         (caller.roles.contains(where: performing.contains)
-            ? [PageLink("Worklist", "/worklist")] : [])
-            + (caller.holds(.practitioner) ? [PageLink("Orders", "/orders")] : [])
+            ? [PageLink(localized("Worklist"), "/worklist")] : [])
+            + (caller.holds(.practitioner) ? [PageLink(localized("Orders"), "/orders")] : [])
     }
 
     package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
@@ -34,13 +35,13 @@ extension OrdersFeature: PageContributor {
             guard !items.isEmpty else { return nil }
             return { html in
                 html.styleSheet("orders.css")
-                html.section("Open orders", id: "open-orders", listing: items)
+                html.section(localized("Open orders"), id: "open-orders", listing: items)
             }
         case .record(let stored, _) where isTreating:
             guard let path = try await OrderHandler(context).orderPath(of: stored) else {
                 return nil
             }
-            return { $0.buttonRow("Open the order", path) }
+            return { $0.buttonRow(localized("Open the order"), path) }
         default: return nil
         }
     }
@@ -55,7 +56,7 @@ extension OrdersFeature: ChartContributor {
             patient.sidecar.origin == nil
         else { return [] }
         let path = "/new-order/\(patient.row.fhirID)"
-        return [PatientAction("Order a test", path, group: .requests, rank: 3)]
+        return [PatientAction(localized("Order a test"), path, group: .requests, rank: 3)]
     }
 }
 

@@ -6,6 +6,7 @@ import HTTPKit
 import Hummingbird
 import Identity
 import LedgerCore
+import Localization
 import RecordStore
 import SearchIndex
 
@@ -156,7 +157,8 @@ extension OrderHandler {
         let state = order.status == "active" ? nil : Order.words(status: order.status)
         return WorkItem(
             order.title, path: order.path,
-            detail: "\(who) · to \(try performerLabel(of: order)) · \(age(order.orderedMs))",
-            badge: isPressing ? order.priority.title : state, isUrgent: isPressing)
+            detail: localized(
+                "\(who) · to \(try performerLabel(of: order)) · \(age(order.orderedMs))"),
+            badge: isPressing ? translatedTerm(order.priority.title) : state, isUrgent: isPressing)
     }
 }

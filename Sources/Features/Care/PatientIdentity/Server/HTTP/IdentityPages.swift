@@ -6,6 +6,7 @@ package import HTTPKit
 import Hummingbird
 package import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -15,7 +16,8 @@ extension PatientIdentityFeature: PageContributor {
     ]
 
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
-        caller.holds(.registrationClerk) ? [PageLink("Identity review", "/identity")] : []
+        caller.holds(.registrationClerk)
+            ? [PageLink(localized("Identity review"), "/identity")] : []
     }
 
     package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
@@ -28,7 +30,7 @@ extension PatientIdentityFeature: PageContributor {
         switch slot {
         case .home: return try await handler.identityHome(caller)
         case .patientActions(let patient):
-            return { $0.linkButton("Linked records", "/identity/\(patient.row.fhirID)") }
+            return { $0.linkButton(localized("Linked records"), "/identity/\(patient.row.fhirID)") }
         case .patient(let patient): return try await handler.queuedCopies(like: patient)
         case .record: return nil
         }
@@ -58,10 +60,10 @@ extension IdentityHandler {
         guard isClerk || !pairs.isEmpty else { return nil }
         let items = try await workItems(pairs.prefix(Self.homePairs), reader)
         return { html in
-            html.section("Identity review", id: "identity") { html in
+            html.section(localized("Identity review"), id: "identity") { html in
                 html.worklist(items, empty: isComplete ? Self.emptyQueue : Self.stillComparing)
                 guard pairs.count > items.count else { return }
-                html.element("p") { $0.link("Show all", "/identity") }
+                html.element("p") { $0.link(localized("Show all"), "/identity") }
             }
         }
     }
@@ -74,8 +76,9 @@ extension IdentityHandler {
         let items = try await workItems(pairs.prefix(Self.homePairs), reader)
         guard !items.isEmpty else { return nil }
         return { html in
-            html.section("Records that may be this patient’s", id: "unlinked") { html in
-                html.element("p", "This page leaves them out until you compare and link them.")
+            html.section(localized("Records that may be this patient’s"), id: "unlinked") { html in
+                html.element(
+                    "p", localized("This page leaves them out until you compare and link them."))
                 html.worklist(items, empty: "")
             }
         }
@@ -85,12 +88,15 @@ extension IdentityHandler {
         -> [WorkItem]
     {
         try await reader.show(pairs).map { pair, one, other in
-            let source = other.patient.isCopy ? " at \(other.member)" : ""
+            let source =
+                other.patient.isCopy ? " " + localized("at \(other.member)", context: "place") : ""
             return WorkItem(
                 one.name, path: "/identity/\(one.id)/\(other.id)",
-                detail: "May be \(other.name)\(source)"
-                    + (other.birthDateInWords.map { ", born \($0)" } ?? ""),
-                badge: pair.comparison.verdict, isUrgent: pair.comparison.mayBeTwins)
+                detail: localized("May be \(other.name)\(source)")
+                    + (other.birthDateInWords.map { ", " + localized("born \(translated($0))") }
+                        ?? ""),
+                badge: translatedTerm(pair.comparison.verdict), isUrgent: pair.comparison.mayBeTwins
+            )
         }
     }
 
@@ -101,7 +107,7 @@ extension IdentityHandler {
         let (reader, end) = (try reader, offset + Self.pairsUsual)
         let pairs = try node.reviewQueue.pairs(for: reader, atMost: end + 1)
         let items = try await workItems(pairs.dropFirst(offset).prefix(Self.pairsUsual), reader)
-        return await page(title: "Identity review") { html in
+        return await page(title: localized("Identity review")) { html in
             html.paragraph("Are these the same person? The likeliest are first.", style: "lead")
             if !isComplete { html.element("p", [("role", "status")], Self.stillComparing) }
             if isComplete || !items.isEmpty { html.worklist(items, empty: Self.emptyQueue) }
@@ -121,7 +127,7 @@ extension IdentityHandler {
             ).filter { !known.contains($0.patient.record) })
         let path = { (other: String) in "/identity/\(patient.id)/\(other)" }
         let form = Form(
-            "Linked records", action: "/identity/\(patient.id)",
+            localized("Linked records"), action: "/identity/\(patient.id)",
             fields: [
                 Field(
                     "other", "Compare with another record", isRequired: true,

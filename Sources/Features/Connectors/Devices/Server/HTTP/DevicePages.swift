@@ -9,6 +9,7 @@ package import HTTPKit
 import Hummingbird
 import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -27,17 +28,18 @@ extension DevicesFeature: PageContributor {
                 caller.roles.contains(where: Permissions.readers.contains)
             else { return nil }
             let handler = try DeviceHandler(RouteContext(handlers, call))
-            return list("Device alerts", try await handler.alertItems())
+            return list(localized("Device alerts"), try await handler.alertItems())
         case .patient(let patient):
             let (service, reader) = (handlers.node.devices, try handlers.reader(call))
             let items = try await service.list(patient: patient.row.fhirID, as: reader).map {
                 let alerts = try service.openAlerts(of: $0.id, as: reader)
                 return WorkItem(
-                    $0.name, path: "/devices/\($0.id)", detail: "Readings and alerts",
-                    badge: !alerts.isEmpty ? "Alert" : $0.isActive ? nil : "Revoked",
+                    $0.name, path: "/devices/\($0.id)", detail: localized("Readings and alerts"),
+                    badge: !alerts.isEmpty
+                        ? localized("Alert") : $0.isActive ? nil : localized("Revoked"),
                     isUrgent: !alerts.isEmpty)
             }
-            return list("Monitoring devices", items)
+            return list(localized("Monitoring devices"), items)
         default: return nil
         }
     }
@@ -62,7 +64,8 @@ extension DeviceHandler {
                 WorkItem(
                     name ?? "Patient \(id)",
                     path: "/devices/\(DeviceAlert.device(of: alert.row.fhirID))",
-                    detail: "\(alert.words) · \(FHIRTime.minute(alert.atMs))", badge: "Alert",
+                    detail: "\(alert.words) · \(Local.minute(alert.atMs))",
+                    badge: localized("Alert"),
                     isUrgent: true))
         }
         return items

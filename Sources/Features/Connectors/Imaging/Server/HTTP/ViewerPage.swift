@@ -7,6 +7,7 @@ package import HTTPKit
 import Hummingbird
 import ImagingParser
 import LedgerCore
+import Localization
 import RecordStore
 import SearchIndex
 
@@ -42,26 +43,26 @@ extension ImagingFeature: PageContributor {
                 items.append(WorkItem(study.title, path: path, detail: study.summary))
             }
             guard !items.isEmpty else { return nil }
-            return { [items] in $0.section("Images", id: "images", listing: items) }
+            return { [items] in $0.section(localized("Images"), id: "images", listing: items) }
         case .record(let stored, let patient) where stored.row.type == Study.type:
             let study = try Study(stored)
             guard study.isServed else { return nil }
             let path = study.viewerPath(patient: patient)
-            return { $0.buttonRow("View images", path, isPrimary: true) }
+            return { $0.buttonRow(localized("View images"), path, isPrimary: true) }
         default: return nil
         }
     }
 }
 
 extension Study {
-    fileprivate var title: String { json["description"]?.filled ?? "Imaging study" }
+    fileprivate var title: String { json["description"]?.filled ?? localized("Imaging study") }
 
     fileprivate var summary: String {
         let modalities = json.items("modality").compactMap { $0["code"]?.string }
         let count = instances.count
         return [
-            json["started"]?.string.map(FHIRTime.words), modalities.joined(separator: ", "),
-            "\(count) \(count == 1 ? "image" : "images")",
+            json["started"]?.string.map(Local.date), modalities.joined(separator: ", "),
+            localized("\(count) image", plural: "\(count) images", count: count),
         ].compactMap { $0 }.joined(separator: " · ")
     }
 
@@ -86,7 +87,7 @@ struct ViewerPage: RouteHandler {
             html.styleSheet("imaging.css")
             html.element("p", [("class", "quiet")]) { html in
                 html.element("a", [("href", patientPath)], person["name"]?.humanName ?? "No name")
-                let birth = person["birthDate"]?.string.map { ", born \(FHIRTime.words($0))" }
+                let birth = person["birthDate"]?.string.map { ", born \(Local.date($0))" }
                 html.text("\(birth ?? "") · \(study.summary)")
             }
             for note in study.json.items("note").compactMap({ $0["text"]?.filled }) {
@@ -171,7 +172,7 @@ extension HTML {
         let author = (report.items("resultsInterpreter") + report.items("performer")).first
         let facts = [
             report["status"]?.filled.map { $0.prefix(1).uppercased() + $0.dropFirst() },
-            author?["display"]?.filled, report["issued"]?.string.map(FHIRTime.words),
+            author?["display"]?.filled, report["issued"]?.string.map(Local.date),
         ]
         let texts = report.items("presentedForm").compactMap { form -> String? in
             guard form["contentType"]?.string?.hasPrefix("text/plain") == true else { return nil }

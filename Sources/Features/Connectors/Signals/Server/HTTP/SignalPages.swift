@@ -6,6 +6,7 @@ import FHIR
 package import HTTPKit
 import Hummingbird
 import Identity
+import Localization
 import NodeSupport
 import RecordStore
 import SearchIndex
@@ -29,16 +30,20 @@ extension SignalsFeature: PageContributor {
             let items = try await newest(of: patient, try handlers.reader(call)).map {
                 WorkItem(
                     $0.title, path: $0.viewerPath(patient: patient.row.fhirID),
-                    detail: $0.started.map { FHIRTime.words(String($0.prefix(10))) } ?? "")
+                    detail: $0.started.map { Local.date(String($0.prefix(10))) } ?? "")
             }
             guard !items.isEmpty else { return nil }
-            return { $0.section("Recordings", id: "recordings") { $0.worklist(items, empty: "") } }
+            return {
+                $0.section(localized("Recordings"), id: "recordings") {
+                    $0.worklist(items, empty: "")
+                }
+            }
         case .record(let stored, let patient) where stored.row.type == RecordingDocument.type:
             guard let document = try RecordingDocument(stored), document.isOffered else {
                 return nil
             }
             let path = document.viewerPath(patient: patient)
-            return { $0.buttonRow("Browse the recording", path, isPrimary: true) }
+            return { $0.buttonRow(localized("Browse the recording"), path, isPrimary: true) }
         default: return nil
         }
     }
@@ -93,7 +98,7 @@ extension SignalHandler {
             html.element("p", [("class", "quiet")]) { html in
                 let path = "/patients/\(patient.row.fhirID)"
                 html.element("a", [("href", path)], person["name"]?.humanName ?? "No name")
-                html.text(person["birthDate"]?.string.map { ", born \(FHIRTime.words($0))" } ?? "")
+                html.text(person["birthDate"]?.string.map { ", born \(Local.date($0))" } ?? "")
             }
             html.element("div", [("id", "signal"), ("data-recording", row.reference)]) { html in
                 html.raw(

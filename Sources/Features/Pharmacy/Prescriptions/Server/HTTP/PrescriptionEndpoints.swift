@@ -90,15 +90,15 @@ extension PrescriptionsFeature: EndpointProvider {
             "/pharmacy/dispenses/{id}/undo", name: "undoDispenseSubmit", permission: pharmacists,
             summary: "Undoes a dispense."
         ) { try await PrescriptionHandler($0).undoSubmit() },
-    ]
+    ].translated
 
     private static let forms =
         Endpoint.form(
             "/prescribe/{id}", name: "prescribeForm", permission: doctors,
             summary: "Checks, signs and saves a prescription for a patient."
-        ) { try await PrescriptionHandler($0).prescribePage() }
+        ) { try await PrescriptionHandler($0).prescribePage() }.translated
         + Endpoint.form(
             "/pharmacy", name: "pharmacyForm", permission: pharmacists,
             summary: "Shows the prescription behind a token, and dispenses from it."
-        ) { try await PrescriptionHandler($0).pharmacyPage() }
+        ) { try await PrescriptionHandler($0).pharmacyPage() }.translated
 }

@@ -3,6 +3,7 @@ import Formulary
 import HTTPKit
 import Hummingbird
 import LedgerCore
+import Localization
 import NodeSupport
 import PrescriptionsContract
 
@@ -20,9 +21,11 @@ extension PrescriptionHandler {
 
     static var scanForm: Form {
         let token = Field(
-            "token", "Prescription token", isRequired: true,
-            hint: "Scan the patient's QR code, or paste the text below it.")
-        return Form("Dispense", action: "/pharmacy", fields: [token], button: "Show prescription")
+            "token", localized("Prescription token"), isRequired: true,
+            hint: localized("Scan the patient's QR code, or paste the text below it."))
+        return Form(
+            localized("Dispense"), action: "/pharmacy", fields: [token],
+            button: localized("Show prescription"))
     }
 
     func pharmacyPage() async throws -> Response {
@@ -41,9 +44,11 @@ extension PrescriptionHandler {
             guard values["quantity"] != nil || values["step"] != nil else {
                 return try await counter(redeemed, token, values)
             }
-            guard let quantity = values["quantity"].flatMap(Amount.init(text:)) else {
+            guard let quantity = values["quantity"].flatMap(Amount.init(typed:)) else {
+                let ambiguity = values["quantity"].flatMap(DecimalText.ambiguity)
                 return try await counter(
-                    redeemed, token, values, "Enter a quantity above 0, such as 30 or 2.5.")
+                    redeemed, token, values,
+                    ambiguity ?? localized("Enter a quantity above 0, such as 30 or 2.5."))
             }
             do {
                 let fill = try await dispense(token, quantity, values)
@@ -94,10 +99,12 @@ extension PrescriptionHandler {
         guard view.status.isDispensable else {
             return await page(title: view.medicine) { html in
                 html.styleSheet("prescriptions.css")
-                let cause = view.ending ?? "it is \(view.status.words)"
-                html.alert(problem ?? "This prescription cannot be dispensed: \(cause).")
+                let cause =
+                    view.ending.map(translated)
+                    ?? localized("it is \(translatedTerm(view.status.words))")
+                html.alert(problem ?? localized("This prescription cannot be dispensed: \(cause)."))
                 html.prescription(view)
-                html.buttonRow("Scan another", "/pharmacy")
+                html.buttonRow(localized("Scan another"), "/pharmacy")
             }
         }
         let check = try await self.check(redeemed, token, supply)
@@ -107,13 +114,13 @@ extension PrescriptionHandler {
         }
         let form = Form(
             view.medicine, action: "/pharmacy", fields: fields,
-            button: "Dispense",
+            button: localized("Dispense"),
             cancel: "/pharmacy"
         ) { html in
             html.styleSheet("prescriptions.css")
             if let supply { html.supply(supply, for: view) }
             if check.report.notChecked.contains(Self.unreadOverride) {
-                html.alert(Self.unreadOverride)
+                html.alert(translated(Self.unreadOverride))
             }
             // The prescriber's overrides do not hold for a substitute.
             let isSubstitute = supply?.isSubstitute == true
@@ -135,21 +142,24 @@ extension PrescriptionHandler {
         _ supply: Supply?
     ) -> [Field] {
         let substitution = Field(
-            "substitution", "Reason for the substitution", isRequired: true,
-            hint: "Or scan the prescribed pack instead.", initial: supply?.substitutionReason ?? "")
+            "substitution", localized("Reason for the substitution"), isRequired: true,
+            hint: localized("Or scan the prescribed pack instead."),
+            initial: supply?.substitutionReason ?? "")
         return [
             Field("token", "", .hidden, initial: token.text),
             Field("step", "", .hidden, initial: "dispense"),
             Field("named", "", .hidden, initial: supply.map { $0.title ?? Self.noPack } ?? ""),
             Field(
-                "quantity", "Quantity", isRequired: true,
-                hint: "At most \(view.words(view.entry.available)) now.",
-                initial: values["quantity"] ?? "\(Amount(view.entry.available))"),
+                "quantity", localized("Quantity"), isRequired: true,
+                hint: localized("At most \(view.shown(view.entry.available)) now."),
+                initial: values["quantity"] ?? Amount(view.entry.available).shown()),
             Field(
-                "pack", "Pack code", hint: "Scan the DataMatrix code, if the pack has one.",
+                "pack", localized("Pack code"),
+                hint: localized("Scan the DataMatrix code, if the pack has one."),
                 initial: values["pack"] ?? ""),
             Field(
-                "product", "Product", hint: "For a pack without a code: name, strength and form.",
+                "product", localized("Product"),
+                hint: localized("For a pack without a code: name, strength and form."),
                 initial: values["product"] ?? ""),
         ] + (supply?.isSubstitute == true && view.order.allowsSubstitution ? [substitution] : [])
     }
@@ -158,6 +168,8 @@ extension PrescriptionHandler {
 extension NodeError {
     /// Message and hint, for a page.
     var sentences: String {
-        [message, hint].compactMap { $0 }.map(ConsolePage.sentence).joined(separator: " ")
+        [message, hint].compactMap { $0 }.map {
+            ConsolePage.sentence(translated(localized(key: $0)))
+        }.joined(separator: " ")
     }
 }

@@ -3,6 +3,7 @@ import ConsoleKit
 import FHIR
 import HTTPKit
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -20,8 +21,8 @@ struct FormerPrescription {
     /// For the prescriber, before signing.
     var consequence: String? {
         guard !order.isEnded else { return nil }
-        let name = [medicine, order.dosage].compactMap { $0 }.filter { !$0.isEmpty }
-        return name.joined(separator: ", ") + ". That prescription ends, with what is left of it."
+        let name = [medicine, DosageText.shown(order.json)].compactMap { $0 }.filter { !$0.isEmpty }
+        return localized("\(Local.joined(name)). That prescription ends, with what is left of it.")
     }
 }
 

@@ -2,6 +2,7 @@ import CQREncode
 import ConsoleKit
 import FHIR
 import Formulary
+import Localization
 import PrescriptionsContract
 
 /// Parts of the pages about prescriptions.
@@ -25,63 +26,80 @@ extension HTML {
     /// A report in which an overridden alert appears once, with its reason.
     mutating func safetyReport(_ report: SafetyReport, with known: [AlertOverride]) {
         overrides(known.filter { !report.alerts.map(\.text).contains($0.alert) })
-        var report = report
-        report.alerts = report.alerts.map { alert in
-            let text = known.first { $0.alert == alert.text }?.sentence ?? alert.text
-            return SafetyAlert(kind: alert.kind, severity: alert.severity, text: text)
+        safetyReport(report) { alert in
+            known.first { $0.alert == alert.text }?.sentence ?? translated(alert.text)
         }
-        safetyReport(report)
     }
 
     /// Names the pack on the counter, and how it differs from the prescription.
     mutating func supply(_ supply: Supply, for view: PrescriptionView) {
-        guard let title = supply.title else {
+        guard let title = supply.title.map(translated) else {
             return alert(
-                "Not dispensed yet. Scan the pack or enter the product. If you go on without "
-                    + "either, nothing is compared with the prescription, and the record says so.",
+                localized(
+                    """
+                    Not dispensed yet. Scan the pack or enter the product. If you go on without \
+                    either, nothing is compared with the prescription, and the record says so.
+                    """
+                ),
                 style: "incomplete")
         }
         guard supply.isSubstitute else {
             return alert(
-                "Not dispensed yet. The pack is \(title). \(supply.caveat ?? "")",
+                localized(
+                    "Not dispensed yet. The pack is \(title). \(translated(supply.caveat ?? ""))"),
                 style: "incomplete")
         }
         alert(
-            "Not dispensed: \(supply.mismatch(with: view)). "
+            localized("Not dispensed: \(translated(supply.mismatch(with: view))).") + " "
                 + (view.order.allowsSubstitution
-                    ? "The check below is of this pack." : "Substitution is not allowed."))
+                    ? localized("The check below is of this pack.")
+                    : localized("Substitution is not allowed.")))
     }
 
     /// What prescriber, patient and pharmacist all see.
     mutating func prescription(_ view: PrescriptionView) {
         let (entry, signature) = (view.entry, view.signature)
-        func day(_ ms: UInt64) -> String? { ms == 0 ? nil : FHIRTime.day(Int64(clamping: ms)) }
+        func day(_ ms: UInt64) -> String? { ms == 0 ? nil : Local.day(Int64(clamping: ms)) }
         func joined(_ parts: String?...) -> String {
-            parts.compactMap { $0 }.joined(separator: ", ")
+            Local.joined(parts.compactMap { $0 })
         }
         let left =
             view.status.isDispensable
-            ? ": \(view.words(entry.remaining)) left" : view.ending.map { ": \($0)" } ?? ""
+            ? ": " + localized("\(view.shown(entry.remaining)) left")
+            : view.ending.map { ": " + translated($0) } ?? ""
         element("p", [("class", "verdict"), ("id", "rx-state")], view.status.label + left)
-        let key =
+        let signer =
             signature.isOwnKey
-            ? "the prescriber's own key" : "\(view.issuerName) for the prescriber"
+            ? localized("Verified: signed by the prescriber's own key")
+            : localized("Verified: signed by \(view.issuerName) for the prescriber")
         prescriptionFacts([
             (
-                "Patient",
-                joined(view.patientName, view.birthDate.map { "born " + FHIRTime.words($0) })
+                localized("Patient"),
+                joined(view.patientName, view.birthDate.map { localized("born \(Local.date($0))") })
             ),
-            ("Directions", view.order.dosage), ("Quantity", view.words(entry.terms.quantity)),
-            ("Repeats", entry.terms.repeats == 0 ? "None" : "\(entry.terms.repeats)"),
-            ("Dispensed", "\(Amount(entry.dispensed)) of \(view.words(entry.total))"),
-            ("Substitution", view.order.allowsSubstitution ? nil : "Not allowed"),
-            ("Valid from", day(entry.terms.fromMs)), ("Valid until", day(entry.terms.untilMs)),
-            ("Prescriber", joined(signature.name, view.issuerName)),
+            (localized("Directions"), DosageText.shown(view.order.json)),
+            (localized("Quantity"), view.shown(entry.terms.quantity)),
             (
-                "Signature",
+                localized("Repeats"),
+                entry.terms.repeats == 0
+                    ? localized("None", context: "repeats") : "\(entry.terms.repeats)"
+            ),
+            (
+                localized("Dispensed"),
+                localized("\(Amount(entry.dispensed).shown()) of \(view.shown(entry.total))")
+            ),
+            (
+                localized("Substitution"),
+                view.order.allowsSubstitution ? nil : localized("Not allowed")
+            ),
+            (localized("Valid from"), day(entry.terms.fromMs)),
+            (localized("Valid until"), day(entry.terms.untilMs)),
+            (localized("Prescriber"), joined(signature.name, view.issuerName)),
+            (
+                localized("Signature"),
                 signature.isVerified
-                    ? "Verified: signed by \(key)"
-                    : "Not verified: \(view.issuerName) vouches for these details"
+                    ? signer
+                    : localized("Not verified: \(view.issuerName) vouches for these details")
             ),
         ])
     }
@@ -98,7 +116,7 @@ extension HTML {
         let side = size + 2 * margin
         let attributes: [Attribute] = [
             ("viewBox", "0 0 \(side) \(side)"), ("shape-rendering", "crispEdges"), ("role", "img"),
-            ("aria-label", "QR code of the prescription"),
+            ("aria-label", localized("QR code of the prescription")),
         ]
         element("svg", attributes) { html in
             html.element("path", [("fill", "#fff"), ("d", "M0 0h\(side)v\(side)H0z")], "")
@@ -126,18 +144,20 @@ extension JSONView {
 
     /// A MedicationDispense as a line of a list.
     func dispenseItem(path: String?, badge: String? = nil, patient: String? = nil) -> WorkItem {
-        let amount = [quantity("quantity")?.digits, quantity("quantity")?.unitText]
+        let given = quantity("quantity")
         let details: [String?] = [
-            patient, amount.compactMap { $0 }.joined(separator: " "), pharmacyName,
+            patient, given?.digits.map { DosageText.quantity($0, given?.unitText) }, pharmacyName,
             self["whenHandedOver"]?.string.flatMap { FHIRTime.range($0) }.map {
-                FHIRTime.day($0.lowMs)
+                Local.day($0.lowMs)
             },
-            pack("lot").map { "lot \($0)" }, substitutionReason.map { "substitute: \($0)" },
+            pack("lot").map { localized("lot \($0)") },
+            substitutionReason.map { localized("substitute: \($0)") },
         ]
         return WorkItem(
-            self["medicationCodeableConcept"]?.concept ?? "Medicine", path: path,
-            detail: details.compactMap { $0 }.joined(separator: " · "),
-            badge: badge ?? (self["status"]?.string == "entered-in-error" ? "Undone" : nil),
+            self["medicationCodeableConcept"]?.concept ?? localized("Medicine"), path: path,
+            detail: Local.joined(details.compactMap { $0 }, separator: " · "),
+            badge: badge
+                ?? (self["status"]?.string == "entered-in-error" ? localized("Undone") : nil),
             isUrgent: badge != nil)
     }
 }

@@ -5,6 +5,7 @@ import HTTPKit
 import Hummingbird
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 import PrescriptionsContract
 import RecordStore
@@ -68,40 +69,45 @@ extension PrescriptionHandler {
             try Packs.recall(ofPack: $0, ledger.state.overlay)
         }
         let mayUndo = fill.undoneMs == 0 && ledger.nowMs <= fill.atMs + PrescriptionContract.undoMs
-        let title = json["medicationCodeableConcept"]?.concept ?? "Dispense"
+        let title = json["medicationCodeableConcept"]?.concept ?? localized("Dispense")
         return await page(title: title) { html in
             html.styleSheet("prescriptions.css")
             if let recalledMs, fill.undoneMs == 0 {
-                let day = FHIRTime.day(Int64(clamping: recalledMs))
+                let day = Local.day(Int64(clamping: recalledMs))
                 let name = redeemed?.view.patientName.map { ", \($0)" } ?? ""
-                html.alert("This pack's lot was recalled on \(day). Contact the patient\(name).")
+                html.alert(
+                    localized("This pack's lot was recalled on \(day). Contact the patient\(name).")
+                )
             }
-            let quantity = Amount(fill.quantity).words(json.quantity("quantity")?.unitText)
+            let quantity = Amount(fill.quantity).shown(json.quantity("quantity")?.unitText)
             html.element(
                 "p", [("class", "verdict"), ("id", "dispense-state")],
-                (fill.undoneMs == 0 ? "Dispensed: " : "Undone: ") + quantity)
+                fill.undoneMs == 0
+                    ? localized("Dispensed: \(quantity)") : localized("Undone: \(quantity)"))
             html.overrides(json.overrides)
             for note in json.items("note").compactMap({ $0["text"]?.string }) {
-                html.alert(note, style: "incomplete")
+                html.alert(translated(note), style: "incomplete")
             }
             html.prescriptionFacts([
-                ("Prescribed", redeemed?.view.medicine),
-                ("Substituted because", json.substitutionReason),
-                ("When", FHIRTime.minute(Int64(clamping: fill.atMs))),
-                ("Pharmacist", json["performer"]?.first?.reference("actor")?.display),
-                ("GTIN", json.pack("gtin")), ("Serial number", json.pack("serial")),
-                ("Lot", json.pack("lot")), ("Expiry", json.pack("expiry").map(FHIRTime.words)),
-                ("Patient's phone", recalledMs == nil ? nil : redeemed?.answer.phone),
+                (localized("Prescribed"), redeemed?.view.medicine),
+                (localized("Substituted because"), json.substitutionReason),
+                (localized("When"), Local.minute(Int64(clamping: fill.atMs))),
+                (localized("Pharmacist"), json["performer"]?.first?.reference("actor")?.display),
+                ("GTIN", json.pack("gtin")), (localized("Serial number"), json.pack("serial")),
+                (localized("Lot"), json.pack("lot")),
+                (localized("Expiry"), json.pack("expiry").map(Local.date)),
+                (localized("Patient's phone"), recalledMs == nil ? nil : redeemed?.answer.phone),
             ])
             html.element("div", [("class", "buttons")]) { html in
-                html.linkButton("Scan another", "/pharmacy", isPrimary: true)
+                html.linkButton(localized("Scan another"), "/pharmacy", isPrimary: true)
                 guard mayUndo else { return }
-                html.postButton("Undo", action: "/pharmacy/dispenses/\(stored.row.fhirID)/undo")
+                html.postButton(
+                    localized("Undo"), action: "/pharmacy/dispenses/\(stored.row.fhirID)/undo")
             }
-            html.section("Prescription", id: "prescription") { html in
+            html.section(localized("Prescription"), id: "prescription") { html in
                 guard let redeemed else {
                     return html.paragraph(
-                        "The prescriber's member did not supply it.", style: "quiet")
+                        localized("The prescriber's member did not supply it."), style: "quiet")
                 }
                 html.prescription(redeemed.view)
             }

@@ -1,4 +1,5 @@
 import Formulary
+import Localization
 import Terminology
 import SearchIndex
 import Contracts
@@ -28,37 +29,48 @@ extension PrescriptionHandler {
     /// The identifier system by which a repeated submission finds what the first one stored.
     private static let draftSystem = "urn:cairn:prescription-form"
 
+    /// The unit that the form suggests. It is shown translated, and stored in English.
+    private static let usualUnit = "tablets"
+
     private func fields(_ former: FormerPrescription?) async -> [Field] {
         let order = former?.order
+        let unit = order.map { $0.unit ?? "" } ?? Self.usualUnit
         var fields =
             Field(
-                "medication", "Medicine", isRequired: true,
-                hint: "Active substance, strength and form, such as Amoxicillin 500 mg capsules."
+                "medication", localized("Medicine"), isRequired: true,
+                hint: localized(
+                    "Active substance, strength and form, such as Amoxicillin 500 mg capsules.")
             ).typeAhead(.medicine, initial: former?.medicine.map { Term(display: $0) })
             + Dosage.fields(from: order?.json)
         fields += [
             Field(
-                "quantity", "Quantity of one supply", isRequired: true,
-                initial: order?.quantity?.digits ?? ""),
-            Field("unit", "Unit", initial: order.map { $0.unit ?? "" } ?? "tablets"),
+                "quantity", localized("Quantity of one supply"), isRequired: true,
+                initial: DecimalText.dose(order?.quantity?.digits ?? "")),
             Field(
-                "repeats", "Repeats", .integer(0...Int(PrescriptionContract.repeatsMax)),
-                hint: "Supplies after the first.",
+                "unit", localized("Unit"),
+                initial: unit == Self.usualUnit ? translatedTerm(unit) : unit),
+            Field(
+                "repeats", localized("Repeats"), .integer(0...Int(PrescriptionContract.repeatsMax)),
+                hint: localized("Supplies after the first."),
                 initial: order?.json["dispenseRequest"]?["numberOfRepeatsAllowed"]?.numberText
                     ?? "0"),
             Field(
-                "until", "Valid until", .date, hint: "At the latest, it ends with the course.",
+                "until", localized("Valid until"), .date,
+                hint: localized("At the latest, it ends with the course."),
                 initial: FHIRTime.date(Int64(clamping: ledger.nowMs) + Self.validityMs)),
             Field(
-                "reason", "Diagnosis", hint: "The pharmacy does not see this.",
+                "reason", localized("Diagnosis"),
+                hint: localized("The pharmacy does not see this."),
                 initial: order?.json["reasonCode"]?.first?.concept ?? ""),
         ]
         if former?.isChange == true {
-            fields.append(Field("changeReason", "Reason for the change", isRequired: true))
+            fields.append(
+                Field("changeReason", localized("Reason for the change"), isRequired: true))
         }
         if await name(of: caller.person, isOwn: false) == nil {
-            let hint = "Your account has no name, and a prescription must name its prescriber."
-            fields.append(Field("prescriber", "Your name", isRequired: true, hint: hint))
+            let hint = localized(
+                "Your account has no name, and a prescription must name its prescriber.")
+            fields.append(Field("prescriber", localized("Your name"), isRequired: true, hint: hint))
         }
         return fields
     }
@@ -74,30 +86,36 @@ extension PrescriptionHandler {
         let former = try await former(for: patient)
         guard try !issuer.isDeceased(patient.row.record) else {
             let isPost = call.head.method == .post
-            return await page(title: "Prescribe", status: isPost ? .conflict : .ok) { html in
+            return await page(title: localized("Prescribe"), status: isPost ? .conflict : .ok) {
+                html in
                 html.styleSheet("prescriptions.css")
                 html.alert(Issuer.deceased.sentences)
             }
         }
         let profile = try await SafetyHandler(context).medicationProfile(of: patient)
         let form = Form(
-            former.map { $0.isChange ? "Change a prescription" : "Renew a prescription" }
-                ?? "Prescribe",
+            former.map {
+                $0.isChange ? localized("Change a prescription") : localized("Renew a prescription")
+            }
+                ?? localized("Prescribe"),
             action: "/prescribe/\(patient.row.fhirID)" + (former?.query ?? ""),
-            fields: await fields(former), button: "Review",
+            fields: await fields(former), button: localized("Review"),
             cancel: "/patients/\(patient.row.fhirID)"
         ) { html in
             html.styleSheet("prescriptions.css")
             func list(_ entries: [MedicationProfile.Entry]) -> String {
                 entries.isEmpty
-                    ? "None in the records that you can read"
+                    ? localized("None in the records that you can read")
                     : Set(entries.map(\.name)).sorted().joined(separator: "; ")
             }
             html.prescriptionFacts([
-                ("Allergies", list(profile.allergies)),
-                ("Current medicines", list(profile.medicines)),
-                ("Missing", profile.gaps.isEmpty ? nil : profile.gaps.joined(separator: " ")),
-                ("Replaces", former?.consequence),
+                (localized("Allergies"), list(profile.allergies)),
+                (localized("Current medicines"), list(profile.medicines)),
+                (
+                    localized("Missing"),
+                    profile.gaps.isEmpty ? nil : profile.gaps.map(translated).joined(separator: " ")
+                ),
+                (localized("Replaces"), former?.consequence),
             ])
         }
         return try await answer(form: form) { values in
@@ -109,14 +127,15 @@ extension PrescriptionHandler {
     private func submit(
         _ values: FormValues, _ patient: StoredVersion, _ former: FormerPrescription?, _ form: Form
     ) async throws -> Response {
-        let text = String((values["quantity"] ?? "").map { $0 == "," ? "." : $0 })
-        // In "1,000" the comma may separate thousands.
-        let isAmbiguous = values["quantity"]?.split(separator: ",").dropFirst().first?.count == 3
-        guard !isAmbiguous, let quantity = Amount(text: text) else {
-            throw FormError("quantity", "Enter a number above 0, such as 30 or 2.5.")
+        let typed = values["quantity"] ?? ""
+        guard let quantity = Amount(typed: typed) else {
+            throw FormError(
+                "quantity",
+                DecimalText.ambiguity(typed)
+                    ?? localized("Enter a number above 0, such as 30 or 2.5."))
         }
         if let until = values["until"], until < FHIRTime.date(Int64(clamping: ledger.nowMs)) {
-            throw FormError("until", "Enter today or a later day.")
+            throw FormError("until", localized("Enter today or a later day."))
         }
         let windowMs = records.committer.windowMaxMs
         var random = SystemRandomNumberGenerator()
@@ -138,7 +157,8 @@ extension PrescriptionHandler {
             limit: 1)
         let saved = try records.index.rows(query, in: .whole).first?.row
         if let former, former.isChange, former.order.isEnded, saved == nil {
-            throw FormError(nil, "The prescription that you are changing has ended meanwhile.")
+            throw FormError(
+                nil, localized("The prescription that you are changing has ended meanwhile."))
         }
         let order = try MedicationOrder(await content(draft))
         let report = try await SafetyHandler(context).safetyCheck(
@@ -161,6 +181,14 @@ extension PrescriptionHandler {
         var atMs: UInt64
 
         var key: String { "\(Digest.sha256(seed.bytes))" }
+
+        var unit: String? {
+            let usual = PrescriptionHandler.usualUnit
+            let names = Language.offered.map {
+                Language.$current.withValue($0) { translatedTerm(usual) }
+            }
+            return values["unit"].map { names.contains($0) ? usual : $0 }
+        }
 
         /// A finished course is in no check, so it must not be dispensed either.
         var until: String? {
@@ -193,7 +221,7 @@ extension PrescriptionHandler {
             "dispenseRequest": JSONObject([
                 "validityPeriod": JSONObject(["start": FHIRTime.date(atMs), "end": draft.until]),
                 "numberOfRepeatsAllowed": values["repeats"].flatMap { Int($0) },
-                "quantity": JSONObject(["value": draft.quantity, "unit": values["unit"]]),
+                "quantity": JSONObject(["value": draft.quantity, "unit": draft.unit]),
             ]),
         ]).bytes
     }
@@ -237,29 +265,32 @@ extension PrescriptionHandler {
         let stamping = try Stamping(try handlers.ledgerPerson(call), node)
         let errors = open.errors(in: values)
         return await page(
-            title: "Review and sign", kind: "form",
+            title: localized("Review and sign"), kind: "form",
             status: errors.isEmpty ? .ok : .unprocessableContent
         ) { html in
             html.styleSheet("prescriptions.css")
             html.safetyReport(report)
-            let mark = order.concept?["coding"] == nil ? " (uncoded)" : ""
+            let mark = order.concept?["coding"] == nil ? " (" + localized("uncoded") + ")" : ""
             html.prescriptionFacts([
-                ("Medicine", order.medicine.map { $0 + mark }), ("Directions", order.dosage),
-                ("Quantity", draft.quantity.words(values["unit"])), ("Repeats", values["repeats"]),
-                ("Valid until", draft.until.map(FHIRTime.words) ?? "No end date"),
-                ("Diagnosis", values["reason"]), ("Prescriber", order.requester?.display),
-                ("Replaces", draft.former?.consequence),
+                (localized("Medicine"), order.medicine.map { $0 + mark }),
+                (localized("Directions"), DosageText.shown(order.json)),
+                (localized("Quantity"), draft.quantity.shown(draft.unit)),
+                (localized("Repeats"), values["repeats"]),
+                (localized("Valid until"), draft.until.map(Local.date) ?? localized("No end date")),
+                (localized("Diagnosis"), values["reason"]),
+                (localized("Prescriber"), order.requester?.display),
+                (localized("Replaces"), draft.former?.consequence),
             ])
             stamping.write(&html)
             html.script("prescribe.js")
             Form(
                 "", action: first.action, fields: hidden(typed + signing) + open.fields,
-                button: "Sign and save", cancel: first.cancel
+                button: localized("Sign and save"), cancel: first.cancel
             ).write(&html, errors: errors)
             html.element("div", [("class", "rx-back")]) { html in
                 Form(
                     "", action: first.action, fields: hidden(typed + [("back", "yes")]),
-                    button: "Edit the prescription"
+                    button: localized("Edit the prescription")
                 ).write(&html)
             }
         }

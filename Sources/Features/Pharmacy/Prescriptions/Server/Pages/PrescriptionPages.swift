@@ -9,6 +9,7 @@ package import HTTPKit
 import Hummingbird
 package import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 import PrescriptionsContract
 package import RecordStore
@@ -22,9 +23,9 @@ extension PrescriptionsFeature: PageContributor {
     ]
 
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
-        (caller.holds(.pharmacist) ? [PageLink("Dispense", "/pharmacy")] : [])
+        (caller.holds(.pharmacist) ? [PageLink(localized("Dispense"), "/pharmacy")] : [])
             + (holders.isDisjoint(with: caller.roles)
-                ? [] : [PageLink("Prescriptions", "/prescriptions")])
+                ? [] : [PageLink(localized("Prescriptions"), "/prescriptions")])
     }
 
     package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
@@ -42,7 +43,10 @@ extension PrescriptionsFeature: PageContributor {
         where stored.row.type == "MedicationRequest" && stored.sidecar.origin == nil
             && !holders.isDisjoint(with: caller.roles):
             guard try MedicationOrder(try stored.served()).quantity != nil else { return nil }
-            return { $0.buttonRow("Open the prescription", "/prescriptions/\(stored.row.fhirID)") }
+            return {
+                $0.buttonRow(
+                    localized("Open the prescription"), "/prescriptions/\(stored.row.fhirID)")
+            }
         default: return nil
         }
     }
@@ -56,7 +60,11 @@ extension PrescriptionsFeature: ChartContributor {
         guard caller.member == context.node.identity.member, caller.holds(.practitioner),
             patient.sidecar.origin == nil
         else { return [] }
-        return [.init("Prescribe", "/prescribe/\(patient.row.fhirID)", group: .medication, rank: 2)]
+        return [
+            .init(
+                localized("Prescribe"), "/prescribe/\(patient.row.fhirID)", group: .medication,
+                rank: 2)
+        ]
     }
 }
 
@@ -75,9 +83,15 @@ extension PrescriptionHandler {
         }
         let empty =
             caller.holds(.practitioner)
-            ? "You have no prescriptions yet. To write one, open a patient and choose Prescribe."
-            : "When a doctor prescribes something for you, its code for the pharmacy appears here."
-        return await page(title: "Prescriptions") { html in
+            ? localized(
+                "You have no prescriptions yet. To write one, open a patient and choose Prescribe.")
+            : localized(
+                """
+                When a doctor prescribes something for you, its code for the pharmacy appears \
+                here.
+                """
+            )
+        return await page(title: localized("Prescriptions")) { html in
             html.styleSheet("prescriptions.css")
             for recall in recalls { html.alert(recall) }
             html.worklist(items.map(\.item), empty: empty)
@@ -92,7 +106,7 @@ extension PrescriptionHandler {
         guard !items.isEmpty || !recalls.isEmpty else { return nil }
         return { html in
             html.styleSheet("prescriptions.css")
-            html.section("Prescriptions", id: "prescriptions") { html in
+            html.section(localized("Prescriptions"), id: "prescriptions") { html in
                 for recall in recalls { html.alert(recall) }
                 html.worklist(items, empty: "You have nothing to collect.")
             }
@@ -124,14 +138,16 @@ extension PrescriptionHandler {
             let details: [String?] = [
                 namesPatient ? try await patientName(order) : nil,
                 status.isDispensable
-                    ? Amount(entry.remaining).words(order.unit) + " left" : source.ending,
-                FHIRTime.day(stored.row.lastUpdatedMs),
+                    ? localized("\(Amount(entry.remaining).shown(order.unit)) left")
+                    : source.ending.map(translated),
+                Local.day(stored.row.lastUpdatedMs),
             ]
             let referred = try await records.medicine(of: stored)?.name
             let item = WorkItem(
-                order.medicine ?? referred ?? "Medicine",
+                order.medicine ?? referred ?? localized("Medicine"),
                 path: "/prescriptions/\(stored.row.fhirID)",
-                detail: details.compactMap { $0 }.joined(separator: " · "), badge: status.label)
+                detail: Local.joined(details.compactMap { $0 }, separator: " · "),
+                badge: status.label)
             items.append((item, status.isDispensable))
         }
         return items
@@ -151,10 +167,15 @@ extension PrescriptionHandler {
     private func recallAlerts() async throws -> [String] {
         let affected = try Recalls.affecting(reader, upTo: ledger.nowMs).filter(\.isOwn)
         return try await open(affected.map(\.found)).map { _, json in
-            let medicine = json["medicationCodeableConcept"]?.concept ?? "a medicine"
-            let lot = json.pack("lot").map { " (lot \($0))" } ?? ""
-            return "Your pack of \(medicine)\(lot) has been recalled. Contact "
-                + "\(json.pharmacyName ?? "your pharmacy") today for advice and a replacement."
+            let medicine = json["medicationCodeableConcept"]?.concept ?? localized("a medicine")
+            let pack = json.pack("lot").map { localized("\(medicine) (lot \($0))") } ?? medicine
+            let pharmacy = json.pharmacyName ?? localized("your pharmacy")
+            return localized(
+                """
+                Your pack of \(pack) has been recalled. Contact \(pharmacy) today for advice and \
+                a replacement.
+                """
+            )
         }
     }
 
@@ -183,8 +204,11 @@ extension PrescriptionHandler {
             if isDoctor, isOpen, let report = own.report {
                 html.safetyReport(report, with: overrides)
                 if let open = own.blocking {
-                    Form("", action: path + "/override", fields: open.fields, button: "Override")
-                        .write(&html, errors: values.map(open.errors) ?? [])
+                    Form(
+                        "", action: path + "/override", fields: open.fields,
+                        button: localized("Override")
+                    )
+                    .write(&html, errors: values.map(open.errors) ?? [])
                 }
             } else {
                 html.overrides(overrides)
@@ -195,8 +219,9 @@ extension PrescriptionHandler {
                     html.element("figure", [("class", "rx-code")]) { html in
                         html.qrCode(token)
                         html.element("figcaption", [("class", "quiet")]) { html in
-                            html.text("Show this code at any pharmacy of the network. ")
-                            html.text("Anyone who has it can collect the medicine.")
+                            html.text(localized("Show this code at any pharmacy of the network."))
+                            html.text(" ")
+                            html.text(localized("Anyone who has it can collect the medicine."))
                             html.element("code", [("id", "token")], token)
                         }
                     }
@@ -204,14 +229,15 @@ extension PrescriptionHandler {
                 html.element("div", [("class", "rx-details")]) { html in
                     html.prescription(view)
                     guard isOpen, isDoctor else { return }
-                    html.postButton("Cancel prescription", action: path + "/cancel")
+                    html.postButton(localized("Cancel prescription"), action: path + "/cancel")
                 }
             }
             html.section(
-                "Dispenses", id: "dispenses", listing: dispenses.map { $0.dispenseItem(path: nil) },
+                localized("Dispenses"), id: "dispenses",
+                listing: dispenses.map { $0.dispenseItem(path: nil) },
                 empty: view.entry.dispensed == 0
-                    ? "Nothing has been dispensed yet."
-                    : "The pharmacy's record goes to the prescriber and the patient.")
+                    ? localized("Nothing has been dispensed yet.")
+                    : localized("The pharmacy's record goes to the prescriber and the patient."))
         }
     }
 

@@ -3,6 +3,7 @@ import Contracts
 import FHIR
 import Formulary
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -24,7 +25,13 @@ struct AlertOverride: Codable, Sendable {
         author = mitigation?.reference("author")?.display
     }
 
-    var sentence: String { "\(alert) Overridden\(author.map { " by \($0)" } ?? ""): \(reason)" }
+    /// For a page. The alert is stored in English, and the reason as it was typed.
+    var sentence: String {
+        let decision =
+            author.map { localized("Overridden by \($0): \(reason)") }
+            ?? localized("Overridden: \(reason)")
+        return "\(translated(alert)) \(decision)"
+    }
 
     /// A resource's `meta` with sensitivity classes as labels.
     static func meta(_ classes: [String]) -> JSONObject {
@@ -79,8 +86,9 @@ struct OpenAlerts: Sendable {
         return [
             Field("alerts", "", .hidden, initial: code),
             Field(
-                "override", "Reason for overriding", isRequired: true,
-                hint: "Kept in the record. Prescriber and pharmacist see it with the alert."),
+                "override", localized("Reason for overriding"), isRequired: true,
+                hint: localized(
+                    "Kept in the record. Prescriber and pharmacist see it with the alert.")),
         ]
     }
 
@@ -88,7 +96,7 @@ struct OpenAlerts: Sendable {
     func errors(in values: FormValues) -> [FormError] {
         guard let shown = values["alerts"], !fields.isEmpty else { return [] }
         guard shown == code else {
-            return [FormError(nil, "The alerts have changed. Read them again.")]
+            return [FormError(nil, localized("The alerts have changed. Read them again."))]
         }
         return values.override != nil ? [] : [FormError("override", Reason.request)]
     }
@@ -99,7 +107,9 @@ enum Reason {
     /// As for any line of a form.
     private static let charactersMax = 500
     static let rule = "one line of words, at most \(charactersMax) characters"
-    static let request = "Give a reason: \(rule)."
+    static var request: String {
+        localized("Give a reason: one line of words, at most \(charactersMax) characters.")
+    }
 
     static func isValid(_ text: String) -> Bool {
         text.unicodeScalars.count <= charactersMax && text.contains(where: \.isLetter)

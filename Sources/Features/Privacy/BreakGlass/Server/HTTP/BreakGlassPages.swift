@@ -4,6 +4,7 @@ package import ConsoleKit
 import FeatureKit
 package import HTTPKit
 package import Identity
+import Localization
 import NodeSupport
 import SignIn
 
@@ -39,7 +40,7 @@ extension BreakGlassFeature: PageContributor {
         case .refusedPatient(let id):
             let form = try EmergencyForm(
                 caller, node, hasAccounts: hasAccounts, words: "Patient/\(id)",
-                label: "This patient, or an identifier from a card or wristband")
+                label: localized("This patient, or an identifier from a card or wristband"))
             return form.map { form in { form.write(&$0, isOpen: true) } }
         case .network:
             let now = handlers.clock()

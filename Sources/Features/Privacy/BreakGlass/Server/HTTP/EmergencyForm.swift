@@ -4,6 +4,7 @@ import HTTPKit
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 
 /// Below a search for patients, and on the page of one who is not there for whoever asks: how to
@@ -20,16 +21,18 @@ struct EmergencyForm {
     private let hasAccounts: Bool
 
     /// The first is what most are for; the codes stand on the ledger.
-    private static let reasons = [
-        ("life-threatening", "Life is in danger"),
-        ("unconscious", "The patient cannot be asked"),
-        ("other", "Something else"),
-    ]
+    private static var reasons: [(String, String)] {
+        [
+            ("life-threatening", localized("Life is in danger")),
+            ("unconscious", localized("The patient cannot be asked")),
+            ("other", localized("Something else")),
+        ]
+    }
 
     /// `nil` for people who may not break the glass.
     init?(
         _ caller: Caller?, _ node: CairnNode, hasAccounts: Bool, words: String,
-        label: String = "Identifier, as on a card or wristband"
+        label: String = localized("Identifier, as on a card or wristband")
     ) throws {
         guard let caller, let person = try node.people.person(caller.person),
             Permissions.mayBreakGlass(caller, home: node.identity.member)
@@ -46,7 +49,7 @@ struct EmergencyForm {
         var attributes: [HTML.Attribute] = [("id", "emergency")]
         if isOpen { attributes.append(("open", "")) }
         html.element("details", attributes) { html in
-            html.element("summary", "Emergency")
+            html.element("summary", localized("Emergency"))
             // Without its script it sends nothing: who is wanted must not stand in an address.
             html.element("form", [("class", "stack"), ("method", "dialog")]) { html in
                 html.input(
@@ -56,35 +59,41 @@ struct EmergencyForm {
                         ("autocomplete", "off"),
                     ])
                 html.input(
-                    "Date of birth, if you know it", [("name", "birthdate"), ("type", "date")])
-                html.select("Why", "reason", EmergencyForm.reasons)
+                    localized("Date of birth, if you know it"),
+                    [("name", "birthdate"), ("type", "date")])
+                html.select(localized("Why"), "reason", EmergencyForm.reasons)
                 if !others.isEmpty {
                     html.select(
-                        "Whose records", "custodian",
-                        [("", "This member’s")] + others.map { ("\($0.id)", $0.name) })
+                        localized("Whose records"), "custodian",
+                        [("", localized("This member’s"))] + others.map { ("\($0.id)", $0.name) })
                 }
                 html.element(
                     "p",
-                    "You get access for one day. The access is recorded on the ledger and "
-                        + "reviewed by another person."
+                    localized(
+                        """
+                        You get access for one day. The access is recorded on the ledger and \
+                        reviewed by another person.
+                        """
+                    )
                 )
                 let hasKey = !stamping.passkeys.isEmpty || !stamping.keys.isEmpty
                 if !hasKey, !hasAccounts {
                     html.element("p") { html in
-                        html.text(
-                            "Your device confirms your identity. It has no key yet: create one ")
-                        html.text("before you need it, under ")
-                        html.link("Your keys", "/keys")
-                        html.text(".")
+                        html.localizedText(
+                            """
+                            Your device confirms your identity. It has no key yet: create one \
+                            before you need it, under <a>Your keys</a>.
+                            """,
+                            links: "/keys")
                     }
                 }
                 if hasKey || !hasAccounts {
-                    html.element("button", [("class", "first")], "Open the records")
+                    html.element("button", [("class", "first")], localized("Open the records"))
                 }
                 if hasAccounts {
                     html.element(
                         "button", [("class", hasKey ? "plain" : "first"), ("value", "account")],
-                        "Open the records with your work account")
+                        localized("Open the records with your work account"))
                 }
                 html.element("p", [("role", "status")], "")
             }

@@ -9,6 +9,7 @@ import HTTPTypes
 import Hummingbird
 package import Identity
 import LedgerCore
+import Localization
 import RecordStore
 
 extension GenomesFeature: PageContributor {
@@ -29,16 +30,18 @@ extension GenomesFeature: PageContributor {
         case .patientActions(let patient)
         where patient.sidecar.origin == nil
             && (caller.holds(.practitioner) || caller.holds(.laboratoryTechnician)):
-            return { $0.linkButton("Add genome", "/new-genome/\(patient.row.fhirID)") }
+            return { $0.linkButton(localized("Add genome"), "/new-genome/\(patient.row.fhirID)") }
         case .patient(let patient)
         where isTreating || caller.holds(.patient) || caller.holds(.guardian):
             let items = try await handlers.reader(call).genomes(of: patient.row).map {
                 WorkItem(
-                    "Genetic variants", path: "/patients/\(patient.row.fhirID)/variants",
-                    detail: $0.summary.words)
+                    localized("Genetic variants"), path: "/patients/\(patient.row.fhirID)/variants",
+                    detail: translated($0.summary.words))
             }
             guard !items.isEmpty else { return nil }
-            return { $0.section("Genome", id: "genome") { $0.worklist(items, empty: "") } }
+            return {
+                $0.section(localized("Genome"), id: "genome") { $0.worklist(items, empty: "") }
+            }
         default: return nil
         }
     }
@@ -94,7 +97,7 @@ extension GenomeHandler {
         let region = text.flatMap { try? Region($0) }
         let found = try await reader.variants(
             of: patient.row, in: region, offset: offset ?? 0, count: Self.variantsShown)
-        return await page(title: "Genetic variants") { html in
+        return await page(title: localized("Genetic variants")) { html in
             html.styleSheet("genomes.css")
             html.link(to: patient, named: name)
             for genome in found.genomes { html.paragraph(genome.words, style: "quiet") }

@@ -5,6 +5,7 @@ import FHIRSearch
 import HTTPKit
 import Hummingbird
 import Identity
+import Localization
 import RecordStore
 
 /// Second opinions on a patient's page.
@@ -20,7 +21,9 @@ extension ModelHandler {
                 patient.sidecar.origin == nil,
                 try !node.models.studies(of: caller).isEmpty
             else { return nil }
-            return { $0.linkButton("Ask a model", "/second-opinions/\(patient.row.fhirID)") }
+            return {
+                $0.linkButton(localized("Ask a model"), "/second-opinions/\(patient.row.fhirID)")
+            }
         case .patient(let patient): return try await section(of: patient)
         case .record(let stored, _):
             let resource = try stored.parsed()
@@ -28,7 +31,7 @@ extension ModelHandler {
             guard tags.contains(where: { $0["system"]?.string == SecondOpinion.system }) else {
                 return nil
             }
-            return { $0.paragraph(SecondOpinion.notice, style: "alert") }
+            return { $0.paragraph(translated(SecondOpinion.notice), style: "alert") }
         default: return nil
         }
     }
@@ -49,8 +52,8 @@ extension ModelHandler {
             Self.item)
         guard !items.isEmpty else { return nil }
         return { html in
-            html.section("Second opinions by software", id: "second-opinions") { html in
-                html.paragraph("These are not a clinician's findings.", style: "quiet")
+            html.section(localized("Second opinions by software"), id: "second-opinions") { html in
+                html.paragraph(localized("These are not a clinician's findings."), style: "quiet")
                 html.worklist(items, empty: "")
             }
         }
@@ -62,12 +65,13 @@ extension ModelHandler {
         guard reading.mistake == nil else { return nil }
         let author = (resource["device"] ?? resource["performer"])?["display"]?.string
         let detail = [
-            resource["note"]?.first?["text"]?.string, author.map { "By \($0)" },
-            FHIRTime.day(stored.row.lastUpdatedMs),
+            resource["note"]?.first?["text"]?.string, author.map { localized("By \($0)") },
+            Local.day(stored.row.lastUpdatedMs),
         ]
         return WorkItem(
             reading.title, path: "#\(stored.row.reference)",
-            detail: detail.compactMap(\.self).joined(separator: " · "), badge: "Software")
+            detail: detail.compactMap(\.self).joined(separator: " · "), badge: localized("Software")
+        )
     }
 
     /// GET and POST /second-opinions/{id}
@@ -80,7 +84,7 @@ extension ModelHandler {
         }
         let back = "/patients/\(patient.row.fhirID)"
         let form = Form(
-            "Ask a model", action: "/second-opinions/\(patient.row.fhirID)",
+            localized("Ask a model"), action: "/second-opinions/\(patient.row.fhirID)",
             fields: [Field("model", "Model", .radio(options), isRequired: true)],
             button: "Record prediction", cancel: back
         ) { html in
