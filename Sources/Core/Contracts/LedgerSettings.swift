@@ -58,6 +58,9 @@ package enum LedgerSettings: LedgerContract {
         _ transaction: UnverifiedTransaction, _ authority: Authority, _ context: BlockContext,
         state: inout StateOverlay
     ) throws {
+        if let name = try MemberName(command: transaction.intent.command) {
+            return try name.apply(authority, &state)
+        }
         guard let setting = try LedgerSetting(command: transaction.intent.command) else {
             throw Refusal(.malformed)
         }
