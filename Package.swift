@@ -254,6 +254,9 @@ let features = [
     Feature(.operations, "NetworkStatus", [.tests], settings: unoptimised),
     Feature(.operations, "Replicas", uses: ["Erasure"]),
     Feature(.operations, "SampleLogin", [.assets], settings: unoptimised),
+    Feature(
+        .operations, "Setup", uses: ["CTimex", "ChildProcess", "Erasure", "Terminology"],
+        [.assets], settings: unoptimised),
 ]
 
 let system: [Target] = [
@@ -262,6 +265,7 @@ let system: [Target] = [
     .systemLibrary(name: "CGFShare", path: "Sources/System/CGFShare"),
     .systemLibrary(name: "CQREncode", path: "Sources/System/CQREncode"),
     .systemLibrary(name: "CLibXML2", path: "Sources/System/CLibXML2", pkgConfig: "libxml-2.0"),
+    .systemLibrary(name: "CTimex", path: "Sources/System/CTimex"),
     .systemLibrary(name: "CZlib", path: "Sources/System/CZlib"),
     .systemLibrary(name: "CZstd", path: "Sources/System/CZstd"),
     .target(

@@ -84,6 +84,9 @@ package struct GatewayServer: Service {
         for provider in providers { provider.prepare(responder.handlers) }
     }
 
+    /// What its routes share.
+    package var handlers: Handlers { responder.handlers }
+
     /// The endpoints of every node, and those of its features.
     package static func providers(_ features: [any Feature.Type]) -> [any EndpointProvider.Type] {
         [LedgerEndpoints.self, SignInEndpoints.self, ConsoleEndpoints.self, FHIREndpoints.self]

@@ -1,10 +1,15 @@
 import CLIKit
+import Contracts
 import EtcdOrdering
 import FeatureKit
+import Glibc
+import HTTPKit
+import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import Replication
 import ServiceLifecycle
+import Setup
 
 /// Says on stdout that the server is ready, and to a newcomer what to do with it.
 struct ReadyLine: Service {
@@ -13,6 +18,8 @@ struct ReadyLine: Service {
     private let scheme: String
     private let publicURL: String?
     private let ports = AsyncStream.makeStream(of: Int.self)
+    /// Those of the gateway, which is made after this.
+    var handlers: Handlers?
 
     init(node: CairnNode, address: ListenAddress, scheme: String, publicURL: String?) {
         self.node = node
@@ -33,6 +40,7 @@ struct ReadyLine: Service {
                 guard !Task.isCancelled else { return }
                 Output.line("ready \(scheme)://\(address.urlHost):\(port)")
                 if node.isNew { welcome(port) }
+                if node.isNew || node.engine.head.tip.height == 0 { offerChecklist(port) }
             }
         }
     }
@@ -43,6 +51,25 @@ struct ReadyLine: Service {
         while node.consortium.status?.isConnected == false, .now < end, !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(20))
         }
+    }
+
+    /// Whoever reads the link becomes the administrator, so it stays out of the logs of a node that
+    /// other machines can reach.
+    private func offerChecklist(_ port: Int) {
+        guard let handlers, isatty(STDERR_FILENO) == 1 || address.isLoopback && publicURL == nil,
+            let path = FailureLog.attempt(
+                "making the setup link", { try SetupFeature.logInPath(handlers) })
+        else { return }
+        // Browsers create no passkey for an IP address.
+        let host = ["127.0.0.1", "::1"].contains(address.host) ? "localhost" : address.localHost
+        Output.error(
+            """
+            To set up your organisation, open this link within ten minutes:
+
+            \(publicURL ?? "\(scheme)://\(host):\(port)")\(path)
+
+
+            """)
     }
 
     private func welcome(_ port: Int) {
@@ -58,7 +85,7 @@ struct ReadyLine: Service {
               export CAIRN_SERVER=\(server) CAIRN_WALLET=\(directory.administratorWallet)
               \(cairn) load FILE          # FHIR, or any other file; docs/example has some
               \(cairn) search Patient
-              \(cairn) link               # open what it prints in a browser
+              \(cairn) link               # a log-in link for the browser
               echo "Authorization: Bearer $(\(cairn) token)" | curl -H @- \(server)/fhir/Patient
 
             Ctrl-C stops it; the next start uses the same data.

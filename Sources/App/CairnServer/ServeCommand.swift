@@ -167,7 +167,7 @@ package struct ServeCommand: AsyncParsableCommand {
         AccountsFeature.sendInvitations(of: node, through: mail)
         let outside = OutsideClient(notices: notices, mail: mail)
         plan.add(to: node.services)
-        let ready = ReadyLine(
+        var ready = ReadyLine(
             node: node, address: address, scheme: plan.scheme, publicURL: publicURL)
         let gateway = GatewayServer(
             node: node,
@@ -176,7 +176,8 @@ package struct ServeCommand: AsyncParsableCommand {
                 peerURL: { await peers.address() }, publicURL: publicURL,
                 outside: OutsideTransport(outside), idleMinutes: settings.idleMinutes),
             logger: logger, clock: WallClock.nowMs,
-            onReady: { ready.port($0) })
+            onReady: { [ready] in ready.port($0) })
+        ready.handlers = gateway.handlers
         let peerServer = try peers.server(node, logger)
         let client = try LeaderClients(node, hosts: peers.hosts)
         let partners = try PartnerClients(node, urls: urls, hosts: peers.hosts)

@@ -43,6 +43,7 @@ import Reindexing
 import Releases
 import Replicas
 import SampleLogin
+import Setup
 import Sharing
 import Signals
 import Spreadsheets
@@ -63,6 +64,7 @@ package enum StandardFeatures {
         ReplicasFeature.self,
         MemberCallsFeature.self,
         DirectoryFeature.self,
+        SetupFeature.self,
         ConsentFeature.self,
         BreakGlassFeature.self,
         SharingFeature.self,

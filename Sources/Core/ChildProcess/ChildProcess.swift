@@ -38,7 +38,9 @@ package enum ChildProcess {
     package static let outputPath = "/proc/self/fd/1"
 
     private static let errorBytesMax = 16 << 10
-    private static let environment = ["PATH=/usr/local/bin:/usr/bin:/bin", "LC_ALL=C.UTF-8"]
+    /// Where programs are looked for.
+    package static let searchPath = "/usr/local/bin:/usr/bin:/bin"
+    private static let environment = ["PATH=\(searchPath)", "LC_ALL=C.UTF-8"]
     /// Bounds the memory of all children together. Further calls wait.
     private static let pool = {
         let pool = NIOThreadPool(numberOfThreads: 4)

@@ -37,7 +37,7 @@ struct CommandTests {
         ["vault", "provider", "drain"], ["vault", "provider", "remove"], ["vault", "rebuild"],
         ["seal"], ["open"], ["fhirpath"], ["wallet", "card"], ["wallet", "print"],
         ["wallet", "restore"],
-        ["network", "status"], ["network", "usage"], ["hand-over"],
+        ["network", "status"], ["network", "usage"], ["hand-over"], ["doctor"],
         ["hand-over", "accept"], ["access-log", "report"],
         ["client"], ["client", "add"], ["client", "list"], ["client", "remove"],
         ["epcis"], ["epcis", "capture"], ["epcis", "events"],

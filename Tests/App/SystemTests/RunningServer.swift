@@ -85,6 +85,16 @@ final class RunningServer: Sendable {
         return all
     }
 
+    /// The link to the checklist, which a new node prints just after it is ready.
+    func setupLink() async throws -> String {
+        let end = Deadline(seconds: 60)
+        while !end.isOver {
+            if let line = stderr.firstMatch(of: /(http\S+#login=\S+)\n/) { return String(line.1) }
+            try await Task.sleep(for: .milliseconds(10))
+        }
+        throw NotReady(description: "no link: \(stderr)")
+    }
+
     /// Runs a command against this server as its administrator.
     func run(
         _ arguments: [String], input: String? = nil, timeoutSeconds: Double = 120

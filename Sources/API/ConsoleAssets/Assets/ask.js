@@ -70,7 +70,7 @@ export function linkSecret() {
  * Uses a log-in link up and begins anew as its person; gives words where that fails. Other tabs that
  * wait for somebody to log in go on.
  */
-export async function logIn(token) {
+export async function logIn(token, next = "/") {
   try {
     await ask("/console/session", {
       method: "POST",
@@ -78,7 +78,7 @@ export async function logIn(token) {
       body: JSON.stringify({ token }),
     });
     new BroadcastChannel("log-in").postMessage(null);
-    location.replace("/");
+    location.replace(location.origin + next);
     return null;
   } catch (error) {
     return error.status === 401

@@ -21,7 +21,7 @@ async function look() {
   others.onmessage = null;
   state.textContent = localized("Logging in…");
   state.className = "";
-  const words = await logIn(token);
+  const words = await logIn(token, location.pathname);
   if (words === null) return;
   state.textContent = words;
   state.className = "bad";

@@ -47,6 +47,7 @@ import Reindexing
 import Releases
 import Replicas
 import SampleLogin
+import Setup
 import Sharing
 import SignIn
 import Signals
@@ -221,6 +222,7 @@ struct Participant: Sendable {
         .init(withoutPatientData: DirectoryFeature.self),
         .init(withoutPatientData: GovernanceFeature.self, stores: ["roster"]),
         .init(withoutPatientData: NetworkStatusFeature.self),
+        .init(withoutPatientData: SetupFeature.self),
         .init(withoutPatientData: FormularyFeature.self),
         .init(withoutPatientData: TerminologyFeature.self),
         .init(withoutPatientData: ProfilesFeature.self, stores: ["packages", "profiles"]),

@@ -2,20 +2,21 @@ import FoundationEssentials
 import Glibc
 import Identity
 import LedgerCore
-import NodeSupport
+package import NodeSupport
 import RecordStore
 import Vault
 
 /// `DIR/backups`: where backups of this node lie, a path a line. What is erased is told there, so
 /// that a restore of an older copy does not bring it back.
-struct BackupPlaces {
+package struct BackupPlaces {
     private let directory: DataDirectory
 
     private static let bytesMax = 1 << 20
 
-    init(_ directory: DataDirectory) { self.directory = directory }
+    package init(_ directory: DataDirectory) { self.directory = directory }
 
-    private var paths: [String] {
+    /// Absolute, including those of backups that never finished.
+    package var paths: [String] {
         get throws {
             if FileSystem.isAbsent(directory.backups) { return [] }
             let bytes = try FileSystem.read(

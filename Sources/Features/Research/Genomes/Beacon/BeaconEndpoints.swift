@@ -81,6 +81,7 @@ extension GenomeHandler {
             return await page(title: title) { html in
                 html.paragraph(
                     "You have no active study that is approved for genetic data.", style: "quiet")
+                html.buttonRow("Propose a study", "/new-study")
             }
         }
         let fields = [

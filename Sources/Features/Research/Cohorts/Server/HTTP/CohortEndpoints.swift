@@ -52,6 +52,7 @@ struct CohortHandler: RouteHandler {
                 html.paragraph(
                     "You have no active study. Once a member approves one, you can count its "
                         + "patients here.", style: "quiet")
+                html.buttonRow("Propose a study", "/new-study")
             }
         }
         let form = Form(

@@ -88,6 +88,7 @@ extension ModelHandler {
         guard let first = studies.first else {
             return await page(title: title) {
                 $0.paragraph("You have no active study to fit a model in.", style: "quiet")
+                $0.buttonRow("Propose a study", "/new-study")
             }
         }
         let options = studies.map {

@@ -1,0 +1,140 @@
+import CLIKit
+import Contracts
+import FeatureKit
+import HTTPKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import SearchIndex
+import Terminology
+
+/// The steps from a new node to a working clinic.
+struct Checklist: RouteHandler {
+    struct Step {
+        let title: String
+        let check: Check
+        /// The page on which it is done.
+        var link: (label: String, path: String)?
+        var isOptional = false
+    }
+
+    let context: RouteContext
+
+    private var commands: ShellCommands { ShellCommands(context: context) }
+
+    /// A passkey is bound to the HTTPS host name, and signs the name and the invitations.
+    func steps() async throws -> [Step] {
+        let doctor = Doctor(context: context)
+        let canRename = try MemberName.canChange(records.state.overlay)
+        let canRegister = try [.practitioner, .nurse, .registrationClerk].contains(
+            where: caller.holds)
+        let backup = await withTaskExecutorPreference(SerialThread("cairn.doctor")) {
+            await Check.run("backup", doctor.backup)
+        }
+        return await [
+            Step(title: "Turn on HTTPS", check: .run("tls", doctor.tls)),
+            Step(
+                title: "Create your passkey", check: .run("passkey", passkey),
+                link: ("Your keys", "/keys")),
+            Step(
+                title: "Name the organisation", check: .run("name") { try name(canRename) },
+                link: canRename ? ("Set the name", "/setup/name") : nil),
+            Step(title: "Protect the keys", check: .run("keys", doctor.keys)),
+            Step(
+                title: "Invite staff", check: .run("staff", staff),
+                link: ("Invite a colleague", "/people/new")),
+            Step(
+                title: "Load terminology", check: .run("terminology", terminology),
+                isOptional: true),
+            Step(
+                title: "Register or import patients", check: .run("patients", patients),
+                link: canRegister ? ("Register a patient", "/care/register") : nil),
+            Step(title: "Set up a backup", check: backup),
+            Step(
+                title: "Join or invite a member", check: .run("members", members),
+                isOptional: true),
+        ]
+    }
+
+    private func passkey() throws -> Check {
+        let keys = try node.people.person(caller.person)?.keys ?? []
+        return keys.contains { $0.scheme == .webauthn && !$0.revoked && $0.fromMs <= clock() }
+            ? Check(.passed, "You have a passkey.")
+            : Check(.failed, "You need one to log in and to sign changes in the browser.")
+    }
+
+    private func name(_ canRename: Bool) throws -> Check {
+        let name = try records.state.member(node.identity.member)?.description_p.name ?? ""
+        let finding = "Patients and other members see it as “\(name)”."
+        guard name == FoundingPlan().member else { return Check(.passed, finding) }
+        if canRename { return Check(.failed, finding) }
+        guard try otherMembers().isEmpty else {
+            return Check(.skipped, finding + " The name is fixed, because others have joined.")
+        }
+        return Check(
+            .failed, finding, remedy: "To change it, first activate this release's contracts.",
+            command: commands.signed("network activate"))
+    }
+
+    private func staff() throws -> Check {
+        let caller = try caller
+        let count = try node.people.staff(and: []).count { person in
+            person.member == caller.member && person.id != caller.person && !person.roles.isEmpty
+        }
+        guard count > 0 else {
+            return Check(
+                .failed, "You are the only member of staff.",
+                remedy: "Entering test results needs the laboratory technician role, which a "
+                    + "doctor or nurse can also hold.")
+        }
+        return Check(.passed, "You have \(Counted.text(count, "colleague")).")
+    }
+
+    private func terminology() -> Check {
+        let loaded = TermSystem.allCases.filter(node.terms.isImported).map(\.title)
+        guard loaded.isEmpty else {
+            return Check(.passed, "Loaded: \(loaded.joined(separator: ", ")).")
+        }
+        return Check(
+            .failed, "Forms suggest codes from a short starter list.",
+            remedy: "Download ICD-10-CM, RxNorm, LOINC or SNOMED CT from its publisher, and "
+                + "import it.", command: commands.signed("terminology import FILE"))
+    }
+
+    /// Says only whether there are any, so it needs no access decision.
+    private func patients() throws -> Check {
+        let query = IndexQuery(type: "Patient", clauses: [CopyMark.absent], limit: 1)
+        guard try records.index.rows(query, in: .whole).isEmpty else {
+            return Check(.passed, "Invite each patient to an account from their chart.")
+        }
+        return Check(
+            .failed, "There are no patients yet.",
+            remedy: "Register them as they come, or import CSV, FHIR, HL7 v2 or C-CDA files.",
+            command: commands.signed("load FILE"))
+    }
+
+    private func members() async throws -> Check {
+        let others = try otherMembers()
+        guard others.isEmpty else {
+            return Check(.passed, "Other members: \(others.joined(separator: ", ")).")
+        }
+        let finding = "A clinic can work alone. Members of one network can share records."
+        guard await handlers.configuration.peerURL() != nil else {
+            return Check(
+                .failed, finding,
+                remedy: "To invite one, first restart the node with a port for other members, "
+                    + "keeping your other options.",
+                command: commands.local("serve --peer-listen HOST:9443"))
+        }
+        return Check(
+            .failed, finding, remedy: "Create an invitation, and send it to their administrator.",
+            command: commands.signed("network invite --wait"))
+    }
+
+    private func otherMembers() throws -> [String] {
+        try node.peers.members().filter { $0.until == nil && $0.id != node.identity.member }
+            .map(\.name)
+    }
+}

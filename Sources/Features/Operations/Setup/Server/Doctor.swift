@@ -1,0 +1,152 @@
+import ChildProcess
+import CivilTime
+import ConsoleKit
+import EtcdOrdering
+import FHIR
+import FeatureKit
+import HTTPKit
+import Identity
+import LedgerRuntime
+import NodeSupport
+import Replication
+import SignIn
+
+/// The checks of `cairn doctor`. The node makes them, since its view of the machine is what counts.
+struct Doctor: RouteHandler {
+    let context: RouteContext
+
+    var commands: ShellCommands { ShellCommands(context: context) }
+    var directory: DataDirectory { node.configuration.directory }
+
+    /// On a thread of their own, because a network mount can hang.
+    func all() async -> [Check] {
+        await withTaskExecutorPreference(SerialThread("cairn.doctor")) {
+            await [
+                Check.run("tls", tls), .run("keys", keys), .run("backup", backup),
+                .run("storage", storage), .run("clock", time),
+                .run("etcd") { Self.etcd(node.consortium.status) },
+                .run("programs") { Self.programs(in: ChildProcess.searchPath) },
+                .run("writes", writes),
+            ]
+        }
+    }
+
+    func tls() -> Check {
+        if let certificate = services.all((any TLSStatusSource).self).first {
+            let warnings = certificate.healthWarnings.map(ConsolePage.sentence)
+            guard warnings.isEmpty else {
+                return Check(
+                    .failed, warnings.joined(separator: " "),
+                    remedy: "Replace the certificate and key files. The node reloads them.")
+            }
+            let day = FHIRTime.day(Int64(clamping: certificate.expiresMs))
+            return Check(.passed, "The node serves HTTPS. Its certificate expires on \(day).")
+        }
+        guard let url = handlers.configuration.publicURL, url.hasPrefix("https:") else {
+            return Check(
+                .failed, "The node serves plain HTTP, so passkeys work only on its own machine.",
+                remedy: "Restart it with a certificate before anyone creates a passkey: each "
+                    + "works only at the host name where it was created.",
+                command: commands.local(
+                    "serve --listen 0.0.0.0:8443 --public-url https://HOST:8443 "
+                        + "--tls-certificate CERTIFICATE --tls-key KEY"))
+        }
+        guard call.isSecure else {
+            return Check(
+                .unknown, "This request did not come through the TLS proxy at \(url).",
+                remedy: "Check through the proxy.", command: commands.signed("doctor", server: url))
+        }
+        return Check(.passed, "This request came through a TLS proxy. Monitor its certificate.")
+    }
+
+    func keys() throws -> Check {
+        switch try directory.keysFile.protection() {
+        case .passphrase: Check(.passed, "The node's keys are encrypted with a passphrase.")
+        case .token: Check(.passed, "The node's keys are encrypted with a PKCS #11 token.")
+        case .file:
+            Check(
+                .failed, "Anyone with a copy of the data directory can decrypt the records.",
+                remedy: "Set a passphrase. The node needs it at every start, and only a backup "
+                    + "helps if you lose it.",
+                command: commands.local("secrets protect --passphrase"))
+        }
+    }
+
+    private func time() throws -> Check {
+        var faults: [String] = []
+        if let ms = try node.finality.aheadMs {
+            faults.append("The newest block is dated \(ms / 1_000) s ahead of this clock.")
+        }
+        if let status = node.consortium.status, status.isClockSkewed {
+            faults.append("This clock and etcd's differ by \(abs(status.clockOffsetMs) / 1_000) s.")
+        }
+        if faults.isEmpty, try Machine.isClockSynchronised() {
+            return Check(.passed, "A time service keeps the clock synchronised.")
+        }
+        return Check(
+            faults.isEmpty ? .unknown : .failed,
+            faults.first ?? "The kernel knows of no time service, so the clock may be wrong.",
+            remedy: "Run an NTP client, such as chrony, on the host of every node.")
+    }
+
+    /// A connected node tests every few seconds that etcd accepts writes, which any alarm prevents.
+    static func etcd(_ status: ConsortiumStatus?) -> Check {
+        guard let status else { return Check(.skipped, "This network does not order on etcd.") }
+        if status.isFull {
+            return Check(
+                .failed, "etcd is full, and refuses writes under its NOSPACE alarm.",
+                remedy: "Compact and defragment it, then disarm the alarm. See "
+                    + "docs/operations/consortium.md#when-etcd-is-full.")
+        }
+        guard status.isConnected else {
+            return Check(
+                .unknown, "The node cannot use etcd: \(status.problem ?? "no connection").",
+                remedy: "Ask etcd itself, with your usual TLS and user options.",
+                command: "etcdctl alarm list --endpoints URL")
+        }
+        return Check(.passed, "etcd accepts writes, so no alarm is raised.")
+    }
+
+    /// Debian's packages, with the programs of theirs that a node runs.
+    private static let packages = [
+        (name: "bcftools", programs: ["bcftools"], use: "genomes"),
+        (name: "dcmtk", programs: ["dcmconv", "dcmdrle", "dcmj2pnm"], use: "images"),
+        (name: "libgdcm-tools", programs: ["gdcmconv"], use: "compressed images"),
+        (name: "util-linux", programs: ["prlimit"], use: "images and genomes"),
+    ]
+
+    static func programs(in searchPath: String) -> Check {
+        let missing = packages.filter { package in
+            !package.programs.allSatisfy { Machine.has(program: $0, in: searchPath) }
+        }
+        guard !missing.isEmpty else {
+            return Check(.passed, "The programs for images and genomes are installed.")
+        }
+        let list = missing.map { "\($0.name) (for \($0.use))" }.joined(separator: ", ")
+        return Check(
+            .failed, "Not installed: \(list).", remedy: "Install them. No restart is needed.",
+            command: "sudo apt-get install " + missing.map(\.name).joined(separator: " "))
+    }
+
+    private func writes() throws -> Check {
+        let more = "See /readyz and the node's log."
+        if let refusal = node.engine.halted ?? node.sealedRecords ?? node.engine.held {
+            return Check(
+                .failed, ConsolePage.sentence(refusal.message),
+                remedy: refusal.hint.map(ConsolePage.sentence) ?? more)
+        }
+        guard node.spaceLeft == .enough else {
+            return Check(
+                .failed, "The data directory's disk is nearly full.", remedy: "Free space on it.")
+        }
+        if let status = node.followStatus, !status.isConnected {
+            return Check(
+                .failed, "Ordering is unavailable: \(status.problem ?? "no connection").",
+                remedy: more)
+        }
+        guard try node.timestamps.status()?.isClosed != true else {
+            return Check(.failed, "A required timestamp is overdue.", remedy: more)
+        }
+        return Check(.passed, "Ordering is available, and the disk has space.")
+    }
+}

@@ -1,0 +1,126 @@
+import ConsoleKit
+import Contracts
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// The pages under /setup.
+struct SetupPages: RouteHandler {
+    let context: RouteContext
+
+    private static let commandsNote =
+        "Run commands on the node's machine, as its user. Replace the words in capitals."
+
+    func checklist() async throws -> Response {
+        try requireNoQuery()
+        let steps = try await Checklist(context).steps()
+        let needed = steps.filter { !$0.isOptional && $0.check.status != .skipped }
+        let open = needed.filter(\.check.needsAttention)
+        let next = open.first { $0.link != nil }
+        let isAlone = try node.peers.members().count == 1
+        return await page(title: "Set up your organisation") { html in
+            html.styleSheet("setup.css")
+            html.paragraph(
+                "\(needed.count - open.count) of \(needed.count) required steps done.",
+                style: "lead")
+            html.paragraph(Self.commandsNote, style: "quiet")
+            if isAlone { Self.joining(&html) }
+            html.element("ol", [("class", "checklist")]) { html in
+                for step in steps {
+                    let words = (passed: "Done", failed: step.isOptional ? "Optional" : "To do")
+                    html.item(step, words, isNext: step.title == next?.title)
+                }
+            }
+            html.buttonRow("Check this node", "/setup/checks")
+        }
+    }
+
+    /// It stands first, because joining starts again from an empty folder.
+    private static func joining(_ html: inout HTML) {
+        html.element("details", [("id", "joining")]) { html in
+            html.element("summary", "Invited to an existing network? Join it first")
+            html.element(
+                "p",
+                "This node has founded its own network. Stop it, and start one in a new folder. "
+                    + "Nothing that you set up here is carried over.")
+            html.command("cairn serve --data FOLDER --member 'NAME' --join 'INVITATION'")
+        }
+    }
+
+    func checks() async throws -> Response {
+        try requireNoQuery()
+        let checks = await Doctor(context: context).all()
+        return await page(title: "Node checks") { html in
+            html.styleSheet("setup.css")
+            html.paragraph(Self.commandsNote, style: "quiet")
+            html.element("ul", [("class", "checklist")]) { html in
+                for check in checks {
+                    let title =
+                        ["tls": "TLS", "etcd": "etcd"][check.name]
+                        ?? check.name.prefix(1).uppercased() + check.name.dropFirst()
+                    html.item(.init(title: title, check: check), ("Passed", "Failed"))
+                }
+            }
+            html.buttonRow("Back to the checklist", "/setup")
+        }
+    }
+
+    func nameMember() async throws -> Response {
+        try requireNoQuery()
+        guard try MemberName.canChange(records.state.overlay) else {
+            throw NodeError(
+                .conflict, "the organisation's name cannot be changed",
+                hint: "only a network's sole member can, once this release's contracts are active")
+        }
+        let field = Field(
+            "name", "Name", isRequired: true, hint: "As patients and other members know it.")
+        let form = Form(
+            "Name the organisation", action: "/setup/name", fields: [field], button: "Continue",
+            cancel: "/setup")
+        return try await answer(form: form) { values in
+            guard let text = values["name"], let name = MemberName(text) else {
+                throw FormError("name", "Use a shorter name, without tabs.")
+            }
+            return try await signaturePage(
+                SignatureRequest(
+                    title: form.title, sentence: "Name this organisation “\(text)”.",
+                    detail: "You can change the name until another member joins. Offline proofs "
+                        + "keep the name under which the network was founded.",
+                    commands: [.init(LedgerSettings.name.rawValue, name.bytes)],
+                    next: "/setup"))
+        }
+    }
+}
+
+extension HTML {
+    fileprivate mutating func command(_ line: String) {
+        element("code", [("class", "command"), ("dir", "ltr")], line)
+    }
+
+    fileprivate mutating func item(
+        _ step: Checklist.Step, _ words: (passed: String, failed: String), isNext: Bool = false
+    ) {
+        let check = step.check
+        let badge =
+            switch check.status {
+            case .passed: words.passed
+            case .failed: words.failed
+            case .unknown: "Could not check"
+            case .skipped: "Does not apply"
+            }
+        let style = check.needsAttention && !step.isOptional ? "badge due" : "badge"
+        element("li", [("id", "step-\(check.name)"), ("class", check.status.rawValue)]) { html in
+            html.element("h2") { html in
+                html.text(step.title + " ")
+                html.element("span", [("class", style)], badge)
+            }
+            html.element("p", check.finding + (check.remedy.map { " " + $0 } ?? ""))
+            if let link = step.link { html.buttonRow(link.label, link.path, isPrimary: isNext) }
+            if let command = check.command { html.command(command) }
+        }
+    }
+}

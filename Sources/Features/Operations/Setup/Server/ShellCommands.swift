@@ -1,0 +1,29 @@
+import FeatureKit
+import HTTPKit
+import LedgerRuntime
+import NodeSupport
+
+/// Command lines for this node that work from any folder on its machine.
+struct ShellCommands: RouteHandler {
+    let context: RouteContext
+
+    private var directory: DataDirectory {
+        let path = node.configuration.directory.path
+        return DataDirectory(Machine.resolved(path) ?? path)
+    }
+
+    /// A command that works on the data directory.
+    func local(_ words: String) -> String { "cairn \(words) --data \(quoted(directory.path))" }
+
+    /// A command that calls the node as an administrator.
+    func signed(_ words: String, server: String? = nil) -> String {
+        let wallet = directory.administratorWallet
+        return "cairn \(words) --server \(quoted(server ?? call.origin)) --wallet "
+            + (FileSystem.exists(wallet) ? quoted(wallet) : "WALLET")
+    }
+
+    func quoted(_ word: String) -> String {
+        word.allSatisfy { $0.isLetter || $0.isNumber || "/.:_-".contains($0) }
+            ? word : "'\(word.replacing("'", with: #"'\''"#))'"
+    }
+}

@@ -1,0 +1,139 @@
+import Etcd
+import EtcdOrdering
+import Foundation
+@testable import Setup
+import Testing
+
+@Suite("cairn doctor and the checklist's commands") struct DoctorTests {
+    private let folder: TempFolder
+
+    init() throws { folder = try TempFolder("doctor") }
+
+    private func checks(_ server: RunningServer) async throws -> [String: Check] {
+        let body = try await server.client().get("/api/v1/checks").body
+        let checks = try JSONDecoder().decode(CheckReport.self, from: body).checks
+        return Dictionary(uniqueKeysWithValues: checks.map { ($0.name, $0) })
+    }
+
+    /// The markup of a step.
+    private func step(_ name: String, _ server: RunningServer) async throws -> String {
+        let items = try await server.client().get("/setup").text.components(separatedBy: "<li ")
+        return try #require(items.first { $0.hasPrefix(#"id="step-\#(name)""#) })
+    }
+
+    /// Runs a step's command in a shell, with these words replaced.
+    private func follow(_ name: String, _ server: RunningServer, _ words: [String: String])
+        async throws
+    {
+        let shown = try await step(name, server)
+        try #require(!shown.contains(">Done<"))
+        let line = try #require(shown.firstMatch(of: />cairn ([^<]*)<\/code>/)).1
+        let command = line.replacing("&#39;", with: "'").split(separator: " ")
+            .map { words[String($0)] ?? String($0) }.joined(separator: " ")
+        let result = try await ChildProcess(
+            "/bin/sh", ["-c", "\"$0\" " + command, try CairnBinary.path()],
+            environment: ["CAIRN_PASSPHRASE": "for the backup"]
+        ).result(timeoutSeconds: 120)
+        try #require(result.exit == 0, "\(command): \(result)")
+    }
+
+    @Test func eachCommandCompletesItsStep() async throws {
+        let server = try await RunningServer.start(folder.path + "/St Mary's data")
+        let printed = try await server.run(["doctor"])
+        #expect(printed.exit == 1, "\(printed)")
+        for line in [
+            "FAILED +tls", "FAILED +keys", "FAILED +backup", "FAILED +storage .*1, 2, 3, 4, 5, 6",
+            "skipped +etcd", "passed +writes", "cairn secrets protect",
+        ] {
+            #expect(printed.stdout.contains(try Regex(line)), "\(line): \(printed)")
+        }
+        try await backUp(server)
+
+        let codes =
+            "<ICD10CM.tabular><chapter><diag><name>I10</name><desc>Hypertension</desc></diag>"
+            + "</chapter></ICD10CM.tabular>"
+        try folder.write(Data(codes.utf8), to: "codes.xml")
+        try folder.write(Data("mrn,name,dob\n1,Ada Okafor,1979-03-14\n".utf8), to: "patients.csv")
+        try folder.write(Data("five random words would do\n".utf8), to: "secret")
+        chmod(folder.path + "/secret", 0o600)
+        for (name, words) in [
+            ("terminology", ["FILE": folder.path + "/codes.xml"]),
+            ("patients", ["FILE": folder.path + "/patients.csv"]),
+            ("keys", ["--passphrase": "--passphrase --new-from \(folder.path)/secret"]),
+        ] {
+            try await follow(name, server, words)
+            #expect(try await step(name, server).contains(">Done<"))
+        }
+
+        try FileManager.default.removeItem(atPath: server.data + "/keys/node.keys")
+        #expect(try await checks(server)["keys"]?.status == .unknown)
+        #expect(try await step("keys", server).contains("Could not check"))
+    }
+
+    private func backUp(_ server: RunningServer) async throws {
+        func expect(_ status: Check.Status, _ text: String) async throws {
+            let check = try #require(try await checks(server)["backup"])
+            #expect(check.status == status && check.finding.contains(text), "\(check)")
+        }
+        let otherDisk = folder.path.hasPrefix("/dev/shm") ? "/var/tmp" : "/dev/shm"
+        let (keys, away) = (folder.path + "/keys", try TempFolder("doctor", in: otherDisk))
+        try await follow("backup", server, ["FOLDER": folder.path + "/backup", "KEYFILE": keys])
+        try await expect(.failed, "same disk")
+        try await follow("backup", server, ["FOLDER": away.path, "KEYFILE": keys])
+        try await expect(.passed, "was made on")
+        try FileManager.default.setAttributes(
+            [.modificationDate: Date.now - 37 * 3_600], ofItemAtPath: away.path + "/backup")
+        try await expect(.failed, "36 hours")
+        try FileManager.default.removeItem(atPath: away.path + "/backup")
+        try await expect(.unknown, "no finished backup")
+    }
+
+    @Test func onlyAnUnusedLocalNodeWritesALinkToItsLog() async throws {
+        let data = folder.path + "/data"
+        let proxied = try await RunningServer.start(
+            data, arguments: ["--public-url", "https://localhost:8443"])
+        #expect(try await checks(proxied)["tls"]?.status == .unknown)
+        #expect(try await !proxied.stop().stderr.contains("#login="))
+
+        let unused = try await RunningServer.start(data)
+        #expect(try await unused.setupLink().hasPrefix("http://localhost:"))
+        _ = try await unused.client().send(
+            "POST", "/fhir/Patient", Data(#"{"resourceType":"Patient"}"#.utf8))
+        _ = try await unused.stop()
+        #expect(try await !RunningServer.start(data).stop().stderr.contains("#login="))
+    }
+
+    @Test func anEtcdThatDoesNotAnswerIsNotPassed() {
+        var status = ConsortiumStatus()
+        #expect(Doctor.etcd(status).status == .unknown)
+        status.problem = EtcdError.full.description
+        #expect(Doctor.etcd(status).status == .failed)
+        (status.problem, status.isConnected) = (nil, true)
+        #expect(Doctor.etcd(status).status == .passed)
+    }
+
+    @Test func missingProgramsAreNamedByPackage() throws {
+        for program in ["bcftools", "dcmconv", "prlimit"] {
+            symlink("/bin/sh", "\(folder.path)/\(program)")
+        }
+        let check = Doctor.programs(in: folder.path)
+        #expect(check.status == .failed)
+        #expect(check.command == "sudo apt-get install dcmtk libgdcm-tools")
+    }
+
+    @Test func partitionsAndVolumesCountAsTheirDisk() throws {
+        for path in ["sda/sda1/partition", "sda/sda2/partition", "sdb", "dm/slaves", "md/slaves"] {
+            try FileManager.default.createDirectory(
+                at: folder.url(path), withIntermediateDirectories: true)
+        }
+        for (link, device) in [
+            ("dm/slaves/a", "sda/sda2"), ("md/slaves/a", "sda/sda1"), ("md/slaves/b", "sdb"),
+        ] {
+            symlink("../../" + device, "\(folder.path)/\(link)")
+        }
+        let disks = try ["sda/sda1", "dm", "sdb", "md"].map {
+            URL(filePath: try Machine.disk(ofDevice: "\(folder.path)/\($0)")).lastPathComponent
+        }
+        #expect(disks == ["sda", "sda", "sdb", "md"])
+    }
+}
