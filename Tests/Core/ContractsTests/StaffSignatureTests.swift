@@ -37,27 +37,27 @@ struct StaffSignatureTests {
             #expect(try enrol(Person(150, roles: roles), by: home.nurse) == .policyNotMet)
         }
         let patient = try Person(150, roles: ["guardian", "patient"])
-        #expect(try enrol(patient, by: enrolled(151, "registration-clerk")) == .policyNotMet)
+        #expect(try enrol(patient, by: enrolled(151, "auditor")) == .policyNotMet)
         #expect(try enrol(patient, by: home.nurse, version: 4) == .policyNotMet)
         #expect(try enrol(patient, by: home.nurse) == nil)
     }
 
     @Test func noPairGainsARole() throws {
-        let (patient, clerk) = try (enrolled(150, "patient"), enrolled(151, "registration-clerk"))
-        let (both, pharmacist) = try (
-            enrolled(152, "auditor", "patient"), enrolled(153, "pharmacist")
+        let (patient, auditor) = try (enrolled(150, "patient"), enrolled(151, "auditor"))
+        let (both, researcher) = try (
+            enrolled(152, "auditor", "patient"), enrolled(153, "researcher")
         )
         for (person, first, second) in [
-            (home.administrator, home.doctor, home.nurse), (home.doctor, home.nurse, clerk),
-            (both, home.doctor, home.nurse), (patient, clerk, pharmacist),
+            (home.administrator, home.doctor, home.nurse), (home.doctor, home.nurse, auditor),
+            (both, home.doctor, home.nurse), (patient, auditor, researcher),
             (home.doctor, home.administrator, patient),
             (home.doctor, home.administrator, try stage.guest().administrator),
         ] {
             #expect(try restore(person, by: first, second) == .policyNotMet)
         }
-        #expect(try restore(enrolled(154), by: home.administrator, clerk) == .noRecovery)
-        #expect(try restore(patient, by: clerk, home.nurse, version: 4) == .noRecovery)
-        #expect(try restore(patient, by: clerk, home.nurse) == nil)
+        #expect(try restore(enrolled(154), by: home.administrator, auditor) == .noRecovery)
+        #expect(try restore(patient, by: auditor, home.nurse, version: 4) == .noRecovery)
+        #expect(try restore(patient, by: auditor, home.nurse) == nil)
     }
 
     @Test func theKeyIsValidAtOnceWithoutOthersAttributes() throws {
