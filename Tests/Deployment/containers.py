@@ -187,10 +187,12 @@ class Container:
         assert result.returncode == 0, f"{self.host}: {arguments}: {result.stderr}"
         return result.stdout.strip()
 
-    def get(self, path: str, token: str = "", port: int = 8080, status: int = 200) -> str:
+    def get(self, path: str, token: str = "", port: int = 8080, status: int = 200, via: str = "") -> str:
         """The body of a response with this status, or nothing."""
         url = f"{self.scheme}://{self.machine.address(self.host, port)}{path}"
         request = urllib.request.Request(url, headers={"Authorization": f"Bearer {token}"} if token else {})
+        if via:
+            request.add_header("X-Forwarded-For", via)
         handlers = [urllib.request.ProxyHandler({})]
         if self.scheme == "https":
             trust = ssl.create_default_context(cafile=self.machine.volume("certificates") / "ca.pem")

@@ -25,6 +25,16 @@ def expect_published(node: Container, outer: int, inner: int) -> None:
     assert link.startswith(f"{url}/#login="), link
 
 
+def expect_client_in_audit_log(node: Container) -> None:
+    """A read through two trusted proxies, by a client that claims another address."""
+    patient = node.machine.folder / "patient.json"
+    patient.write_text('{"resourceType": "Patient", "id": "41"}')
+    node.cairn("load", str(patient))
+    assert node.get("/fhir/Patient/41", node.cairn("token"), via="192.0.2.9, 192.0.2.1, 10.8.0.2")
+    events = node.get("/fhir/AuditEvent?patient=41", auditor_token(node))
+    assert '"address":"192.0.2.1"' in events, events
+
+
 def admit(inviter: Container) -> None:
     request = inviter.machine.eventually("a join request", lambda: inviter.cairn("network", "requests"))
     inviter.cairn("network", "admit", request.split()[0], "--yes")
@@ -37,12 +47,16 @@ def expect_one_ledger(nodes: list[Container]) -> None:
         "one head", lambda: len({json.loads(node.cairn("head", "--json"))["hash"] for node in nodes}) == 1)
 
 
-def metrics(node: Container) -> set[str]:
-    """Scrapes as docs/operations/consortium.md says."""
+def auditor_token(node: Container) -> str:
+    """As docs/operations/consortium.md gets one for Prometheus."""
     wallet = "/var/lib/cairn/metrics.wallet"
     node.cairn("wallet", "new", "--out", wallet, "--label", "Prometheus")
     node.cairn("person", "enrol", "--wallet-public", wallet, "--role", "auditor")
-    return set(re.findall(r"^\w+", node.get("/metrics", node.cairn("token", "--wallet", wallet)), re.M))
+    return node.cairn("token", "--wallet", wallet)
+
+
+def metrics(node: Container) -> set[str]:
+    return set(re.findall(r"^\w+", node.get("/metrics", auditor_token(node)), re.M))
 
 
 def start_service(machine: Machine, name: str, service: dict) -> Container:
@@ -173,9 +187,10 @@ def image(machine: Machine) -> set[str]:
         container.start(CAIRN.entrypoint + CAIRN.command + list(options))
         return container
 
-    leader = start("leader", "--peer-listen", "leader:9443")
+    leader = start("leader", "--peer-listen=leader:9443", "--trusted-proxy=127.0.0.1", "--trusted-proxy=10.8.0.0/24")
     leader.wait_for("ready")
     expect_published(leader, 8080, 8080)
+    expect_client_in_audit_log(leader)
     follower = start("follower", "--member", "Follower", "--join", leader.cairn("network", "invite"))
     admit(leader)
     follower.wait_for("following")

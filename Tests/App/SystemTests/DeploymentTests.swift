@@ -1,10 +1,11 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// The files in `Deploy` and the Dockerfile, with local processes in place of containers.
 @Suite("Deployment files")
 struct DeploymentTests {
-    private static let secondsMax = 900.0
+    private static let secondsMax = Soak.isOn ? 1_800.0 : 900.0
 
     private static func check(_ arguments: String...) async throws -> CommandResult {
         let script = CairnBinary.repository.appending(path: "Scripts/check-deploy.sh").path
