@@ -202,7 +202,7 @@ let features = [
     Feature(
         .pharmacy, "Prescriptions",
         uses: [
-            "CQREncode", "Erasure", "Formulary", "Sharing", "SupplyChain", "SupplyChainContract",
+            "Erasure", "Formulary", "Sharing", "SupplyChain", "SupplyChainContract",
             "Terminology",
         ],
         [.contract, .assets, .tests]),

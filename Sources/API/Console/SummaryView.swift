@@ -95,7 +95,8 @@ struct SummaryView {
             html.element("h2", [("id", "h-\(id)")]) { html in
                 html.text(title)
                 if lines.count > 1 {
-                    html.element("span", [("class", "count")], " \(lines.count)")
+                    html.text(" ")
+                    html.element("span", [("class", "count")], "\(lines.count)")
                 }
             }
             guard !lines.isEmpty else {

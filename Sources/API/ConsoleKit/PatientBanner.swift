@@ -107,7 +107,7 @@ package struct PatientBanner {
                 (allergy.isHighRisk ? [localized("high risk")] : [])
                 + (disputed.contains(allergy) ? [localized("statements differ")] : [])
             allergies.append(
-                allergy.name + (notes.isEmpty ? "" : " (\(notes.joined(separator: ", ")))"))
+                allergy.name + (notes.isEmpty ? "" : " (\(Local.joined(notes)))"))
         }
     }
 
@@ -165,7 +165,8 @@ package struct PatientBanner {
 
     private func writeAllergies(_ html: inout HTML) {
         if !allergies.isEmpty {
-            html.element("dd", [("class", "figure grave")], allergies.joined(separator: " · "))
+            html.element(
+                "dd", [("class", "figure grave")], Local.joined(allergies, separator: " · "))
         } else if gaps.isEmpty, !denials.isEmpty {
             html.element("dd", [("class", "figure")], denials.joined(separator: " · "))
             html.element("dd", localized("As stated in the records that you can see"))

@@ -287,6 +287,9 @@ function say(value) {
   if (typeof value === "boolean") return [value ? localized("yes") : localized("no")];
   if (typeof value !== "object") {
     const text = String(value);
+    if (locale !== "en-GB" && /^\d{4}-\d\d-\d\d$/.test(text) && Date.parse(text)) {
+      return [new Date(text).toLocaleDateString(locale, { dateStyle: "medium", timeZone: "UTC" })];
+    }
     return [/^\d{4}-\d\d-\d\dT/.test(text) ? time(Date.parse(text)) : text];
   }
   if (value.linkId) return question(value);

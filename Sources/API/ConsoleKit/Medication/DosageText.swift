@@ -9,7 +9,12 @@ package enum DosageText {
 
     /// The same for a page. Coded parts are in the reader's language, and free text is as written.
     package static func shown(_ resource: JSONView) -> String? {
-        (Language.current == .english ? nil : Dosage.retold(resource)) ?? sentence(resource)
+        let text =
+            (Language.current == .english ? nil : Dosage.retold(resource)) ?? sentence(resource)
+        guard Language.current.base == .spanish else { return text }
+        // In Spanish, "once" is eleven.
+        let once = /(?i)\bonce(?=[ -](?:an? (?:day|week|month|hour)|per|every|daily|weekly|only)\b)/
+        return text?.replacing(once) { "\($0.output) [" + localized("once") + "]" }
     }
 
     private static func sentence(_ resource: JSONView) -> String? {

@@ -62,12 +62,12 @@ extension PrescriptionStage {
             "MedicationStatement", "es",
             """
             ,"status":"active","subject":{"reference":"Patient/es"},
-            "medicationCodeableConcept":{"text":"Warfarin"},"dosage":[{"text":"with food",
+            "medicationCodeableConcept":{"text":"Warfarin"},"dosage":[{"text":"once daily",
             "timing":{"repeat":{"frequency":1,"period":1,"periodUnit":"d"}},
             "doseAndRate":[{"doseQuantity":{"value":1.000,"unit":"mg"}}]}]
             """)
         try await doctor.see(
-            "/patients/es", texts: "Crítico alto", ">1 mg una vez al día; with food")
+            "/patients/es", texts: "Crítico alto", ">1 mg una vez al día; once [una vez] daily")
 
         var vitals = ["weight": "70.500", "time": "2024-05-01T10:00:00Z"]
         try await doctor.see("/care/patients/es/vitals", vitals, texts: "70500 o 70.5")

@@ -217,7 +217,7 @@ extension PrescriptionHandler {
             html.element("div", [("class", "rx")]) { html in
                 if let token {
                     html.element("figure", [("class", "rx-code")]) { html in
-                        html.qrCode(token)
+                        html.qrCode(token, label: localized("QR code of the prescription"))
                         html.element("figcaption", [("class", "quiet")]) { html in
                             html.text(localized("Show this code at any pharmacy of the network."))
                             html.text(" ")
