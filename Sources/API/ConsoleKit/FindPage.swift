@@ -27,11 +27,13 @@ extension RouteContext {
             title: words.isEmpty ? localized("Patients") : localized("Patients: \(words)"),
             kind: "find",
             query: words)
+        // An empty clinic is no reason to unfold the emergency form.
+        let isMissing = found.isEmpty && (!words.isEmpty || problem != nil)
         let sections =
             try words.isEmpty && problem == nil && !found.isEmpty
             ? []
             : handlers.sections(
-                .patientSearch(words: words, isEmpty: found.isEmpty), for: call.caller)
+                .patientSearch(words: words, isEmpty: isMissing), for: call.caller)
         let hold = try node.access.hold(on: caller.person)
         return Response.page(
             page.html { html in
