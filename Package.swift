@@ -193,6 +193,9 @@ let features = [
     Feature(
         .care, "Orders", uses: ["Directory", "Terminology"], [.assets, .tests],
         settings: unoptimised),
+    Feature(
+        .care, "PatientHome", uses: ["FHIROperations", "Inbox", "Portal", "Prescriptions"],
+        [.assets, .tests], settings: unoptimised),
     Feature(.care, "PatientIdentity", uses: ["Consent"], [.assets, .tests]),
     Feature(
         .care, "Questionnaires", uses: ["Orders", "Terminology"], [.assets, .tests],

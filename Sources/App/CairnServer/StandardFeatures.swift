@@ -32,6 +32,7 @@ import Models
 import NetworkStatus
 package import NodeSupport
 import Orders
+import PatientHome
 import PatientIdentity
 import PeerSupport
 import Portal
@@ -76,6 +77,7 @@ package enum StandardFeatures {
         AuditReportsFeature.self,
         FHIROperationsFeature.self,
         QuestionnairesFeature.self,
+        PatientHomeFeature.self,
         PortalFeature.self,
         CareFeature.self,
         CorrectionsFeature.self,

@@ -39,6 +39,7 @@ struct DemoStory {
         }
         try await layout.step("break-glass", breakGlass)
         try await layout.step("questionnaire", askQuestionnaire)
+        try await layout.step("message", writeToCareTeam)
         try await layout.step("proposal", propose)
         guard layout.isFinished("clinic-account") else { return }
         try await layout.step("consent") { try await giveConsent(to: "\(hospital)") }

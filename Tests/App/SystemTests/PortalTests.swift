@@ -15,11 +15,16 @@ struct PortalTests {
         try await block(stage, browser)
         try await disconnect(stage, browser)
         try await shareByStaff(stage, browser)
+        try await tapThroughTheHome(stage, browser)
         try await browser.quit()
         try await connectOneTwin(stage)
         try await correctThePerson(stage)
         _ = try await stage.clinic.stop()
-        try await stage.expect(stage.patient, "/home", shows: "Accesses at Clinic are missing")
+        try await stage.expect(
+            stage.patient, "/patients/h/access-log", shows: "Accesses at Clinic are missing")
+        for path in ["/home", "/patients/h/medicines", "/patients/h/test-results"] {
+            try await stage.expect(stage.patient, path, shows: "Clinic did not answer")
+        }
         try await stage.expect(stage.patient, PortalStage.everything, shows: "Metformin")
     }
 
@@ -41,7 +46,7 @@ struct PortalTests {
             guardian, "/patients/Uma/download", shows: "Croup of Uma", lacks: "Croup of Ida")
         try await stage.expect(guardian, "/patients/Ida/download", lacks: "Croup")
         try await stage.expect(guardian, "/patients/Uma/sharing", shows: "Disconnect Clinic")
-        try await stage.expect(guardian, "/home", shows: "Ida’s data", "Uma’s data")
+        try await stage.expect(guardian, "/home", shows: "Ida</h2>", "Uma</h2>")
         #expect(try await stage.clinicDoctor.send("DELETE", "/fhir/RelatedPerson/Uma").status < 300)
         try await stage.expect(guardian, "/patients/Uma/download", lacks: "Croup")
         #expect(try await stage.hospital.run(connect + ["--patient", "Ida"]).exit == 0)

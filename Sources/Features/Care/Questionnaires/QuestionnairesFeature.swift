@@ -8,6 +8,7 @@ package import HTTPKit
 import HTTPTypes
 import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 package import RecordStore
 
@@ -33,7 +34,7 @@ extension QuestionnairesFeature: EndpointProvider {
         Endpoint.form(
             PatientRequest.path("{id}"), name: "questionnaireRequest", permission: everybody,
             summary: "A questionnaire that a patient was asked to fill in."
-        ) { try await QuestionnaireHandler($0).requestPage() },
+        ) { try await QuestionnaireHandler($0).requestPage() }.translatedForPatients,
         Endpoint.fhirOperation(
             "/fhir/QuestionnaireResponse/{id}/$extract", name: "extractAnswers", summary: extraction
         ) { try await ExtractOperation(RouteContext($0, $1)).stored($2) }, others,
@@ -51,11 +52,11 @@ extension QuestionnairesFeature: EndpointProvider {
         Endpoint.post(
             PatientRequest.path("{id}/close"), name: "closeQuestionnaireRequest",
             permission: everybody, summary: "Declines or withdraws a request for a questionnaire."
-        ) { try await QuestionnaireHandler($0).close() },
+        ) { try await QuestionnaireHandler($0).close() }.translatedForPatients,
         Endpoint.page(
             QuestionnaireHandler.path(response: "{id}"), name: "questionnaireAnswers",
             permission: everybody, summary: "The answers to a questionnaire."
-        ) { try await QuestionnaireHandler($0).responsePage() },
+        ) { try await QuestionnaireHandler($0).responsePage() }.translatedForPatients,
         Endpoint.fhirOperation(
             .post, "/fhir/QuestionnaireResponse/$extract", name: "extractPostedAnswers",
             summary: extraction
@@ -82,7 +83,7 @@ extension QuestionnairesFeature: PageContributor, ChartContributor {
         case .record(let stored, _) where stored.row.type == "QuestionnaireResponse":
             guard isPatient || handler.isClinician, stored.sidecar.origin == nil else { return nil }
             let path = QuestionnaireHandler.path(response: stored.row.fhirID)
-            return { $0.element("p") { $0.linkButton("Open the answers", path) } }
+            return { $0.element("p") { $0.linkButton(localized("Open the answers"), path) } }
         case .patient(let stored) where isPatient: patient = stored.row.fhirID
         case .home where isPatient && Permissions.authors.isDisjoint(with: caller.roles): break
         default: return nil
@@ -90,7 +91,7 @@ extension QuestionnairesFeature: PageContributor, ChartContributor {
         let open = try await handler.requests("requested", of: patient).map(\.workItem)
         guard !open.isEmpty else { return nil }
         return {
-            $0.section("Questionnaires to fill in", id: "questionnaires") {
+            $0.section(localized("Questionnaires to fill in"), id: "questionnaires") {
                 $0.worklist(open, empty: "")
             }
         }
@@ -104,7 +105,7 @@ extension QuestionnairesFeature: PageContributor, ChartContributor {
         else { return [] }
         return [
             PatientAction(
-                "Questionnaires", QuestionnaireHandler.path(patient: patient.row.fhirID),
+                localized("Questionnaires"), QuestionnaireHandler.path(patient: patient.row.fhirID),
                 group: .record)
         ]
     }

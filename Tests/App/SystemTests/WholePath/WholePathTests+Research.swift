@@ -32,7 +32,9 @@ extension WholePathTests {
         try await officer.open("/case-reports", until: "Pertussis")
 
         let patient = try await logIn("patient", browser)
+        try await patient.click("Access log")
         try await patient.see("received statistics on records")
+        try await patient.open("/home", until: "Walking after pneumonia")
         try await patient.click("Walking after pneumonia")
         try await patient.see("Invited by Dr. Henrike Solberg")
 

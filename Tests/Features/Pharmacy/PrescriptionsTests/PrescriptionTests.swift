@@ -316,6 +316,7 @@ struct PrescriptionTests {
             #expect(try await pharmacist.get("/inbox").shows(path))
             _ = try await stage.patient.wait(
                 "/prescriptions", for: "(lot L7) has been recalled", "Contact Linden")
+            #expect(try await stage.patient.get("/home").shows("(lot L7) has been recalled"))
             #expect(try await stage.patient.get("/inbox").shows("medicine that you received"))
             try await net.eventually("the undo arrives") {
                 try await stage.doctor.find("MedicationDispense?status=entered-in-error").count == 1

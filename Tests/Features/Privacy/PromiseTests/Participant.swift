@@ -36,6 +36,7 @@ import Models
 import NetworkStatus
 import NodeSupport
 import Orders
+import PatientHome
 import PatientIdentity
 import PeerSupport
 import Portal
@@ -104,6 +105,7 @@ struct Participant: Sendable {
             idleRoutes: ["/patients/{id}/accounts/patient", "/accounts/{id}/invite"]
         ) { try await $0.inviteGuardian() },
         .init(QuestionnairesFeature.self) { try await $0.answerQuestionnaire() },
+        .init(PatientHomeFeature.self) { try await $0.requestRefill() },
         .init(PrescriptionsFeature.self) { try await $0.prescribe() },
         .init(
             InsuranceFeature.self,

@@ -217,6 +217,25 @@ extension Story {
                 shown: [(.ada, "/corrections"), (.doctor, String(request))]))
     }
 
+    /// The request has a marker, and the other pages show what the other features have given.
+    func requestRefill() async throws {
+        let marker = marker("a refill request")
+        let record = try await create(
+            "MedicationRequest",
+            subject + #","status":"active","intent":"order","#
+                + #""medicationCodeableConcept":{"text":"Emollient"}"#)
+        let form = "/medicines/\(record.id)/refill"
+        let page = try await self[.ada].save("/patients/\(ada)" + form, ["text": "\(marker)"])
+        add(
+            Promise(
+                marker: marker, record: record, readers: [.ada] + .clinicians(at: .hospital),
+                shown: [(.ada, page), (.doctor, page)]))
+        let result = "/test-results/\(try await newest("Observation"))"
+        paths += [form, result, "/medicines", "/test-results", "/messages", "/summary"].map {
+            "/patients/\(ada)" + $0
+        }
+    }
+
     /// She answers herself, and each answer also becomes an Observation.
     func answerQuestionnaire() async throws {
         let questionnaire = try await create(

@@ -1,6 +1,7 @@
 import FHIR
 import Identity
 import LedgerCore
+import Localization
 import RecordStore
 import SearchIndex
 
@@ -14,18 +15,18 @@ enum Correction: String, CaseIterable, Codable, Sendable {
     /// What a button says.
     var action: String {
         switch self {
-        case .amend: "Amend"
-        case .error: "Mark as entered in error"
-        case .move: "Move to another patient"
+        case .amend: translatable("Amend")
+        case .error: translatable("Mark as entered in error")
+        case .move: translatable("Move to another patient")
         }
     }
 
     /// What has happened to the record.
     var outcome: String {
         switch self {
-        case .amend: "Amended"
-        case .error: "Marked as entered in error"
-        case .move: "Moved from another patient"
+        case .amend: translatable("Amended")
+        case .error: translatable("Marked as entered in error")
+        case .move: translatable("Moved from another patient")
         }
     }
 

@@ -1,5 +1,6 @@
 import ConsoleKit
 import FHIR
+import Localization
 
 /// A question, group or text of a Questionnaire.
 struct Item {
@@ -118,13 +119,17 @@ struct Item {
         var all = [
             Field(
                 name, label, fieldKind, isRequired: isRequired,
-                hint: hint ?? (type == .time && options.isEmpty ? "For example 14:30" : ""))
+                hint: hint
+                    ?? (type == .time && options.isEmpty ? localized("For example 14:30") : ""))
         ]
         if type == .openChoice, !options.isEmpty {
-            let other = json.setting(JSONView.sdc + "openLabel")?.string ?? "Another answer"
+            let other =
+                json.setting(JSONView.sdc + "openLabel")?.string ?? localized("Another answer")
             all.append(Field(name + ".other", other))
         } else if units.count > 1 {
-            all.append(Field(name + ".unit", "Unit", .select(units.map { ($0.words, $0.words) })))
+            all.append(
+                Field(
+                    name + ".unit", localized("Unit"), .select(units.map { ($0.words, $0.words) })))
         }
         return all
     }
@@ -137,7 +142,7 @@ struct Item {
         }
         let unit = units.count == 1 ? QuantityView.plain(units[0].words) : ""
         return switch type {
-        case .boolean: .radio([("true", "Yes"), ("false", "No")])
+        case .boolean: .radio([("true", localized("Yes")), ("false", localized("No"))])
         case .decimal, .quantity: .number(bounds.low...bounds.high, unit: unit)
         case .integer: .integer(Int(bounds.low)...Int(bounds.high), unit: unit)
         case .date: .date

@@ -1,5 +1,6 @@
 import ConsoleKit
 import FHIR
+import Localization
 import NodeSupport
 
 /// A Questionnaire's items laid out for what was typed: how often each repeats, which are enabled,
@@ -78,9 +79,10 @@ struct Sheet {
         let first = part.instances[0].fields.first
         if part.isEnabled, item.isRequired, !part.instances.contains(where: \.isAnswered) {
             if item.type == .group {
-                errors.append(FormError(nil, "\(item.label): Answer at least one question."))
+                errors.append(
+                    FormError(nil, localized("\(item.label): Answer at least one question.")))
             } else if let first, values[first.name] == nil {
-                errors.append(FormError(first.name, "Answer this question."))
+                errors.append(FormError(first.name, localized("Answer this question.")))
             }
         }
         return part
@@ -113,8 +115,11 @@ struct Sheet {
         var invalid = values.errors(in: own.filter { values[$0.name] != nil })
         // The field's own message names a range, which most items lack.
         if item.isNumber, answers.count < texts.count {
-            let kind = item.type == .integer ? "a whole number" : "a number such as 12 or 12.5"
-            invalid = [FormError(name, "Enter \(kind).")]
+            let words =
+                item.type == .integer
+                ? localized("Enter a whole number.")
+                : localized("Enter a number such as 12 or 12.5.")
+            invalid = [FormError(name, words)]
         }
         errors += invalid
         if invalid.isEmpty, let problem = problem(item, texts, others, answers.count) {
@@ -127,23 +132,25 @@ struct Sheet {
         -> String?
     {
         if count < texts.count + others.count {
-            return item.type == .time ? "Enter a time such as 14:30." : "Choose a unit."
+            return item.type == .time
+                ? localized("Enter a time such as 14:30.") : localized("Choose a unit.")
         }
         if count > item.answersMax {
             return item.answersMax == 1
-                ? "Give one answer only." : "Give at most \(item.answersMax) answers."
+                ? localized("Give one answer only.")
+                : localized("Give at most \(item.answersMax) answers.")
         }
         if let limit = item.json["maxLength"]?.integer,
             (item.options.isEmpty ? texts : others).contains(where: { $0.count > limit })
         {
-            return "Use at most \(limit) characters."
+            return localized("Use at most \(limit) characters.")
         }
         let exclusive = item.options.first {
             count > 1 && texts.contains($0.value)
                 && $0.json.setting(JSONView.core + "questionnaire-optionExclusive")?.bool == true
         }
         return exclusive?.json.choiceValue.map {
-            "\"\($0.value.words)\" excludes the other answers."
+            localized("\"\($0.value.words)\" excludes the other answers.")
         }
     }
 }

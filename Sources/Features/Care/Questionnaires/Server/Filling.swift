@@ -7,6 +7,7 @@ import HTTPKit
 import HTTPTypes
 import Hummingbird
 import LedgerCore
+import Localization
 import NodeSupport
 import Orders
 import RecordStore
@@ -57,8 +58,9 @@ struct Filling {
         guard values["version"] == version else {
             throw NodeError(
                 .conflict,
-                "this questionnaire was changed after you opened it, so nothing was saved",
-                hint: "note your answers, and reload the page")
+                translatable(
+                    "this questionnaire was changed after you opened it, so nothing was saved"),
+                hint: translatable("note your answers, and reload the page"))
         }
         guard values["redraw"] == nil else { return try await page(values) }
         let sheet = try Sheet(questionnaire.items, values)
@@ -67,7 +69,7 @@ struct Filling {
         do {
             let (result, warnings) = try await check(sheet, values)
             if let box = form(sheet).confirmation(of: warnings, values) {
-                return try await page(values, warnings.map { FormError(nil, $0) }, box)
+                return try await page(values, warnings.map { FormError(nil, translated($0)) }, box)
             }
             return try await save(result, values)
         } catch let error as FormError {
@@ -78,7 +80,8 @@ struct Filling {
     private func form(_ sheet: Sheet) -> Form {
         Form(
             questionnaire.json.title, action: action, fields: sheet.fields + extraFields,
-            button: isStaff ? "Save" : "Send answers", cancel: "/patients/\(patient.row.fhirID)")
+            button: isStaff ? localized("Save") : localized("Send answers"),
+            cancel: "/patients/\(patient.row.fhirID)")
     }
 
     private func page(_ values: FormValues, _ errors: [FormError] = [], _ box: Field? = nil)
@@ -107,7 +110,7 @@ struct Filling {
         Result, warnings: [String]
     ) {
         guard sheet.parts.flatMap(\.instances).contains(where: \.isAnswered) else {
-            throw FormError(nil, "Answer at least one question.")
+            throw FormError(nil, localized("Answer at least one question."))
         }
         let time = (isStaff ? values["time"] : nil) ?? handler.now
         guard

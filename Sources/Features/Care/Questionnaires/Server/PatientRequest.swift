@@ -8,6 +8,7 @@ import HTTPTypes
 import Hummingbird
 import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -29,17 +30,21 @@ struct PatientRequest {
     static func path(_ id: String) -> String { "/questionnaire-requests/\(id)" }
 
     var path: String { Self.path(stored.row.fhirID) }
-    var title: String { json["description"]?.filled ?? "Questionnaire" }
+    var title: String { json["description"]?.filled ?? localized("Questionnaire") }
     var patientID: String { json.reference("for")?.id(ofType: "Patient") ?? "" }
     var isOpen: Bool { json["status"]?.string == "requested" }
     var state: String {
-        ["requested": "Not answered yet", "rejected": "Declined", "cancelled": "Withdrawn"][
+        [
+            "requested": localized("Not answered yet"), "rejected": localized("Declined"),
+            "cancelled": localized("Withdrawn"),
+        ][
             json["status"]?.string ?? ""]
-            ?? "Closed"
+            ?? localized("Closed")
     }
     var byline: String {
-        "Asked by \(json.reference("requester")?.display ?? "the care team")"
-            + (json["authoredOn"]?.string.map { ", " + FHIRTime.words($0) } ?? "")
+        let name = json.reference("requester")?.display ?? localized("the care team")
+        return localized("Asked by \(name)")
+            + (json["authoredOn"]?.string.map { ", " + Local.date($0) } ?? "")
     }
     var workItem: WorkItem { WorkItem(title, path: path, detail: byline, badge: state) }
 
@@ -121,10 +126,14 @@ extension QuestionnaireHandler {
         filling.introduction = { html in
             html.element(
                 "p",
-                "\(request.byline). Your answers become part of the medical record. "
-                    + "They may not be read at once, so call your care team if you need help now."
+                localized(
+                    """
+                    \(request.byline). Your answers become part of the medical record. They may \
+                    not be read at once, so call your care team if you need help now.
+                    """
+                )
             )
-            html.postButton("Decline to answer", action: request.path + "/close")
+            html.postButton(localized("Decline to answer"), action: request.path + "/close")
         }
         return try await filling.answer { result, _ in
             let output = JSONObject([
@@ -169,8 +178,9 @@ extension QuestionnaireHandler {
     private func requireOpen(_ request: PatientRequest) throws {
         guard !request.isOpen else { return }
         throw NodeError(
-            .conflict, "this questionnaire was already answered, declined or withdrawn",
-            hint: "reload the page to see what was saved")
+            .conflict,
+            translatable("this questionnaire was already answered, declined or withdrawn"),
+            hint: translatable("reload the page to see what was saved"))
     }
 
     /// Who asked, if they would still see the answers.
@@ -182,8 +192,9 @@ extension QuestionnaireHandler {
         else {
             throw NodeError(
                 .conflict,
-                "the clinician who asked can no longer see this record",
-                hint: "ask your care team to withdraw this request and send a new one")
+                translatable("the clinician who asked can no longer see this record"),
+                hint: translatable("ask your care team to withdraw this request and send a new one")
+            )
         }
         return clinician
     }

@@ -7,6 +7,7 @@ import HTTPKit
 import Hummingbird
 import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 import Orders
 import RecordStore
@@ -153,10 +154,10 @@ struct QuestionnaireHandler: RouteHandler {
         let critical = lines(
             values.filter { $0.mistake == nil && plausibility.isCritical($0.resource) })
         let changed = lines(values.filter { $0.state != "final" })
-        var links = isKnown ? [("Back to the record", "/patients/\(id)")] : []
+        var links = isKnown ? [(localized("Back to the record"), "/patients/\(id)")] : []
         if !isClinician {
             if reading.mistake == nil {
-                links.append(("Request a correction", "/corrections/\(name)/request"))
+                links.append((localized("Request a correction"), "/corrections/\(name)/request"))
             }
         } else if reading.mistake == nil {
             links += [
@@ -173,14 +174,19 @@ struct QuestionnaireHandler: RouteHandler {
             html.styleSheet("questionnaire.css")
             html.paragraph(Self.byline(json), style: "quiet")
             if reading.mistake != nil {
-                html.paragraph("These answers were entered in error.", style: "alert")
+                html.paragraph(localized("These answers were entered in error."), style: "alert")
             } else if !changed.isEmpty {
-                html.paragraph("Corrected in the record since: \(changed).", style: "alert")
+                html.paragraph(
+                    localized("Corrected in the record since: \(changed)."), style: "alert")
             }
             if !critical.isEmpty {
                 let advice =
-                    "This may need urgent care. Unless your care team knows already, "
-                    + "call them or the emergency number now."
+                    localized(
+                        """
+                        This may need urgent care. Unless your care team knows already, call them \
+                        or the emergency number now.
+                        """
+                    )
                 html.paragraph(
                     isClinician ? "Critical: \(critical)." : "\(critical). \(advice)",
                     style: "alert")
@@ -195,9 +201,9 @@ struct QuestionnaireHandler: RouteHandler {
     private static func byline(_ response: JSONView) -> String {
         let isReported = (response["source"] ?? response["author"]).map(Extraction.isLayperson)
         return [
-            response["authored"]?.string.map(FHIRTime.words),
-            isReported == true ? "Patient-reported" : nil,
-            response.reference("author")?.display.map { "Entered by \($0)" },
+            response["authored"]?.string.map(Local.date),
+            isReported == true ? localized("Patient-reported") : nil,
+            response.reference("author")?.display.map { localized("Entered by \($0)") },
         ].compactMap(\.self).joined(separator: " · ")
     }
 
@@ -205,7 +211,11 @@ struct QuestionnaireHandler: RouteHandler {
         parent.items("item").flatMap { item -> [(String, String?)] in
             let (given, text) = (item.items("answer"), item["text"]?.filled)
             let unit = item.setting(Sheet.unitURL).map { " " + QuantityView.plain($0.words) } ?? ""
-            let words = given.compactMap { $0.choiceValue.map { $0.value.words + unit } }
+            let words = given.compactMap {
+                $0.choiceValue.map {
+                    $0.value.bool == nil ? $0.value.words + unit : localized(key: $0.value.words)
+                }
+            }
             let label = [group, text ?? item["linkId"]?.string].compactMap(\.self).joined(
                 separator: " · ")
             return [(label, words.joined(separator: "; "))]

@@ -1,5 +1,6 @@
 import ConsoleKit
 import FHIR
+import Localization
 
 extension Sheet.Part {
     /// - Parameters:
@@ -36,9 +37,9 @@ extension Sheet.Part {
                 "button",
                 [
                     ("type", "button"), ("data-add", counter),
-                    ("aria-label", "Add another: \(item.label)"),
+                    ("aria-label", localized("Add another: \(item.label)")),
                 ],
-                "Add another")
+                localized("Add another"))
         }
     }
 
@@ -61,10 +62,11 @@ extension Sheet.Part {
         if item.type == .display {
             html.element("p", item.label)
         } else if !item.isAsked {
+            let calculated = localized("calculated from the answers")
             let fixed = item.initial.compactMap { $0.choiceValue?.value.words }.joined(
                 separator: ", ")
             html.paragraph(
-                "\(item.label): \(item.formula == nil ? fixed : "calculated from the answers")",
+                "\(item.label): \(item.formula == nil ? fixed : calculated)",
                 style: "quiet")
         }
         content(&html)

@@ -1,3 +1,5 @@
+import Localization
+
 /// Why a claim or a line was not simply paid as billed.
 package enum AdjudicationReason: String, Sendable, Codable, CaseIterable {
     case duplicate
@@ -39,27 +41,29 @@ package enum AdjudicationReason: String, Sendable, Codable, CaseIterable {
     /// A sentence that a patient can read.
     package var words: String {
         switch self {
-        case .duplicate: "This service has already been claimed."
-        case .notCovered: "The plan does not cover this service."
-        case .authorisationRequired: "This service needs the insurer's approval in advance."
-        case .aboveTariff: "The price is above the plan's tariff."
-        case .priceMismatch: "The amount is more than the quantity times the unit price."
-        case .deductible: "Part of the cost counts towards the yearly deductible."
-        case .copayment: "The plan has a co-payment for this service."
-        case .annualLimit: "The plan's yearly limit has been reached."
-        case .otherPayer: "Another insurer has paid part of the cost."
-        case .noPrice: "Nothing is billed for this line."
-        case .totalMismatch: "The claim's total differs from the sum of its lines."
-        case .rounded: "An amount was rounded to the currency's smallest unit."
-        case .currency: "The claim is not in the plan's currency."
-        case .officer: "An officer of the insurer set the amount."
-        case .needsReview: "The insurer decides on this service case by case."
-        case .highAmount: "The insurer checks every claim of this size."
-        case .primaryUnknown: "The claim does not show what the first insurer paid."
-        case .noPolicy: "The insurer has no signed policy for this patient."
+        case .duplicate: translatable("This service has already been claimed.")
+        case .notCovered: translatable("The plan does not cover this service.")
+        case .authorisationRequired:
+            translatable("This service needs the insurer's approval in advance.")
+        case .aboveTariff: translatable("The price is above the plan's tariff.")
+        case .priceMismatch:
+            translatable("The amount is more than the quantity times the unit price.")
+        case .deductible: translatable("Part of the cost counts towards the yearly deductible.")
+        case .copayment: translatable("The plan has a co-payment for this service.")
+        case .annualLimit: translatable("The plan's yearly limit has been reached.")
+        case .otherPayer: translatable("Another insurer has paid part of the cost.")
+        case .noPrice: translatable("Nothing is billed for this line.")
+        case .totalMismatch: translatable("The claim's total differs from the sum of its lines.")
+        case .rounded: translatable("An amount was rounded to the currency's smallest unit.")
+        case .currency: translatable("The claim is not in the plan's currency.")
+        case .officer: translatable("An officer of the insurer set the amount.")
+        case .needsReview: translatable("The insurer decides on this service case by case.")
+        case .highAmount: translatable("The insurer checks every claim of this size.")
+        case .primaryUnknown: translatable("The claim does not show what the first insurer paid.")
+        case .noPolicy: translatable("The insurer has no signed policy for this patient.")
         case .noEncounter: "The claim cites no visit on the day of this service."
         case .afterDeath: "The service is dated after the patient's recorded death."
-        case .outsideCoverage: "The service is dated outside the policy's period."
+        case .outsideCoverage: translatable("The service is dated outside the policy's period.")
         case .notDispensed: "The claim cites no dispense of this drug in this quantity."
         case .unbundling: "Services that have one code together are billed separately."
         case .outlierVolume: "The number of services on this day is unusually high."

@@ -1,3 +1,5 @@
+import Localization
+
 /// What a policy covers and how costs are shared: docs/reference/insurance-plans.md.
 /// Amounts are in the minor unit of `currency`.
 package struct InsurancePlan: Sendable {
@@ -84,44 +86,53 @@ package struct InsurancePlan: Sendable {
     package var terms: [String] {
         var terms: [String] = []
         if deductible > 0 {
-            terms.append("The patient pays the first \(money(deductible)) each year.")
+            terms.append(
+                localized(
+                    "The patient pays the first \(Local.number(money(deductible))) each year."))
         }
-        if let words = words(copayment, per: "claim") { terms.append("The patient pays \(words).") }
+        if let words = words(copayment, isPerLine: false) {
+            terms.append(localized("The patient pays \(words)."))
+        }
         if let annualLimit {
-            terms.append("The insurer pays at most \(money(annualLimit)) a year.")
+            terms.append(
+                localized("The insurer pays at most \(Local.number(money(annualLimit))) a year."))
         }
         terms += services.map { service in
             let names = service.codes.map(\.code) + service.categories.map { $0.code.lowercased() }
             return "\(service.name ?? names.joined(separator: ", ")): \(words(service))."
         }
-        let others = services.isEmpty ? "All services" : "Other services"
+        let others = services.isEmpty ? localized("All services") : localized("Other services")
         return terms + ["\(others): \(words(Service(coverage: otherServices)))."]
     }
 
     func money(_ minor: Int64) -> Money { Money(minor: minor, currency: currency ?? "USD") }
 
     func words(_ service: Service) -> String {
-        guard service.coverage != .excluded else { return "not covered" }
+        guard service.coverage != .excluded else { return localized("not covered") }
         let parts: [String?] = [
-            service.coverage == .review ? "decided case by case" : "covered",
-            service.tariff.map { "up to \(money($0)) each" },
+            service.coverage == .review ? localized("decided case by case") : localized("covered"),
+            service.tariff.map { localized("up to \(Local.number(money($0))) each") },
             service.copayment.map {
-                words($0, per: "line").map { "the patient pays \($0)" } ?? "no co-payment"
+                words($0, isPerLine: true).map { localized("the patient pays \($0)") }
+                    ?? localized("no co-payment")
             },
-            service.hasDeductible ? nil : "no deductible",
-            service.needsAuthorisation ? "needs prior authorisation" : nil,
+            service.hasDeductible ? nil : localized("no deductible"),
+            service.needsAuthorisation ? localized("needs prior authorisation") : nil,
         ]
         return parts.compactMap { $0 }.joined(separator: ", ")
     }
 
-    private func words(_ copayment: Copayment, per unit: String) -> String? {
+    private func words(_ copayment: Copayment, isPerLine: Bool) -> String? {
+        let amount = Local.number(money(copayment.amount))
+        let fixed =
+            isPerLine ? localized("\(amount) for each line") : localized("\(amount) for each claim")
         var percent = Money(minor: copayment.basisPoints, currency: "USD").decimalText
         if percent.hasSuffix(".00") { percent.removeLast(3) }
         let parts: [String?] = [
-            copayment.amount > 0 ? "\(money(copayment.amount)) for each \(unit)" : nil,
-            copayment.basisPoints > 0 ? "\(percent)% of the remaining cost" : nil,
+            copayment.amount > 0 ? fixed : nil,
+            copayment.basisPoints > 0 ? localized("\(percent)% of the remaining cost") : nil,
         ]
-        let words = parts.compactMap { $0 }.joined(separator: " and ")
+        let words = Local.list(parts.compactMap { $0 })
         return words.isEmpty ? nil : words
     }
 }

@@ -2,6 +2,7 @@ import FHIR
 import FoundationEssentials
 import InsuranceContract
 import LedgerCore
+import Localization
 
 /// Where a claim stands.
 enum ClaimStatus: String, Codable, Sendable, CaseIterable {
@@ -86,15 +87,16 @@ struct WithheldRecord: Codable, Sendable {
 
     var words: String {
         let what =
-            reference.hasPrefix("Claim/") ? "the claim's diagnoses and other details" : reference
+            reference.hasPrefix("Claim/")
+            ? localized("the claim's diagnoses and other details") : reference
         return switch reason {
-        case .notPermitted: "\(what) (the patient has not permitted it)"
-        case .billNotPermitted: "the whole claim, until the patient consents"
-        case .billWithdrawn: "the services billed (the patient no longer permits it)"
-        case .billUnconfirmed: "the services billed (until the provider's node answers)"
-        case .noPolicy: "\(what) (no policy of the patient covers that day)"
-        case .noPatient: "\(what) (filed under no patient)"
-        case .unavailable: "\(what) (erased, moved, or not yours to pass on)"
+        case .notPermitted: localized("\(what) (the patient has not permitted it)")
+        case .billNotPermitted: localized("the whole claim, until the patient consents")
+        case .billWithdrawn: localized("the services billed (the patient no longer permits it)")
+        case .billUnconfirmed: localized("the services billed (until the provider's node answers)")
+        case .noPolicy: localized("\(what) (no policy of the patient covers that day)")
+        case .noPatient: localized("\(what) (filed under no patient)")
+        case .unavailable: localized("\(what) (erased, moved, or not yours to pass on)")
         }
     }
 }
@@ -129,7 +131,8 @@ struct ClaimView: Codable, Sendable {
     /// `nil` if nothing is withheld.
     var withheldWords: String? {
         guard let withheld, !withheld.isEmpty else { return nil }
-        return "Withheld from \(insurer): \(withheld.map(\.words).joined(separator: "; "))."
+        return localized(
+            "Withheld from \(insurer): \(withheld.map(\.words).joined(separator: "; ")).")
     }
 
     /// The FHIR Claim.

@@ -1,5 +1,6 @@
 // What a patient permits and forbids, in their own words and under their own key.
 
+import { localized } from "./localized.js";
 import { attempt, field, post, stamp } from "./stamp.js";
 import { concat, unhex } from "./wire.js";
 
@@ -23,7 +24,7 @@ function consent() {
 async function say(command) {
   await stamp("basis", 1, command);
   location.reload();
-  return "Done.";
+  return localized("Done.");
 }
 
 // Where people and teams are, is known.

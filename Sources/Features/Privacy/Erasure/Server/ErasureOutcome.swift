@@ -1,5 +1,6 @@
 import FoundationEssentials
 import LedgerCore
+import Localization
 
 /// Who has signed for an erasure, and what remains with whom. It is the API's JSON.
 struct ErasureOutcome: Codable, Sendable {
@@ -20,8 +21,12 @@ struct ErasureOutcome: Codable, Sendable {
 
     /// What no list can name.
     static let caveat =
-        "A member that registered the patient itself keeps its own records until it erases them. "
-        + "It is listed only if this member knew of it."
+        translatable(
+            """
+            A member that registered the patient itself keeps its own records until it erases \
+            them. It is listed only if this member knew of it.
+            """
+        )
 
     let erasure: String
     var receipts: [Receipt] = []

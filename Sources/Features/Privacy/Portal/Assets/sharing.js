@@ -3,6 +3,7 @@
 
 import { ask } from "./ask.js";
 import { derivedKey, keepWallet, readWallet } from "./browserkey.js";
+import { localized } from "./localized.js";
 import { attempt, field, MissingKey, own, post, signedItem, stamp, stampedBy } from "./stamp.js";
 import { concat, domainDigest, unhex } from "./wire.js";
 
@@ -52,7 +53,7 @@ async function awaitConnections(patient, isDone) {
     if (isDone(patients.find(({ id }) => id === patient).connections)) return;
     await new Promise((resolve) => { setTimeout(resolve, 200); });
   }
-  throw new Error("Saved, but the change has not arrived here yet. Reload this page later.");
+  throw new Error(localized("Saved, but the change has not arrived here yet. Reload this page later."));
 }
 
 async function disconnect(button) {
@@ -70,8 +71,9 @@ async function connect(form) {
   const answer = await post(`/api/v1/portal/${patient}/connections?member=${member}`, protobuf, proof)
     .catch((error) => {
       if (error.status !== 403) throw error;
-      throw new Error(`${choice.selectedOptions[0].text} does not know your wallet yet. `
-        + `Ask its registration desk to register this key for you: ${key.line}`);
+      throw new Error(localized(
+        "{0} does not know your wallet yet. Ask its registration desk to register this key for you: {1}",
+        choice.selectedOptions[0].text, key.line));
     });
   const { commands, signer } = await answer.json();
   for (const command of commands) await submit(field(1, unhex(command)), signer);
@@ -94,11 +96,11 @@ function run(button, work, next) {
       if (!(error instanceof MissingKey)) throw error;
       postponed = () => run(button, work, next);
       picker.hidden = false;
-      throw new Error("This browser has no key for this signature. Choose your wallet file to continue.");
+      throw new Error(localized("This browser has no key for this signature. Choose your wallet file to continue."));
     }
     if (next) location.assign(next);
     else location.reload();
-    return "Saved.";
+    return localized("Saved.");
   });
 }
 
@@ -120,7 +122,7 @@ main.addEventListener("change", ({ target }) => {
 });
 picker.addEventListener("change", ({ target }) => attempt(target, async () => {
   const wallet = await readWallet(await target.files[0].text());
-  if (wallet.person !== own.person) throw new Error("This wallet belongs to another account.");
+  if (wallet.person !== own.person) throw new Error(localized("This wallet belongs to another account."));
   await keepWallet(wallet);
   picker.hidden = true;
   setTimeout(postponed);

@@ -1,55 +1,69 @@
 import AuditReports
+import Consent
+import ConsoleKit
+import Localization
 
 /// An entry as a sentence in a patient's words.
 extension AccessEntry {
     private static let typeWords = [
-        "AllergyIntolerance": "allergies", "Appointment": "appointments", "Binary": "documents",
-        "CarePlan": "care plans", "Condition": "diagnoses", "DiagnosticReport": "reports",
-        "DocumentReference": "documents", "Encounter": "visits", "Immunization": "vaccinations",
-        "MedicationRequest": "prescriptions", "Observation": "results",
-        "Patient": "personal details", "PrivateRecord": "requests, messages or reports",
-        "Procedure": "procedures", "ServiceRequest": "orders",
+        "AllergyIntolerance": translatable("allergies"),
+        "Appointment": translatable("appointments"), "Binary": translatable("documents"),
+        "CarePlan": translatable("care plans"), "Condition": translatable("diagnoses"),
+        "DiagnosticReport": translatable("reports"),
+        "DocumentReference": translatable("documents"), "Encounter": translatable("visits"),
+        "Immunization": translatable("vaccinations"),
+        "MedicationRequest": translatable("prescriptions"), "Observation": translatable("results"),
+        "Patient": translatable("personal details"),
+        "PrivateRecord": translatable("requests, messages or reports"),
+        "Procedure": translatable("procedures"), "ServiceRequest": translatable("orders"),
     ]
     private static let purposeWords = [
-        "treat": " for treatment", "etreat": " for emergency treatment", "hpaymt": " for billing",
-        "hoperat": " for administration", "hresch": " for research",
-        "pubhlth": " for public health",
-    ]
-    /// Of several kinds in one entry, the first is told.
-    private static let verbs = [
-        ("erasure", "erased"), ("export", "exported"), ("opening", "opened"),
-        ("listing", "searched"), ("extract", "received de-identified"),
-        ("statistics", "received statistics on"), ("count", "received a count of"),
-        ("refusal", "was refused access to"),
+        "treat": translatable("for treatment"), "etreat": translatable("for emergency treatment"),
+        "hpaymt": translatable("for billing"),
+        "hoperat": translatable("for administration"), "hresch": translatable("for research"),
+        "pubhlth": translatable("for public health"),
     ]
 
-    private var role: String {
-        roles.map { $0.replacing("-", with: " ") }.joined(separator: " and ")
-    }
+    private var role: String { Local.list(roles.map(ConsentWords.role)) }
 
     /// Whether a member received copies, rather than a person read them.
     private var isHandOver: Bool { name == nil && roles.isEmpty }
 
     var actor: String {
-        name ?? (isHandOver ? member : role.prefix(1).uppercased() + role.dropFirst())
+        name
+            ?? (isHandOver
+                ? translatedTerm(member) : role.prefix(1).uppercased() + role.dropFirst())
     }
 
-    var affiliation: String { isHandOver ? "" : name == nil ? " at \(member)" : ", \(member)," }
+    var affiliation: String {
+        isHandOver ? "" : name == nil ? " " + localized("at \(member)") : ", \(member),"
+    }
 
     func deed(at custodian: String) -> String {
         let words = Set(types.map { AccessEntry.typeWords[$0] })
         let isListed = (1...AccessEntry.typesMax).contains(types.count) && !words.contains(nil)
-        let what = isListed ? AccessEntry.list(words.compactMap { $0 }.sorted()) : "records"
-        let verb =
-            isHandOver && kinds == ["export"]
-            ? "received copies of" : AccessEntry.verbs.first { kinds.contains($0.0) }?.1
-        let source = custodian == member ? "" : " from \(custodian)"
-        return "\(verb ?? "accessed") \(what)\(source)\(AccessEntry.purposeWords[purpose] ?? "")"
-    }
-
-    /// "a, b and c".
-    static func list(_ words: [String]) -> String {
-        guard let last = words.last, words.count > 1 else { return words.joined() }
-        return words.dropLast().joined(separator: ", ") + " and " + last
+        var what =
+            isListed
+            ? Local.list(words.compactMap { $0.map { localized(key: $0) } }.sorted())
+            : localized("records")
+        if custodian != member {
+            what = localized("\(what) from \(custodian)", context: "records, provider")
+        }
+        // Of several kinds in one entry, the first is told.
+        let deeds = [
+            ("erasure", localized("erased \(what)")),
+            (
+                "export",
+                isHandOver && kinds == ["export"]
+                    ? localized("received copies of \(what)") : localized("exported \(what)")
+            ),
+            ("opening", localized("opened \(what)")), ("listing", localized("searched \(what)")),
+            ("extract", localized("received de-identified \(what)")),
+            ("statistics", localized("received statistics on \(what)")),
+            ("count", localized("received a count of \(what)")),
+            ("refusal", localized("was refused access to \(what)")),
+        ]
+        let deed = deeds.first { kinds.contains($0.0) }?.1 ?? localized("accessed \(what)")
+        return deed + (AccessEntry.purposeWords[purpose].map { " " + localized(key: $0) } ?? "")
     }
 }

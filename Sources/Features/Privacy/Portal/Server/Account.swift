@@ -1,27 +1,30 @@
-import AccessPolicy
+package import AccessPolicy
 import Consent
 import Contracts
 import Directory
 import FHIR
-import FeatureKit
-import Identity
-import LedgerCore
+package import FeatureKit
+package import HTTPKit
+package import Identity
+package import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
-import RecordStore
+package import RecordStore
 import Vault
 import VaultSharing
 
 /// A local Patient whom the caller is, or is guardian of.
-struct Account: Sendable {
-    let row: VersionRow
+package struct Account: Sendable {
+    package let row: VersionRow
     /// As `Sidecar.patient` has them.
-    let subject: Identifier
+    package let subject: Identifier
     /// The caller.
-    let person: Identifier
-    let isWard: Bool
+    package let person: Identifier
+    package let isWard: Bool
 
-    var path: String { "/patients/\(row.fhirID)" }
+    /// Of the chart.
+    package var path: String { "/patients/\(row.fhirID)" }
 }
 
 /// Another member's `PortalConsent` for an account.
@@ -34,13 +37,15 @@ struct Connection: Sendable {
 }
 
 /// Finds accounts, and what belongs to them, for the home member's pages and for the custodian.
-struct Accounts {
+package struct Accounts {
     let node: CairnNode
+
+    package init(node: CairnNode) { self.node = node }
 
     private var records: Records { node.records }
 
     /// The caller's own Patients, then their wards'.
-    func all(of caller: Caller) throws -> [Account] {
+    package func all(of caller: Caller) throws -> [Account] {
         let own = try node.access.own(caller)
         guard !own.isEmpty else { return [] }
         let selves = caller.holds(.patient) ? try records.patients(ofPerson: caller.person) : []
@@ -53,6 +58,12 @@ struct Accounts {
                 Account(row: row, subject: $0, person: caller.person, isWard: isWard)
             }
         }
+    }
+
+    /// The one that the navigation bar leads to. Whoever has several chooses on the home page.
+    package func main(of caller: Caller) throws -> Account? {
+        let accounts = try all(of: caller)
+        return accounts.count == 1 || !accounts.contains(where: \.isWard) ? accounts.first : nil
     }
 
     /// An account's connections that are in force, by the name of their member.
@@ -72,7 +83,8 @@ struct Accounts {
         }.sorted { ($0.memberName, $0.id) < ($1.memberName, $1.id) }
     }
 
-    func memberName(_ member: Identifier) throws -> String {
+    /// What a member is called.
+    package func memberName(_ member: Identifier) throws -> String {
         try records.state.member(member)?.description_p.name ?? "\(member)"
     }
 
@@ -119,11 +131,41 @@ struct Accounts {
         guard !known.isEmpty else { return [] }
         let members = try node.peers.members()
         let choices = try await node.access.careDirectory.choices(atMost: Self.choicesMax)
-        return known.map {
-            PortalCall.Rule(
-                id: "\($0.id)",
-                sentence: ConsentWords.sentence($0.draft, members, choices)
-                    + ConsentWords.speaker($0))
+        return known.map { rule in
+            func sentence(in language: Language) -> String {
+                Language.$current.withValue(language) {
+                    ConsentWords.sentence(rule.draft, members, choices) + ConsentWords.speaker(rule)
+                }
+            }
+            let all = Language.allCases.map { ($0.rawValue, sentence(in: $0)) }
+            return PortalCall.Rule(
+                id: "\(rule.id)", sentence: sentence(in: .english),
+                translations: Dictionary(uniqueKeysWithValues: all))
         }
+    }
+}
+
+extension Account {
+    /// The one in a request's path; anybody else's is not found.
+    package init(_ context: RouteContext) throws {
+        let id = try context.call.resourceID(0)
+        let row = try context.reader.named(id, type: "Patient")
+        let all = try Accounts(node: context.node).all(of: context.caller)
+        guard let account = all.first(where: { $0.row.record == row.record }) else {
+            throw try context.records.state.missing("Patient", id)
+        }
+        self = account
+    }
+}
+
+extension RecordReader {
+
+    /// The name in a Patient, or its id if the caller may not read it.
+    package func nameOfPatient(_ row: VersionRow) async throws -> String {
+        guard try referenced(type: "Patient", id: row.fhirID) != nil else {
+            return row.reference
+        }
+        let stored = try await read(type: "Patient", id: row.fhirID)
+        return try stored.parsed()["name"]?.humanName ?? row.reference
     }
 }

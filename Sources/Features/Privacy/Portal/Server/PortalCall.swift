@@ -69,6 +69,8 @@ enum PortalCall: String {
     /// A consent or an objection.
     struct Rule: Codable {
         let id, sentence: String
+        /// By language tag, so that the custodian does not learn the reader's. 0.5.0 sends none.
+        var translations: [String: String]?
     }
 
     /// What a person signs to show a custodian that both persons are theirs.

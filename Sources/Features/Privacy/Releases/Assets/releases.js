@@ -1,5 +1,6 @@
 // Agrees that a file leaves the member, or refuses it, under one's own key.
 
+import { localized } from "./localized.js";
 import { attempt, field, stamp } from "./stamp.js";
 import { concat, unhex } from "./wire.js";
 
@@ -16,7 +17,7 @@ asked.addEventListener("submit", (event) => {
   attempt(submitter, async () => {
     await stamp("release", 1, answer(target.dataset.release, reason));
     location.reload();
-    return "Done.";
+    return localized("Done.");
   });
 });
 asked.dataset.ready = "";

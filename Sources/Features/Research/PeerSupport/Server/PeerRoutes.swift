@@ -1,3 +1,4 @@
+import Localization
 import NodeSupport
 
 /// The JSON API of peer support.
@@ -66,9 +67,10 @@ struct Conversation: Codable, Sendable {
         var explanation: String? {
             switch self {
             case .open: nil
-            case .blocked: "You have blocked this person. Their messages are hidden."
-            case .closed: "This person no longer takes messages, and theirs are gone."
-            case .missing: "This person's messages are missing: their provider did not answer."
+            case .blocked: localized("You have blocked this person. Their messages are hidden.")
+            case .closed: localized("This person no longer takes messages, and theirs are gone.")
+            case .missing:
+                localized("This person's messages are missing: their provider did not answer.")
             }
         }
     }

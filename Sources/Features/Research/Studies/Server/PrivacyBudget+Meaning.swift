@@ -1,4 +1,5 @@
 import Foundation
+import Localization
 
 extension PrivacyBudget {
     /// Of a new study.
@@ -18,14 +19,28 @@ extension PrivacyBudget {
     /// (Kairouz, Oh and Viswanath, "The Composition Theorem for Differential Privacy", 2015).
     package static func meaning(_ thousandths: UInt64) -> String {
         let percent = Int((100 / (1 + exp(-Double(thousandths) / 1_000))).rounded(.up))
-        let fact = "one fact in a patient's records, such as a diagnosis"
+
         let effect =
             percent < 100
-            ? "somebody who could only toss a coin about \(fact), can guess it right at most "
-                + "\(percent) times in 100 from all of the study's statistics"
-            : "a researcher who spends it all on \(fact), may learn it almost for certain"
-        return "With a privacy budget of \(text(thousandths)), \(effect). That holds however "
-            + "many providers have the fact on record. Each further study adds to it, and so does "
-            + "being registered twice at one provider. Extracts are not covered."
+            ? localized(
+                """
+                somebody who could only toss a coin about one fact in a patient's records, such \
+                as a diagnosis, can guess it right at most \(percent) times in 100 from all of \
+                the study's statistics
+                """
+            )
+            : localized(
+                """
+                a researcher who spends it all on one fact in a patient's records, such as a \
+                diagnosis, may learn it almost for certain
+                """
+            )
+        return localized(
+            """
+            With a privacy budget of \(text(thousandths)), \(effect). That holds however many \
+            providers have the fact on record. Each further study adds to it, and so does being \
+            registered twice at one provider. Extracts are not covered.
+            """
+        )
     }
 }

@@ -4,6 +4,7 @@ import FoundationEssentials
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 import StudiesContract
 
@@ -37,7 +38,8 @@ enum ResearchPolicy: String, CaseIterable, Codable {
 
     var meaning: String {
         self == .optIn
-            ? "patients take part only if they agree" : "patients take part unless they refuse"
+            ? localized("patients take part only if they agree")
+            : localized("patients take part unless they refuse")
     }
 }
 
@@ -129,38 +131,45 @@ extension StudyService {
                 .forbidden, "only the patient or a guardian signs a choice",
                 hint: "record a signed paper form with `cairn study consent --paper`")
         }
-        let what = study.map { "the study “\($0.title)”" } ?? "approved studies"
+        let what =
+            study.map { localized("the study “\($0.title)”") } ?? localized("approved studies")
         let (sentence, detail) =
             switch answer {
             case .yes:
                 (
-                    "I allow \(what) to use these health records.",
-                    "You can stop at any time."
+                    localized("I allow \(what) to use these health records."),
+                    localized("You can stop at any time.")
                         + (study.map { " " + PrivacyBudget.meaning($0.budget) } ?? "")
                 )
             case .no:
                 (
-                    "I do not allow \(what) to use these health records.",
-                    "This applies from the next query. Earlier results stay as they are."
+                    localized("I do not allow \(what) to use these health records."),
+                    localized("This applies from the next query. Earlier results stay as they are.")
                 )
             case .standard:
                 (
-                    "I remove my choice about \(what).",
+                    localized("I remove my choice about \(what)."),
                     study == nil
-                        ? "The network's policy applies again."
-                        : "Your choice about all research applies again."
+                        ? localized("The network's policy applies again.")
+                        : localized("Your choice about all research applies again.")
                 )
             case .enrol:
                 (
-                    "I enrol in \(what), under the protocol with the digest "
-                        + "\(Hex.encode(study?.entry.terms.protocolDigest ?? .init())).",
-                    "You can withdraw at any time."
+                    localized(
+                        """
+                        I enrol in \(what), under the protocol with the digest \
+                        \(Hex.encode(study?.entry.terms.protocolDigest ?? .init())).
+                        """
+                    ),
+                    localized("You can withdraw at any time.")
                 )
-            case .withdraw: ("I withdraw from \(what).", "You need not give a reason.")
+            case .withdraw:
+                (localized("I withdraw from \(what)."), localized("You need not give a reason."))
             }
         return Statement(
             act: try command(answer, subjects: patient.signsFor, study: study), sentence: sentence,
-            detail: detail + (study == nil ? " A choice about one study comes first." : ""))
+            detail: detail
+                + (study == nil ? " " + localized("A choice about one study comes first.") : ""))
     }
 
     func policy() throws -> PolicyStanding {
@@ -223,13 +232,14 @@ extension StudyService {
 
 extension WireStudyTerms {
     var period: String {
-        "from \(FHIRTime.day(Int64(fromMs))) to \(FHIRTime.day(Int64(untilMs) - 1))"
+        localized("from \(Local.day(Int64(fromMs))) to \(Local.day(Int64(untilMs) - 1))")
     }
 
     var data: String {
-        (types.isEmpty ? "all kinds of records" : types.joined(separator: ", "))
-            + (classes.isEmpty
-                ? ", without sensitive data" : ", including sensitive data on \(sensitiveWords)")
+        let kinds = types.isEmpty ? localized("all kinds of records") : Local.joined(types)
+        return classes.isEmpty
+            ? localized("\(kinds), without sensitive data")
+            : localized("\(kinds), including sensitive data on \(sensitiveWords)")
     }
 
     private var sensitiveWords: String {
@@ -240,15 +250,15 @@ extension WireStudyTerms {
 extension Sensitivity {
     var topic: String {
         switch self {
-        case .hiv: "HIV"
-        case .psy: "mental health"
-        case .sud: "substance use"
-        case .ethud: "alcohol use"
-        case .opioidud: "opioid use"
-        case .sex: "sexual health"
-        case .gdis: "genetics"
-        case .sdv: "violence"
-        case .restricted: "restricted matters"
+        case .hiv: localized("HIV")
+        case .psy: localized("mental health")
+        case .sud: localized("substance use")
+        case .ethud: localized("alcohol use")
+        case .opioidud: localized("opioid use")
+        case .sex: localized("sexual health")
+        case .gdis: localized("genetics")
+        case .sdv: localized("violence")
+        case .restricted: localized("restricted matters")
         }
     }
 }

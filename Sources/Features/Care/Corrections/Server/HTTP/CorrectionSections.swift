@@ -5,13 +5,14 @@ import FeatureKit
 package import HTTPKit
 package import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 
 extension CorrectionsFeature: PageContributor {
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
         caller.holds(.practitioner) || caller.speaksForPatients
-            ? [PageLink("Corrections", "/corrections")] : []
+            ? [PageLink(localized("Corrections"), "/corrections")] : []
     }
 
     package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
@@ -53,20 +54,22 @@ extension CorrectionHandler {
         let counts = [
             ("More requests", "requests", waiting.count - items.count, "waiting"),
             (
-                "Your correction requests", "own-requests",
+                localized("Your correction requests"), "own-requests",
                 try requests.answers(to: reader).count { $0.row.lastUpdatedMs >= sinceMs },
-                "answered in the last 7 days"
+                translatable("answered in the last 7 days")
             ),
             (
-                "Corrected after you read it", "corrected",
-                corrected.count { $0.noticedMs >= sinceMs }, "in the last 7 days"
+                localized("Corrected after you read it"), "corrected",
+                corrected.count { $0.noticedMs >= sinceMs }, translatable("in the last 7 days")
             ),
         ]
         for (title, id, count, words) in counts where count > 0 {
-            items.append(WorkItem(title, path: "/corrections#\(id)", detail: "\(count) \(words)"))
+            items.append(
+                WorkItem(
+                    title, path: "/corrections#\(id)", detail: "\(count) \(localized(key: words))"))
         }
         guard !items.isEmpty else { return nil }
-        return { $0.section("Corrections", id: "corrections", listing: items) }
+        return { $0.section(localized("Corrections"), id: "corrections", listing: items) }
     }
 
     fileprivate func detailsButton(_ patient: StoredVersion) async throws
@@ -74,12 +77,12 @@ extension CorrectionHandler {
     {
         let path = "/corrections/\(patient.row.reference)"
         if try reader.mayCorrect(patient.row) {
-            return { $0.linkButton("Amend details", path + "/amend") }
+            return { $0.linkButton(localized("Amend details"), path + "/amend") }
         }
         guard try await mayRequestCorrection(of: patient, try caller) else {
             return nil
         }
-        return { $0.linkButton("Correct personal details", path + "/request") }
+        return { $0.linkButton(localized("Correct personal details"), path + "/request") }
     }
 
     /// A record's corrections with reason and author, its open requests, and what the caller can
@@ -106,19 +109,22 @@ extension CorrectionHandler {
         else { return nil }
         return { html in
             html.element("section", [("id", "record-corrections")]) { html in
-                html.element("h3", "Corrections")
+                html.element("h3", localized("Corrections"))
                 for note in history { note.write(&html) }
                 for request in requests {
                     request.write(&html)
                     guard mayCorrect else { continue }
-                    html.element("p") { $0.link("Answer", "/corrections/requests/\(request.id)") }
+                    html.element("p") {
+                        $0.link(localized("Answer"), "/corrections/requests/\(request.id)")
+                    }
                 }
                 if mayCorrect { html.correctionButtons(row, isRetracted: isRetracted) }
                 if mayRequest {
-                    html.buttonRow("Request a correction", "/corrections/\(row.reference)/request")
+                    html.buttonRow(
+                        localized("Request a correction"), "/corrections/\(row.reference)/request")
                 }
                 guard let keeper else { return }
-                html.paragraph("Only \(keeper) can correct this record.", style: "quiet")
+                html.paragraph(localized("Only \(keeper) can correct this record."), style: "quiet")
             }
         }
     }
@@ -151,6 +157,11 @@ private struct CorrectionNote {
     }
 
     func write(_ html: inout HTML) {
-        html.facts([(FHIRTime.day(atMs), "\(correction.outcome) by \(author): \(reason)")])
+        html.facts([
+            (
+                Local.day(atMs),
+                localized("\(localized(key: correction.outcome)) by \(author): \(reason)")
+            )
+        ])
     }
 }

@@ -16,7 +16,7 @@ extension CorrectionsFeature: EndpointProvider {
                 "/corrections", name: "corrections", permission: .roles(Permissions.readers),
                 summary: "Correction requests, and corrections of what one has read.",
                 problems: [404]
-            ) { try await CorrectionHandler($0).correctionsPage() },
+            ) { try await CorrectionHandler($0).correctionsPage() }.translatedForPatients,
             Endpoint(
                 CorrectionAPI.correct, name: "correctRecord",
                 permission: .roles(Permissions.authors), traits: [.onRecords],
@@ -35,7 +35,7 @@ extension CorrectionsFeature: EndpointProvider {
             "/corrections/{type}/{id}/request", name: "requestCorrection",
             permission: .roles([.patient, .guardian]),
             summary: "A patient's request to correct a record."
-        ) { try await CorrectionHandler($0).requestCorrection() }
+        ) { try await CorrectionHandler($0).requestCorrection() }.translatedForPatients
         + Endpoint.form(
             "/corrections/requests/{id}", name: "answerCorrection",
             permission: .roles(Permissions.authors), summary: "Answers a correction request."

@@ -8,6 +8,7 @@ import Hummingbird
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import RecordStore
 
 /// GET /corrections: open requests, one's own requests, and corrections of what one has read.
@@ -26,7 +27,7 @@ extension CorrectionHandler {
         {
             corrected.append(try await item(event, reader))
         }
-        return await page(title: "Corrections") { html in
+        return await page(title: localized("Corrections")) { html in
             if caller.roles.contains(where: Permissions.authors.contains) {
                 html.section(
                     "Requests from patients", id: "requests", listing: waiting,
@@ -34,13 +35,17 @@ extension CorrectionHandler {
             }
             if caller.speaksForPatients {
                 html.section(
-                    "Your requests", id: "own-requests", listing: own,
-                    empty: "You have made no requests. If a record is wrong, open it and "
-                        + "choose “Request a correction”.")
+                    localized("Your requests"), id: "own-requests", listing: own,
+                    empty: localized(
+                        """
+                        You have made no requests. If a record is wrong, open it and choose \
+                        “Request a correction”.
+                        """
+                    ))
             }
             html.section(
-                "Corrected after you read it", id: "corrected", listing: corrected,
-                empty: "Nothing that you read was corrected in the last 30 days.")
+                localized("Corrected after you read it"), id: "corrected", listing: corrected,
+                empty: localized("Nothing that you read was corrected in the last 30 days."))
         }
     }
 
@@ -70,14 +75,18 @@ extension CorrectionHandler {
             let parts = [
                 request.content.text.isEmpty ? nil : "“\(request.content.text)”", request.asked,
                 try keeper.map {
-                    (request.isUnsent ? "For " : "With ") + (try node.access.name(ofMember: $0))
+                    let name = try node.access.name(ofMember: $0)
+                    return request.isUnsent
+                        ? localized("For \(name)", context: "recipient")
+                        : localized("With \(name)", context: "recipient")
                 },
             ]
             items.append(
                 WorkItem(
-                    heading?.title ?? "A record", path: heading?.path,
+                    heading?.title ?? localized("A record"), path: heading?.path,
                     detail: RecordHeading.line(parts),
-                    badge: request.isUnsent ? "Not delivered yet" : "Waiting"))
+                    badge: request.isUnsent ? localized("Not delivered yet") : localized("Waiting"))
+            )
         }
         for found in answers {
             let task = try await reader.read(type: "Task", id: found.row.fhirID).parsed()
@@ -85,18 +94,23 @@ extension CorrectionHandler {
             if case .relative(let type, let id, _)? = task.reference("focus")?.target {
                 heading = try await RecordHeading(try reader.referenced(type: type, id: id), reader)
             }
-            let outcome = task["businessStatus"]?.concept ?? "Answered"
-            let who = task.reference("owner")?.display.map { " by \($0)" } ?? ""
+            let outcome = localized(
+                key: task["businessStatus"]?.concept ?? translatable("Answered"))
+            let day = Local.day(found.row.lastUpdatedMs)
+            let answer =
+                task.reference("owner")?.display.map { localized("\(outcome) by \($0) on \(day)") }
+                ?? localized("\(outcome) on \(day)", context: "outcome, date")
             let reason = task["statusReason"]?.concept.map { ": \($0)" } ?? ""
             let parts = [
                 task["description"]?.filled.map { "“\($0)”" },
-                "\(outcome)\(who) on \(FHIRTime.day(found.row.lastUpdatedMs))\(reason)",
+                answer + reason,
             ]
             items.append(
                 WorkItem(
-                    heading?.title ?? "A record", path: heading?.path,
+                    heading?.title ?? localized("A record"), path: heading?.path,
                     detail: RecordHeading.line(parts),
-                    badge: task["status"]?.string == "rejected" ? "Declined" : "Corrected"))
+                    badge: task["status"]?.string == "rejected"
+                        ? localized("Declined") : localized("Corrected")))
         }
         return items
     }
@@ -106,19 +120,20 @@ extension CorrectionHandler {
     {
         let heading = try await RecordHeading(try reader.readable(event.record), reader)
         let patient = try reader.readable(Identifier(hex: event.entry.patient))
+        let keeper = try node.access.name(ofMember: event.custodian)
         let readMs = event.readers[reader.request.caller.person] ?? 0
         let parts = [
             try await reader.name(ofPatient: patient),
-            "Corrected on \(FHIRTime.day(Int64(clamping: event.entry.atMs))) at "
-                + (try node.access.name(ofMember: event.custodian)),
-            "You read it on \(FHIRTime.day(Int64(clamping: readMs)))",
+            localized("Corrected on \(Local.day(Int64(clamping: event.entry.atMs))) at \(keeper)"),
+            localized("You read it on \(Local.day(Int64(clamping: readMs)))"),
         ]
         let badges: [Correction: String] = [
-            .amend: "Amended", .error: "Entered in error", .move: "Belongs to another patient",
+            .amend: localized("Amended"), .error: localized("Entered in error"),
+            .move: localized("Belongs to another patient"),
         ]
         let isExplained = heading != nil || event.entry.correction == .move && patient != nil
         return WorkItem(
-            heading?.title ?? "A record that you can no longer see", path: heading?.path,
+            heading?.title ?? localized("A record that you can no longer see"), path: heading?.path,
             detail: RecordHeading.line(parts),
             badge: isExplained ? badges[event.entry.correction] : nil,
             isUrgent: event.entry.correction != .amend)
@@ -127,5 +142,5 @@ extension CorrectionHandler {
 
 extension CorrectionRequest {
     /// When it was made, in words.
-    var asked: String { "Requested on \(FHIRTime.day(Int64(clamping: content.atMs)))" }
+    var asked: String { localized("Requested on \(Local.day(Int64(clamping: content.atMs)))") }
 }

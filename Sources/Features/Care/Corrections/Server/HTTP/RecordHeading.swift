@@ -2,6 +2,7 @@ import AccessPolicy
 import ConsoleKit
 import FHIR
 import LedgerCore
+import Localization
 import RecordStore
 
 /// Says which record of which patient a page is about.
@@ -18,11 +19,11 @@ struct RecordHeading {
         let reading = Reading(resource: try stored.parsed())
         let owner = try reader.readable(
             try reader.records.index.patient(ofSubject: stored.sidecar.patient)?.record)
-        title = stored.row.type == "Patient" ? "Personal details" : reading.title
+        title = stored.row.type == "Patient" ? localized("Personal details") : reading.title
         patient = try await reader.name(ofPatient: owner)
         let when = reading.time.start.map { text in
             let ms = text.contains("T") ? FHIRTime.range(text)?.lowMs : nil
-            return ms.map(FHIRTime.minute) ?? FHIRTime.words(text)
+            return ms.map(Local.minute) ?? Local.date(text)
         }
         detail = RecordHeading.line([reading.finding, when])
         path = owner.map { RecordHeading.path(stored.row, $0.row) } ?? "/corrections"
@@ -41,7 +42,7 @@ struct RecordHeading {
 
     /// Joins the parts that are there.
     static func line(_ parts: [String?]) -> String {
-        parts.compactMap { $0 }.filter { !$0.isEmpty }.joined(separator: " · ")
+        Local.joined(parts.compactMap { $0 }.filter { !$0.isEmpty }, separator: " · ")
     }
 
     func write(_ html: inout HTML) {

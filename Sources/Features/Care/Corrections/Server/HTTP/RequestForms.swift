@@ -6,6 +6,7 @@ import HTTPKit
 import Hummingbird
 import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -29,22 +30,27 @@ extension CorrectionHandler {
         let stored = try await reader.read(type: call.argument(0), id: try call.resourceID(1))
         guard try await mayRequestCorrection(of: stored, caller) else {
             throw NodeError(
-                .forbidden, "you cannot request a correction of this record",
-                hint: "only the patient can, or a guardian who decides for them")
+                .forbidden, translatable("you cannot request a correction of this record"),
+                hint: translatable("only the patient can, or a guardian who decides for them"))
         }
         let heading = try await RecordHeading(stored, reader)
         let keeper = try node.access.name(
             ofMember: stored.sidecar.origin?.custodian ?? node.identity.member)
         let field = Field(
-            "text", "What is wrong, and what should it say?", .lines, isRequired: true)
+            "text", localized("What is wrong, and what should it say?"), .lines, isRequired: true)
         let form = Form(
-            "Request a correction", action: call.path, fields: [field], button: "Send request",
+            localized("Request a correction"), action: call.path, fields: [field],
+            button: localized("Send request"),
             cancel: heading.path
         ) { html in
             heading.write(&html)
             html.paragraph(
-                "\(keeper) keeps this record. Its staff will correct it or explain why not. Your "
-                    + "request and their answer become part of your record.", style: "quiet")
+                localized(
+                    """
+                    \(keeper) keeps this record. Its staff will correct it or explain why not. \
+                    Your request and their answer become part of your record.
+                    """
+                ), style: "quiet")
         }
         return try await answer(form: form) { values in
             do {
@@ -53,8 +59,8 @@ extension CorrectionHandler {
                     key: values.idempotencyKey ?? "\(clock())")
             } catch let error as NodeError {
                 let isRefused = [.forbidden, .unavailable].contains(error.code)
-                let advice = isRefused ? " Contact \(keeper) directly." : ""
-                throw FormError(nil, ConsolePage.sentence(error.message) + advice)
+                let advice = isRefused ? " " + localized("Contact \(keeper) directly.") : ""
+                throw FormError(nil, ConsolePage.sentence(translated(error.message)) + advice)
             }
             return .saved(next: "/corrections")
         }
@@ -114,7 +120,8 @@ extension HTML {
             for correction in Correction.all(for: row.type)
             where !isRetracted || correction == .move {
                 html.linkButton(
-                    correction.action, "/corrections/\(row.reference)/\(correction.rawValue)")
+                    localized(key: correction.action),
+                    "/corrections/\(row.reference)/\(correction.rawValue)")
             }
         }
     }

@@ -17,7 +17,7 @@ extension InboxFeature: EndpointProvider {
         .page(
             "/inbox", name: "ownInbox", permission: everybody,
             summary: "The caller's pending tasks and notifications.", problems: [429, 503, 507]
-        ) { try await InboxHandler($0).ownInbox() },
+        ) { try await InboxHandler($0).ownInbox() }.translatedForPatients,
         .json(
             NoticeList.route, name: "inbox", permission: everybody, traits: [.onRecords],
             summary: "The caller's recent notifications, newest first.",

@@ -9,6 +9,7 @@ import HTTPKit
 import Hummingbird
 import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 import Notifications
 import RecordStore
@@ -31,11 +32,12 @@ extension InboxHandler {
         }
         let patients = try reader.request.own.compactMap { try node.reference(ofSubject: $0) }
             .sorted()
-        return await page(title: "Inbox", kind: "inbox") { html in
+        return await page(title: localized("Inbox"), kind: "inbox") { html in
             html.paragraph(
                 lines.isEmpty
-                    ? "You have no pending tasks and no notifications from the last 30 days."
-                    : "Your pending tasks, and notifications from the last 30 days.",
+                    ? localized(
+                        "You have no pending tasks and no notifications from the last 30 days.")
+                    : localized("Your pending tasks, and notifications from the last 30 days."),
                 style: "lead")
             html.element("ul", [("id", "notices")]) { html in
                 for line in lines { line.write(to: &html) }
@@ -44,13 +46,14 @@ extension InboxHandler {
                 for patient in patients {
                     let id = patient.dropFirst("Patient/".count)
                     html.link(
-                        patients.count == 1 ? "Access log" : "Access log of \(patient)",
+                        patients.count == 1
+                            ? localized("Access log") : localized("Access log of \(patient)"),
                         "/patients/\(id)/access")
                     html.text(" · ")
                 }
-                html.link("Release requests", "/releases")
+                html.link(localized("Release requests"), "/releases")
                 html.text(" · ")
-                html.link("Your keys", "/keys")
+                html.link(localized("Your keys"), "/keys")
             }
         }
     }
@@ -94,10 +97,12 @@ extension InboxHandler {
         else { return nil }
         do {
             let patient = try await reader.opened(found.row).parsed()
-            let born = patient["birthDate"]?.filled.map { ", born \(FHIRTime.words($0))" }
-            return (patient["name"]?.humanName ?? "Unnamed patient") + (born ?? "")
+            let born = patient["birthDate"]?.filled.map {
+                ", " + localized("born \(Local.date($0))")
+            }
+            return (patient["name"]?.humanName ?? localized("Unnamed patient")) + (born ?? "")
         } catch is NodeError {
-            return "Patient not available"
+            return localized("Patient not available")
         }
     }
 
@@ -178,15 +183,19 @@ struct InboxLine {
 
     func write(to html: inout HTML) {
         html.element("li") { html in
-            html.element("strong", kind.headline + ".")
+            html.element("strong", translatedTerm(kind.headline) + ".")
             html.text(patient.map { " \($0). " } ?? " ")
             if let address {
-                html.link("View", address)
+                html.link(localized("View"), address)
             } else if let command {
                 html.element("code", command)
             }
             html.element("p", [("class", "quiet")]) { html in
-                html.text(count == 1 ? "On " : "\(count) times, last on ")
+                html.text(
+                    count == 1
+                        ? localized("On", context: "before a date")
+                        : localized("\(count) times, last on"))
+                html.text(" ")
                 // The page's script says it in the time of whoever looks.
                 html.element("time", [("data-ms", "\(lastMs)")], "")
             }

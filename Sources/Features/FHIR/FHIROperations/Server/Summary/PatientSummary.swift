@@ -3,7 +3,7 @@ import ConsoleKit
 import FHIR
 import FHIRAPI
 import FeatureKit
-import HTTPKit
+package import HTTPKit
 import LedgerRuntime
 import NodeSupport
 import RecordStore
@@ -16,6 +16,11 @@ extension OperationHandler {
         guard [nil, profile].contains(try input.text("profile")) else {
             throw OperationInput.malformed("profile", expected: profile)
         }
+        var document = try await summaryDocument()
+        return document.json()
+    }
+
+    fileprivate func summaryDocument() async throws -> SummaryDocument {
         let reader = try reader
         let stored = try await reader.read(type: "Patient", id: try call.resourceID(0))
         let person = try reader.combined(stored.row.record)
@@ -56,7 +61,7 @@ extension OperationHandler {
         for (section, rows) in zip(SummarySection.all, listed) {
             document.add(section, rows, conflicts: conflicts)
         }
-        return document.json()
+        return document
     }
 
     /// "No known problems" in IPS and SNOMED CT.
@@ -147,5 +152,14 @@ extension Record {
         let json = try Edits.apply(edits.sorted { $0.offset < $1.offset }, to: json)
         record.resource = try JSONDocument(parsing: json).root
         return record
+    }
+}
+
+extension FHIROperationsFeature {
+    /// The tables of `$summary` for the Patient in a call's path. A row begins with a name.
+    package static func summaryText(_ context: RouteContext) async throws -> [(
+        title: String, rows: [[String]]
+    )] {
+        try await OperationHandler(context).summaryDocument().tables
     }
 }

@@ -19,6 +19,8 @@ struct SummaryDocument {
     /// Members' names by `Record.custodian`; empty if everything is this member's.
     var sources: [Identifier?: String] = [:]
     private var sections: [JSONObject] = []
+    /// The cells of each section's narrative.
+    private(set) var tables: [(title: String, rows: [[String]])] = []
     /// Entries that exist in this document alone.
     private var composed: [JSONObject] = []
 
@@ -43,13 +45,16 @@ struct SummaryDocument {
                 resource: $0.resource, source: sources[$0.custodian],
                 isDisputed: disputed.contains($0.row.record))
         }
-        var text = SummaryNarrative.table(items, notes: missing) { byReference[$0]?.resource }
+        let cells = items.map { SummaryNarrative.cells(of: $0) { byReference[$0]?.resource } }
+        var text = SummaryNarrative.table(
+            cells, hasSources: items.contains { $0.source != nil }, notes: missing)
         if listed.isEmpty {
             guard let absence = section.absence else { return }
             let gap = missing.isEmpty ? nil : "Unavailable. " + missing.joined(separator: " ")
             entries = [compose(statement(of: absence, gap: gap))]
             text = SummaryNarrative.paragraph(gap ?? absence.display)
         }
+        tables.append((section.title, cells))
         sections.append(
             JSONObject([
                 "title": section.title, "code": Self.concept("http://loinc.org", section.loinc),

@@ -1,5 +1,6 @@
 import ConsoleKit
 import FHIR
+import Localization
 
 /// The XHTML of a summary's sections, for readers who see nothing else of a document.
 enum SummaryNarrative {
@@ -14,30 +15,32 @@ enum SummaryNarrative {
         let isDisputed: Bool
     }
 
-    /// - Parameters:
-    ///   - notes: sentences below the table.
-    ///   - resolve: gives the resource of the document that a reference names.
-    static func table(_ items: [Item], notes: [String], resolve: (String) -> JSONView?)
-        -> JSONObject
-    {
-        let hasSources = items.contains { $0.source != nil }
+    /// Name, details, status, date and source.
+    ///
+    /// - Parameter resolve: gives the resource of the document that a reference names.
+    static func cells(of item: Item, resolve: (String) -> JSONView?) -> [String] {
+        let resource = item.resource
+        var status = ["clinicalStatus", "verificationStatus", "status"].compactMap {
+            let code = Language.current == .english ? nil : resource.codes($0).first
+            return (code ?? words(resource[$0])).map(translatedTerm)
+        }
+        if resource.resourceType == "MedicationDispense" {
+            status = [localized("dispensed instead of the medicine above")]
+        }
+        if item.isDisputed { status.append(localized("conflicts with another statement")) }
+        return [
+            name(of: resource, resolve) ?? resource.resourceType ?? "",
+            Local.joined(details(of: resource), separator: "; "), Local.joined(status),
+            resource.clinicalDate.map { Local.date($0.text) } ?? "", item.source ?? "",
+        ]
+    }
+
+    /// - Parameter notes: sentences below the table.
+    static func table(_ rows: [[String]], hasSources: Bool, notes: [String]) -> JSONObject {
         var html = "<table><tr><th>Item</th><th>Details</th><th>Status</th><th>Date</th>"
         html += hasSources ? "<th>Source</th></tr>" : "</tr>"
-        for item in items {
-            let resource = item.resource
-            var status = ["clinicalStatus", "verificationStatus", "status"].compactMap {
-                words(resource[$0])
-            }
-            if resource.resourceType == "MedicationDispense" {
-                status = ["dispensed instead of the medicine above"]
-            }
-            if item.isDisputed { status.append("conflicts with another statement") }
-            var cells = [
-                name(of: resource, resolve) ?? resource.resourceType ?? "",
-                details(of: resource).joined(separator: "; "), status.joined(separator: ", "),
-                resource.clinicalDate.map { FHIRTime.words($0.text) } ?? "",
-            ]
-            if hasSources { cells.append(item.source ?? "") }
+        for row in rows {
+            let cells = row.dropLast(hasSources ? 0 : 1)
             html += "<tr>" + cells.map { "<td>\(escaped($0))</td>" }.joined() + "</tr>"
         }
         return narrative(html + "</table>" + notes.map { "<p>\(escaped($0))</p>" }.joined())
@@ -75,10 +78,11 @@ enum SummaryNarrative {
             let value = words(component.choiceValue?.value)
             parts.append(value.map { "\(words(component["code"]) ?? ""): \($0)" })
         }
-        parts += resource.items("interpretation").map(words)
-        parts.append(words(resource["criticality"]).map { "criticality \($0)" })
+        parts += resource.items("interpretation").map { words($0).map(translatedTerm) }
+        parts.append(
+            words(resource["criticality"]).map { localized("criticality \(translatedTerm($0))") })
         parts += resource.items("reaction").flatMap { $0.items("manifestation") }.map(words)
-        parts.append(DosageText.words(of: resource))
+        parts.append(DosageText.shown(resource))
         return parts.compactMap { $0 }
     }
 

@@ -1,5 +1,6 @@
 import ConsoleKit
 import FHIR
+import Localization
 
 /// A section of the International Patient Summary, and which resources belong in it.
 struct SummarySection: Sendable {
@@ -22,49 +23,54 @@ struct SummarySection: Sendable {
     /// The required sections, the recommended ones, then some optional ones.
     static let all: [SummarySection] = [
         SummarySection(
-            title: "Problem List", loinc: "11450-4", types: ["Condition"],
+            title: translatable("Problem List"), loinc: "11450-4", types: ["Condition"],
             absence: Absence(
                 type: "Condition", code: "no-problem-info", display: "No information about problems"
             ), includes: { !isOver($0) }),
         SummarySection(
-            title: "Allergies and Intolerances", loinc: "48765-2", types: ["AllergyIntolerance"],
+            title: translatable("Allergies and Intolerances"), loinc: "48765-2",
+            types: ["AllergyIntolerance"],
             absence: Absence(
                 type: "AllergyIntolerance", code: "no-allergy-info",
                 display: "No information about allergies"), includes: { !isOver($0) }),
         SummarySection(
-            title: "Medication Summary", loinc: "10160-0",
+            title: translatable("Medication Summary"), loinc: "10160-0",
             types: ["MedicationStatement", "MedicationRequest"],
             absence: Absence(
                 type: "MedicationStatement", code: "no-medication-info",
                 display: "No information about medications"),
             includes: { _ in true }),
         SummarySection(
-            title: "Immunizations", loinc: "11369-6", types: ["Immunization"],
+            title: translatable("Immunizations"), loinc: "11369-6", types: ["Immunization"],
             includes: { _ in true }),
         SummarySection(
-            title: "Results", loinc: "30954-2", types: ["Observation", "DiagnosticReport"],
+            title: translatable("Results"), loinc: "30954-2",
+            types: ["Observation", "DiagnosticReport"],
             isLatestOnly: true,
             includes: {
                 $0["result"] != nil || $0["conclusion"] != nil
                     || $0.has("category", in: ["laboratory", "imaging", "LAB", "RAD"])
             }),
         SummarySection(
-            title: "History of Procedures", loinc: "47519-4", types: ["Procedure"],
+            title: translatable("History of Procedures"), loinc: "47519-4", types: ["Procedure"],
             includes: { _ in true }),
         SummarySection(
-            title: "Medical Devices", loinc: "46264-8", types: ["DeviceUseStatement", "Device"],
+            title: translatable("Medical Devices"), loinc: "46264-8",
+            types: ["DeviceUseStatement", "Device"],
             includes: { !$0.has("status", in: ["inactive"]) }),
         SummarySection(
-            title: "Vital Signs", loinc: "8716-3", types: ["Observation"], isLatestOnly: true,
+            title: translatable("Vital Signs"), loinc: "8716-3", types: ["Observation"],
+            isLatestOnly: true,
             includes: { $0.has("category", in: ["vital-signs"]) }),
         SummarySection(
-            title: "History of Past Problems", loinc: "11348-0", types: ["Condition"],
+            title: translatable("History of Past Problems"), loinc: "11348-0", types: ["Condition"],
             includes: { isOver($0) }),
         SummarySection(
-            title: "Social History", loinc: "29762-2", types: ["Observation"], isLatestOnly: true,
+            title: translatable("Social History"), loinc: "29762-2", types: ["Observation"],
+            isLatestOnly: true,
             includes: { $0.has("category", in: ["social-history"]) }),
         SummarySection(
-            title: "Plan of Care", loinc: "18776-5", types: ["CarePlan"],
+            title: translatable("Plan of Care"), loinc: "18776-5", types: ["CarePlan"],
             includes: { $0.has("status", in: ["active", "on-hold"]) }),
     ]
 

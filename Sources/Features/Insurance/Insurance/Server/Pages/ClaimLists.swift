@@ -3,6 +3,7 @@ import FHIR
 import Hummingbird
 import Identity
 import LedgerCore
+import Localization
 
 /// Each role's lists of claims.
 extension InsuranceHandler {
@@ -17,7 +18,7 @@ extension InsuranceHandler {
         var sections: [PageSection?] = []
         if isInsured {
             let unsigned = try await service.policies(reader).filter { $0.actions.contains(.sign) }
-            sections.append(list("Policies to sign", "to-sign", unsigned.map(item)))
+            sections.append(list(localized("Policies to sign"), "to-sign", unsigned.map(item)))
         }
         if caller.holds(.registrationClerk) || caller.holds(.pharmacist) {
             sections.append(
@@ -59,13 +60,14 @@ extension InsuranceHandler {
     func insurancePage() async throws -> Response {
         let sections = [
             list(
-                "Policies", "policies", try await service.policies(reader).map(item),
-                empty: "You have no policy here yet. Ask at reception to add one."),
+                localized("Policies"), "policies", try await service.policies(reader).map(item),
+                empty: localized("You have no policy here yet. Ask at reception to add one.")),
             list(
-                "Bills sent to your insurer", "claims", try await claims([]).map(item),
-                empty: "When somebody bills your insurer, you will see here who pays what."),
+                localized("Bills sent to your insurer"), "claims", try await claims([]).map(item),
+                empty: localized(
+                    "When somebody bills your insurer, you will see here who pays what.")),
         ]
-        return await page("Insurance", sections)
+        return await page(localized("Insurance"), sections)
     }
 
     private func officerWork() async throws -> [PageSection?] {
@@ -90,7 +92,8 @@ extension InsuranceHandler {
             html.section(title, id: id) { html in
                 html.worklist(Array(items.prefix(Self.listMax)), empty: empty ?? "")
                 guard items.count >= Self.listMax else { return }
-                html.paragraph("This list shows at most \(Self.listMax).", style: "quiet")
+                html.paragraph(
+                    localized("This list shows at most \(Self.listMax)."), style: "quiet")
             }
         }
     }
@@ -102,12 +105,12 @@ extension InsuranceHandler {
             isOfficer && claim.status == .pending ? claim.adjudication?.indicators ?? [] : []
         let parts: [String?] = [
             isStaff ? claim.title : nil, isOfficer || !isStaff ? claim.provider : claim.insurer,
-            content?.lines.first.map { FHIRTime.words($0.day) },
-            content.flatMap { $0.billed > 0 ? "\($0.money($0.billed))" : nil },
+            content?.lines.first.map { Local.date($0.day) },
+            content.flatMap { $0.billed > 0 ? Local.number($0.money($0.billed)) : nil },
         ]
         return WorkItem(
             isStaff && !claim.patientName.isEmpty ? claim.patientName : claim.title,
-            path: claim.path, detail: parts.compactMap { $0 }.joined(separator: " · "),
+            path: claim.path, detail: Local.joined(parts.compactMap { $0 }, separator: " · "),
             badge: flags.isEmpty ? claim.statusWords : "Flagged",
             isUrgent: !flags.isEmpty || isStaff && claim.status == .disputed)
     }
@@ -129,23 +132,26 @@ extension ClaimView {
 
     /// Its first service, and how many follow.
     var title: String {
-        guard let lines = content?.lines, let first = lines.first else { return "Claim" }
-        return (isAuthorisation ? "Authorisation: " : "") + first.display
-            + (lines.count > 1 ? " and \(lines.count - 1) more" : "")
+        guard let lines = content?.lines, let first = lines.first else { return localized("Claim") }
+        let services =
+            lines.count > 1
+            ? localized("\(first.display) and \(lines.count - 1) more") : first.display
+        return isAuthorisation ? localized("Authorisation: \(services)") : services
     }
 
     var statusWords: String {
         switch status {
-        case .submitted: "Sent"
-        case .pending: "In review"
-        case .appealed: "Appealed"
-        case .disputed: "Disputed"
-        case .approved: isAuthorisation ? "Authorised" : "Approved"
-        case .partial: isAuthorisation ? "Authorised in part" : "Approved in part"
-        case .denied: "Denied"
-        case .cancelled: "Cancelled"
-        case .paid: "Payment sent"
-        case .settled: "Paid"
+        case .submitted: localized("Sent")
+        case .pending: localized("In review")
+        case .appealed: localized("Appealed")
+        case .disputed: localized("Disputed")
+        case .approved: isAuthorisation ? localized("Authorised") : localized("Approved")
+        case .partial:
+            isAuthorisation ? localized("Authorised in part") : localized("Approved in part")
+        case .denied: localized("Denied")
+        case .cancelled: localized("Cancelled")
+        case .paid: localized("Payment sent")
+        case .settled: localized("Paid")
         }
     }
 

@@ -1,6 +1,7 @@
 import ConsoleKit
 import FHIR
 import Hummingbird
+import Localization
 
 /// GET /claims/{id}: for staff the adjudication, for the patient the explanation of benefit.
 extension InsuranceHandler {
@@ -10,8 +11,8 @@ extension InsuranceHandler {
         var buttons: [(action: ClaimAction?, label: String, path: String)] = [
             (.decide, "Decide", "decide"), (.pay, "Pay", "pay"),
             (.confirm, "Confirm payment", "confirm"), (.correct, "Correct", "correct"),
-            (.cancel, "Cancel claim", "cancel"), (.appeal, "Appeal", "appeal"),
-            (.dispute, "I did not receive this", "dispute"),
+            (.cancel, "Cancel claim", "cancel"), (.appeal, localized("Appeal"), "appeal"),
+            (.dispute, localized("I did not receive this"), "dispute"),
         ]
         buttons.removeAll { $0.action.map(claim.actions.contains) == false }
         if !isOfficer, isBilling, claim.hasRest, try service.insurers().count > 1 {
@@ -47,23 +48,33 @@ extension ClaimView {
     }
 
     fileprivate func sentence(isForPatient: Bool) -> String {
-        let refund = due < 0 ? " \(provider) owes the insurer a refund of \(money(-due))." : ""
+        let refund =
+            due < 0
+            ? " "
+                + localized(
+                    "\(provider) owes the insurer a refund of \(Local.number(money(-due))).") : ""
         switch status {
-        case .submitted where isHeld: return "It has not been sent."
-        case .submitted: return "\(insurer) has not answered yet."
-        case .pending: return "An officer of \(insurer) will decide."
-        case .appealed: return "An officer of \(insurer) will look at the decision again."
-        case .disputed: return "An officer of \(insurer) will check whether the service was given."
-        case .cancelled: return "\(provider) withdrew or replaced this claim." + refund
+        case .submitted where isHeld: return localized("It has not been sent.")
+        case .submitted: return localized("\(insurer) has not answered yet.")
+        case .pending: return localized("An officer of \(insurer) will decide.")
+        case .appealed:
+            return localized("An officer of \(insurer) will look at the decision again.")
+        case .disputed:
+            return localized("An officer of \(insurer) will check whether the service was given.")
+        case .cancelled: return localized("\(provider) withdrew or replaced this claim.") + refund
         default: break
         }
         guard let result = adjudication, result.use == .claim else {
-            return status == .denied ? "The reasons are below." : "Nothing has been billed yet."
+            return status == .denied
+                ? localized("The reasons are below.") : localized("Nothing has been billed yet.")
         }
-        let insurers = result.benefit > 0 ? "\(money(result.benefit))" : "nothing"
-        let patients = result.patientShare > 0 ? "\(money(result.patientShare))" : "nothing"
-        return "\(provider) billed \(money(result.billed)). \(insurer) pays \(insurers). "
-            + (isForPatient ? "You pay" : "The patient pays") + " \(patients)." + refund
+        func amount(_ minor: Int64) -> String {
+            minor > 0 ? Local.number(money(minor)) : localized("nothing", context: "amount to pay")
+        }
+        let (billed, share) = (Local.number(money(result.billed)), amount(result.patientShare))
+        return localized("\(provider) billed \(billed). \(insurer) pays \(amount(result.benefit)).")
+            + " " + (isForPatient ? localized("You pay \(share).") : "The patient pays \(share).")
+            + refund
     }
 }
 
@@ -75,9 +86,13 @@ extension HTML {
 
     fileprivate mutating func claimFacts(_ claim: ClaimView) {
         insuranceFacts([
-            ("Patient", claim.patientName), ("Provider", claim.provider),
-            ("Insurer", claim.insurer), ("Plan", claim.policy == nil ? nil : claim.planName),
-            (claim.isAuthorisation ? "Request number" : "Claim number", claim.id),
+            (localized("Patient"), claim.patientName), (localized("Provider"), claim.provider),
+            (localized("Insurer"), claim.insurer),
+            (localized("Plan", context: "insurance"), claim.policy == nil ? nil : claim.planName),
+            (
+                claim.isAuthorisation ? localized("Request number") : localized("Claim number"),
+                claim.id
+            ),
         ])
     }
 
@@ -86,24 +101,31 @@ extension HTML {
         guard let full = claim.adjudication else { return }
         let result = isForPatient ? full.withoutIndicators : full
         let isPending = result.status == .pending
-        var columns: [(name: String, part: (LineOutcome) -> Int64)] = [("Billed", { $0.billed })]
+        var columns: [(name: String, part: (LineOutcome) -> Int64)] = [
+            (localized("Billed"), { $0.billed })
+        ]
         if !(isPending && isForPatient), result.use != .preauthorization {
             let rare: [(name: String, part: (LineOutcome) -> Int64)] = [
-                ("Other insurer", { $0.otherPayer }), ("Not payable", { $0.writtenOff }),
+                (localized("Other insurer"), { $0.otherPayer }),
+                (localized("Not payable"), { $0.writtenOff }),
             ]
             columns += rare.filter { result.sum($0.part) > 0 }
-            columns.append((isForPatient ? "You pay" : "Patient pays", { $0.patientShare }))
-            columns.append(("Insurer pays", { $0.benefit }))
+            columns.append(
+                (isForPatient ? localized("You pay") : "Patient pays", { $0.patientShare }))
+            columns.append((localized("Insurer pays"), { $0.benefit }))
         }
         let title =
-            isPending && columns.count > 1 ? "Services, as the plan would pay them" : "Services"
+            isPending && columns.count > 1
+            ? "Services, as the plan would pay them" : localized("Services")
         section(title, id: "lines") { html in
-            let general = result.claimReasons.filter { $0 != .totalMismatch }.map(\.words)
+            let general = result.claimReasons.filter { $0 != .totalMismatch }.map {
+                localized(key: $0.words)
+            }
             for note in general + result.notes { html.paragraph(note, style: "typed") }
             html.element("table", [("class", "claim-lines")]) { html in
                 html.element("thead") { html in
                     html.element("tr") { html in
-                        for name in ["Service"] + columns.map(\.name) {
+                        for name in [localized("Service")] + columns.map(\.name) {
                             html.element("th", [("scope", "col")], name)
                         }
                     }
@@ -111,7 +133,8 @@ extension HTML {
                 func amounts(_ html: inout HTML, _ amount: ((LineOutcome) -> Int64) -> Int64) {
                     for (name, part) in columns {
                         html.element(
-                            "td", [("data-label", name)], result.money(amount(part)).decimalText)
+                            "td", [("data-label", name)],
+                            Local.number(result.money(amount(part)).decimalText))
                     }
                 }
                 html.element("tbody") { html in
@@ -126,7 +149,8 @@ extension HTML {
                 }
                 html.element("tfoot") { html in
                     html.element("tr") { html in
-                        html.element("th", [("scope", "row")], "Total in \(result.currency)")
+                        html.element(
+                            "th", [("scope", "row")], localized("Total in \(result.currency)"))
                         amounts(&html) { result.sum($0) }
                     }
                 }
@@ -137,11 +161,11 @@ extension HTML {
     private mutating func service(_ line: LineOutcome, showsCode: Bool) {
         text(line.display)
         let code = showsCode && line.code != line.display.uppercased() ? " · \(line.code)" : ""
-        paragraph(FHIRTime.words(line.day) + code, style: "quiet")
+        paragraph(Local.date(line.day) + code, style: "quiet")
         for reason in line.reasons {
             element("p", [("data-reason", reason.rawValue)]) { html in
                 if reason.isIndicator { html.element("span", [("class", "badge urgent")], "Flag") }
-                html.text(reason.words)
+                html.text(localized(key: reason.words))
             }
         }
     }
@@ -184,20 +208,25 @@ extension HTML {
 
     fileprivate mutating func claimHistory(_ claim: ClaimView) {
         let steps: [(atMs: UInt64, words: String, text: String?)] =
-            [(claim.submittedMs, "Submitted by \(claim.provider)", nil)]
+            [(claim.submittedMs, localized("Submitted by \(claim.provider)"), nil)]
             + claim.events.map { event in
                 let words =
                     switch event.kind {
-                    case .adjudicated: "Checked against the plan"
-                    case .decided: "Decided by an officer"
-                    case .appealed: "The patient appealed"
-                    case .disputed: "The patient disputed the service"
+                    case .adjudicated: localized("Checked against the plan")
+                    case .decided: localized("Decided by an officer")
+                    case .appealed: localized("The patient appealed")
+                    case .disputed: localized("The patient disputed the service")
                     case .paid:
-                        "\(claim.insurer) signed a payment of \(claim.money(event.amount ?? 0))"
+                        localized(
+                            """
+                            \(claim.insurer) signed a payment of \
+                            \(Local.number(claim.money(event.amount ?? 0)))
+                            """
+                        )
                     }
                 return (event.atMs, words, event.text)
             }
-        section("History", id: "history") { html in
+        section(localized("History"), id: "history") { html in
             html.element("ol", [("class", "claim-history")]) { html in
                 for step in steps {
                     html.element("li") { html in
@@ -212,7 +241,8 @@ extension HTML {
                 }
             }
             if claim.status == .settled {
-                html.paragraph("\(claim.provider) has confirmed the payment.", style: "quiet")
+                html.paragraph(
+                    localized("\(claim.provider) has confirmed the payment."), style: "quiet")
             }
         }
     }

@@ -1,6 +1,7 @@
 import ConsoleKit
 import HTTPKit
 import Hummingbird
+import Localization
 import NodeSupport
 
 /// The forms of a claim's later steps.
@@ -118,9 +119,13 @@ extension InsuranceHandler {
 
     func appealForm() async throws -> Response {
         let claim = try await claim(for: .appeal, "appealed")
-        let sentence = "An officer of \(claim.insurer) will look at the decision again."
-        let fields = [Field("text", "Why is the decision wrong?", .lines, isRequired: true)]
-        return try await step("Appeal", "appeal", claim, sentence, fields, button: "Send appeal") {
+        let sentence = localized("An officer of \(claim.insurer) will look at the decision again.")
+        let fields = [
+            Field("text", localized("Why is the decision wrong?"), .lines, isRequired: true)
+        ]
+        return try await step(
+            localized("Appeal"), "appeal", claim, sentence, fields, button: localized("Send appeal")
+        ) {
             try await service.object(reader, id, text: $0["text"] ?? "", isDispute: false)
         }
     }
@@ -128,10 +133,19 @@ extension InsuranceHandler {
     func disputeForm() async throws -> Response {
         let claim = try await claim(for: .dispute, "disputed")
         let sentence =
-            "Tell \(claim.insurer) if \(claim.provider) billed something that you never received."
-        let fields = [Field("text", "What did you not receive?", .lines, isRequired: true)]
-        return try await step("Dispute a bill", "dispute", claim, sentence, fields, button: "Send")
-        {
+            localized(
+                """
+                Tell \(claim.insurer) if \(claim.provider) billed something that you never \
+                received.
+                """
+            )
+        let fields = [
+            Field("text", localized("What did you not receive?"), .lines, isRequired: true)
+        ]
+        return try await step(
+            localized("Dispute a bill"), "dispute", claim, sentence, fields,
+            button: localized("Send")
+        ) {
             try await service.object(reader, id, text: $0["text"] ?? "", isDispute: true)
         }
     }

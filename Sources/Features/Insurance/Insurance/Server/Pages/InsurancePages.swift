@@ -6,6 +6,7 @@ package import HTTPKit
 import Hummingbird
 package import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -26,11 +27,11 @@ enum InsurancePages {
         .page(
             "/claims/{id}", name: "claimPage", permission: .roles(everyone),
             summary: "A claim and its adjudication."
-        ) { try await InsuranceHandler($0).claimPage() },
+        ) { try await InsuranceHandler($0).claimPage() }.translatedForPatients,
         .page(
             "/insurance", name: "insurancePage", permission: .roles(insured),
             summary: "A patient's policies and claims."
-        ) { try await InsuranceHandler($0).insurancePage() },
+        ) { try await InsuranceHandler($0).insurancePage() }.translatedForPatients,
         .page(
             "/plans", name: "plansPage", permission: .roles(officers),
             summary: "The insurer's plans."
@@ -42,7 +43,7 @@ enum InsurancePages {
         .page(
             "/policies/{id}", name: "policyPage", permission: .roles(everyone),
             summary: "A policy and its terms."
-        ) { try await InsuranceHandler($0).policyPage() },
+        ) { try await InsuranceHandler($0).policyPage() }.translatedForPatients,
         .post(
             "/policies/{id}/issue", name: "issuePolicyButton", permission: .roles(officers),
             summary: "Sign a policy as the insurer."
@@ -50,7 +51,7 @@ enum InsurancePages {
         .post(
             "/policies/{id}/sign", name: "signPolicyButton", permission: .roles(insured),
             summary: "Sign a policy as the patient."
-        ) { try await InsuranceHandler($0).signPolicy() },
+        ) { try await InsuranceHandler($0).signPolicy() }.translatedForPatients,
         .page(
             "/billing/{id}", name: "billingPage", permission: .roles(billing),
             summary: "A patient's policies, claims and visits."
@@ -85,11 +86,11 @@ enum InsurancePages {
         Endpoint.form(
             "/claims/{id}/appeal", name: "appealClaimForm", permission: .roles(insured),
             summary: "Appeal against a decision."
-        ) { try await InsuranceHandler($0).appealForm() },
+        ) { try await InsuranceHandler($0).appealForm() }.translatedForPatients,
         Endpoint.form(
             "/claims/{id}/dispute", name: "disputeClaimForm", permission: .roles(insured),
             summary: "Dispute a billed service."
-        ) { try await InsuranceHandler($0).disputeForm() },
+        ) { try await InsuranceHandler($0).disputeForm() }.translatedForPatients,
         Endpoint.form(
             "/new-plan", name: "insurancePlanForm", permission: .roles(officers),
             summary: "Add a plan."
@@ -97,7 +98,7 @@ enum InsurancePages {
         Endpoint.form(
             "/policies/{id}/end", name: "endPolicyForm", permission: .roles(everyone),
             summary: "End a policy."
-        ) { try await InsuranceHandler($0).endPolicyForm() },
+        ) { try await InsuranceHandler($0).endPolicyForm() }.translatedForPatients,
         Endpoint.form(
             "/billing/{id}/policy", name: "requestPolicyForm", permission: .roles(billing),
             summary: "Request a policy."
@@ -158,8 +159,8 @@ extension InsuranceFeature: PageContributor {
             ]
         }
         let links = [
-            (InsurancePages.billing, PageLink("Billing", "/claims")),
-            (InsurancePages.insured, PageLink("Insurance", "/insurance")),
+            (InsurancePages.billing, PageLink(localized("Billing"), "/claims")),
+            (InsurancePages.insured, PageLink(localized("Insurance"), "/insurance")),
         ].filter { !$0.0.isDisjoint(with: caller.roles) }.map(\.1)
         return try links.isEmpty || !hasInsurer(handlers) ? [] : links
     }
@@ -179,7 +180,7 @@ extension InsuranceFeature: PageContributor {
             }
         case .patientActions(let patient)
         where try pages.isBilling && patient.sidecar.origin == nil && hasInsurer(handlers):
-            return { $0.linkButton("Billing", "/billing/\(patient.row.fhirID)") }
+            return { $0.linkButton(localized("Billing"), "/billing/\(patient.row.fhirID)") }
         default: return nil
         }
     }

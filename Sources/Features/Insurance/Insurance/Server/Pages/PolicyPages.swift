@@ -4,6 +4,7 @@ import FHIR
 import Hummingbird
 import InsuranceContract
 import LedgerCore
+import Localization
 import NodeSupport
 
 /// Plans and policies.
@@ -79,20 +80,28 @@ extension InsuranceHandler {
                 }
                 if policy.actions.contains(.sign) {
                     html.postButton(
-                        "Sign this policy", action: policy.path + "/sign", isPrimary: true)
+                        localized("Sign this policy"), action: policy.path + "/sign",
+                        isPrimary: true)
                 }
                 if policy.actions.contains(.end) {
-                    html.linkButton("End policy", policy.path + "/end")
+                    html.linkButton(localized("End policy"), policy.path + "/end")
                 }
             }
             html.insuranceFacts([
-                ("Patient", policy.patientName), ("Requested at", policy.member),
-                ("Period", policy.period),
-                ("Insurer", policy.isSignedByInsurer ? "Signed" : "Not signed yet"),
-                ("Policy holder", policy.isSignedByPatient ? "Signed" : "Not signed yet"),
-                ("Policy number", policy.id),
+                (localized("Patient"), policy.patientName),
+                (localized("Requested at"), policy.member),
+                (localized("Period"), policy.period),
+                (
+                    localized("Insurer"),
+                    policy.isSignedByInsurer ? localized("Signed") : localized("Not signed yet")
+                ),
+                (
+                    localized("Policy holder"),
+                    policy.isSignedByPatient ? localized("Signed") : localized("Not signed yet")
+                ),
+                (localized("Policy number"), policy.id),
             ])
-            html.section("Terms", id: "terms") { $0.terms(of: policy.plan) }
+            html.section(localized("Terms"), id: "terms") { $0.terms(of: policy.plan) }
         }
         return await page("\(policy.insurer): \(policy.plan.name)", [section])
     }
@@ -106,14 +115,20 @@ extension InsuranceHandler {
         let policy = try await service.policy(reader, id)
         guard policy.actions.contains(.sign), let command = Hex.decode(policy.signCommand) else {
             throw NodeError(
-                .conflict, "this policy does not wait for your signature", hint: "reload the page")
+                .conflict, translatable("this policy does not wait for your signature"),
+                hint: translatable("reload the page"))
         }
         let request = SignatureRequest(
-            title: "Sign the policy",
+            title: localized("Sign the policy"),
             sentence:
-                "I accept the plan \(policy.plan.name) of \(policy.insurer) "
-                + "for \(policy.patientName), \(policy.period).",
-            detail: "\(policy.insurer) will receive each claim and the records that it cites.",
+                localized(
+                    """
+                    I accept the plan \(policy.plan.name) of \(policy.insurer) for \
+                    \(policy.patientName), \(policy.period).
+                    """
+                ),
+            detail: localized(
+                "\(policy.insurer) will receive each claim and the records that it cites."),
             commands: [.init(Contracts.Name.claims.rawValue, command)], next: policy.path)
         return try await signaturePage(request)
     }
@@ -121,12 +136,17 @@ extension InsuranceHandler {
     func endPolicyForm() async throws -> Response {
         let policy = try await service.policy(reader, id)
         let form = Form(
-            "End policy", action: policy.path + "/end", fields: [], button: "End policy",
+            localized("End policy"), action: policy.path + "/end", fields: [],
+            button: localized("End policy"),
             cancel: policy.path
         ) {
             $0.paragraph(
-                "This ends the policy of \(policy.patientName) with \(policy.insurer). "
-                    + "It cannot be undone.", style: "lead")
+                localized(
+                    """
+                    This ends the policy of \(policy.patientName) with \(policy.insurer). It \
+                    cannot be undone.
+                    """
+                ), style: "lead")
         }
         return try await answer(form) { _ in try await service.endPolicy(reader, id).path }
     }
@@ -176,14 +196,17 @@ extension PolicyView {
     var path: String { "/policies/\(id)" }
 
     var period: String {
-        "from \(FHIRTime.words(start))" + (end.map { " to \(FHIRTime.words($0))" } ?? "")
+        end.map { localized("from \(Local.date(start)) to \(Local.date($0))") }
+            ?? localized("from \(Local.date(start))", context: "date")
     }
 
     var statusWords: String {
         switch status {
-        case .active: "Signed by both"
-        case .ended: "Ended"
-        case .requested: isSignedByInsurer ? "Waiting for the patient" : "Waiting for the insurer"
+        case .active: localized("Signed by both")
+        case .ended: localized("Ended")
+        case .requested:
+            isSignedByInsurer
+                ? localized("Waiting for the patient") : localized("Waiting for the insurer")
         }
     }
 }

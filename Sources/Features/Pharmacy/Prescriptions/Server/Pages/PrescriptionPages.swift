@@ -37,8 +37,6 @@ extension PrescriptionsFeature: PageContributor {
         switch slot {
         case .home where caller.holds(.pharmacist):
             return try await PrescriptionHandler(RouteContext(handlers, call)).pharmacyHome()
-        case .home where caller.holds(.patient) || caller.holds(.guardian):
-            return try await PrescriptionHandler(RouteContext(handlers, call)).patientHome()
         case .record(let stored, _)
         where stored.row.type == "MedicationRequest" && stored.sidecar.origin == nil
             && !holders.isDisjoint(with: caller.roles):
@@ -65,6 +63,13 @@ extension PrescriptionsFeature: ChartContributor {
                 localized("Prescribe"), "/prescribe/\(patient.row.fhirID)", group: .medication,
                 rank: 2)
         ]
+    }
+}
+
+extension PrescriptionsFeature {
+    /// A warning for each recalled pack that the caller or their ward has received.
+    package static func recalls(_ context: RouteContext) async throws -> [String] {
+        try await PrescriptionHandler(context).recallAlerts()
     }
 }
 
@@ -95,21 +100,6 @@ extension PrescriptionHandler {
             html.styleSheet("prescriptions.css")
             for recall in recalls { html.alert(recall) }
             html.worklist(items.map(\.item), empty: empty)
-        }
-    }
-
-    fileprivate func patientHome() async throws -> PageSection? {
-        let recalls = try await recallAlerts()
-        let active = IndexClause.token(parameter: "status", anyOf: [.anySystem(code: "active")])
-        let items = try await items(.all([.subject(anyOf: reader.request.own.sorted()), active]))
-            .filter(\.isOpen).map(\.item)
-        guard !items.isEmpty || !recalls.isEmpty else { return nil }
-        return { html in
-            html.styleSheet("prescriptions.css")
-            html.section(localized("Prescriptions"), id: "prescriptions") { html in
-                for recall in recalls { html.alert(recall) }
-                html.worklist(items, empty: "You have nothing to collect.")
-            }
         }
     }
 
@@ -164,7 +154,7 @@ extension PrescriptionHandler {
         }
     }
 
-    private func recallAlerts() async throws -> [String] {
+    fileprivate func recallAlerts() async throws -> [String] {
         let affected = try Recalls.affecting(reader, upTo: ledger.nowMs).filter(\.isOwn)
         return try await open(affected.map(\.found)).map { _, json in
             let medicine = json["medicationCodeableConcept"]?.concept ?? localized("a medicine")

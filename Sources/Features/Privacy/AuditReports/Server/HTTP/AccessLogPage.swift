@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import Consent
 import ConsoleKit
 import Contracts
 import FHIR
@@ -8,6 +9,7 @@ import HTTPKit
 import Hummingbird
 import Identity
 import LedgerCore
+import Localization
 
 /// GET /patients/{id}/access: who looked, for the patient.
 extension AccessLogHandler {
@@ -29,7 +31,7 @@ extension AccessLogHandler {
             }
             let unit = try trace.unit(of: receipt)
             let roles = (unit.map { [$0] } ?? receipt.roles)
-                .map { $0.replacing("-", with: " ") }.joined(separator: ", ")
+                .map(ConsentWords.role).joined(separator: ", ")
             let recipient = trace.recipient(of: receipt)
             let isNamed = trace.readers == .name && recipient == nil
             let looker = Looker(
@@ -48,9 +50,9 @@ extension AccessLogHandler {
         let names = try await names(of: lookers.compactMap(\.person))
         for place in lookers.indices {
             guard let person = lookers[place].person else { continue }
-            lookers[place].name = names[person] ?? "Person \(person)"
+            lookers[place].name = names[person] ?? localized("Person \(person)")
         }
-        return await page(title: "Access log", kind: "access") { html in
+        return await page(title: localized("Access log"), kind: "access") { html in
             html.paragraph(Looker.lead(found), style: "lead")
             html.element("ul") { html in
                 for looker in lookers { looker.write(to: &html) }
@@ -59,8 +61,10 @@ extension AccessLogHandler {
                 html.element(
                     "p",
                     trace.unseen.isEmpty
-                        ? "\(later) of them were required by law and are shown later or never."
-                        : "\(later) of them are hidden from guardians, or not shown yet.")
+                        ? localized(
+                            "\(later) of them were required by law and are shown later or never.")
+                        : localized("\(later) of them are hidden from guardians, or not shown yet.")
+                )
             }
             html.element("p") { html in
                 html.element(
@@ -69,7 +73,7 @@ extension AccessLogHandler {
                         ("href", "/patients/\(patient)/access/list"),
                         ("download", "reads.access"),
                     ],
-                    "Download the full list, with proof that it is complete")
+                    localized("Download the full list, with proof that it is complete"))
             }
         }
     }
@@ -89,18 +93,22 @@ private struct Looker {
 
     /// In the order in which they are told.
     private static let kinds = [
-        ("opening", "opened records"), ("listing", "found them in lists"),
-        ("export", "exported records"), ("refusal", "was refused"),
-        ("erasure", "had records permanently erased"),
-        ("statistics", "used them for research in an approved study"),
-        ("extract", "received them de-identified for an approved study"),
-        ("count", "received a public-health count that includes them, without names"),
+        ("opening", translatable("opened records")),
+        ("listing", translatable("found them in lists")),
+        ("export", translatable("exported records")), ("refusal", translatable("was refused")),
+        ("erasure", translatable("had records permanently erased")),
+        ("statistics", translatable("used them for research in an approved study")),
+        ("extract", translatable("received them de-identified for an approved study")),
+        ("count", translatable("received a public-health count that includes them, without names")),
     ]
 
     static func lead(_ found: AccessLog.Page) -> String {
-        let all = "\(found.total) \(found.total == 1 ? "access" : "accesses") to these records"
+        let all = localized(
+            "\(found.total) access to these records",
+            plural: "\(found.total) accesses to these records", count: found.total)
         let shown = found.receipts.count
-        return found.total > UInt64(shown) ? "\(all), the last \(shown) of them below" : all
+        return found.total > UInt64(shown)
+            ? localized("\(all), the last \(shown) of them below") : all
     }
 
     func isSame(_ other: Looker) -> Bool {
@@ -110,17 +118,24 @@ private struct Looker {
     func write(to html: inout HTML) {
         html.element("li") { html in
             // A member that got records has neither.
-            var words = [name, roles, member.map { "at \($0)" } ?? ""].filter { !$0.isEmpty }
-            if words.count == 1, let member { words = [member] }
+            var words = [name, roles, member.map { localized("at \($0)") } ?? ""].filter {
+                !$0.isEmpty
+            }
+            if words.count == 1, let member { words = [translatedTerm(member)] }
             html.element("strong", words.first ?? "")
             let more = words.dropFirst().joined(separator: " ")
             if !more.isEmpty { html.element("span", [("class", "quiet")], " \(more)") }
             let acts = Looker.kinds.compactMap { kind, words in
-                counts[kind].map { "\(words) \($0 == 1 ? "once" : "\($0) times")" }
+                counts[kind].map {
+                    localized(key: words) + " "
+                        + localized("once", plural: "\($0) times", count: $0)
+                }
             }
             html.element(
-                "p", acts.joined(separator: ", ") + "; last on \(FHIRTime.minute(lastMs))")
-            if usedBreakGlass { html.element("p", "Used emergency (break-glass) access.") }
+                "p", localized("\(Local.joined(acts)); last on \(Local.minute(lastMs))"))
+            if usedBreakGlass {
+                html.element("p", localized("Used emergency (break-glass) access."))
+            }
         }
     }
 }

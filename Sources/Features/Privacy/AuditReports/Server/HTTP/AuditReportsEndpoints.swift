@@ -12,7 +12,7 @@ extension AuditReportsFeature: EndpointProvider {
             "/patients/{id}/access", name: "patientAccess",
             permission: .rolesOrOwnRecord(Permissions.tracers),
             summary: "The page that shows who accessed a patient's records.", problems: [404, 410]
-        ) { try await AccessLogHandler($0).patientAccess() },
+        ) { try await AccessLogHandler($0).patientAccess() }.translated,
         Endpoint(
             .get, "/patients/{id}/access/list", name: "accessList",
             permission: .rolesOrOwnRecord(Permissions.tracers), traits: [.onRecords],

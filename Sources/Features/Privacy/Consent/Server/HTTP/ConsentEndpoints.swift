@@ -10,7 +10,7 @@ extension ConsentFeature: EndpointProvider {
         .page(
             "/patients/{id}/consents", name: "patientConsents", permission: anyRole,
             summary: "A patient's consents and objections.", problems: [404, 410, 429, 503, 507]
-        ) { try await ConsentHandler($0).patientPage() },
+        ) { try await ConsentHandler($0).patientPage() }.translated,
         Endpoint(
             .get, "/api/v1/consents", name: "consents", permission: anyRole, traits: [.onRecords],
             documentation: .one(

@@ -8,6 +8,7 @@ import HTTPKit
 import Hummingbird
 import LedgerCore
 package import LedgerRuntime
+import Localization
 import NodeSupport
 
 /// GET /patients/{id}/consents: what a patient permits and forbids, and where they say it.
@@ -27,13 +28,17 @@ extension ConsentHandler {
         let stamping = try Stamping(person, node)
         // Staff writes down what a patient says before a witness, and that takes two keys.
         let speaks = [Role.patient, .guardian].contains { person.knownRoles.contains($0) }
-        let page = await page(title: "Consent", kind: "consents")
+        let page = await page(title: localized("Consent"), kind: "consents")
         return Response.page(
             page.html { html in
-                html.element("h1", "Who may see these records")
+                html.element("h1", localized("Who may see these records"))
                 html.paragraph(
-                    "Changes take effect immediately. If you forbid access, the only exceptions "
-                        + "are emergencies, legal duties, and orders with their results.",
+                    localized(
+                        """
+                        Changes take effect immediately. If you forbid access, the only \
+                        exceptions are emergencies, legal duties, and orders with their results.
+                        """
+                    ),
                     style: "lead")
                 html.element("ul", [("id", "known")]) { html in
                     for consent in known {
@@ -47,11 +52,11 @@ extension ConsentHandler {
                                 [
                                     ("type", "button"), ("class", "plain"),
                                     ("data-end", "\(consent.id)"),
-                                ], "Withdraw")
+                                ], localized("Withdraw"))
                         }
                     }
                 }
-                if known.isEmpty { html.element("p", "There are no consent rules yet.") }
+                if known.isEmpty { html.element("p", localized("There are no consent rules yet.")) }
                 guard speaks else { return }
                 if !known.isEmpty { html.paragraph(ConsentWords.end, style: "quiet") }
                 ConsentForm.write(
@@ -76,15 +81,18 @@ enum ConsentForm {
         html.element(
             "form", [("id", "consent"), ("class", "stack"), ("data-patient", patient)]
         ) { html in
-            html.select("I", "type", [("permit", "permit"), ("deny", "forbid")])
             html.select(
-                "these people", "role",
-                [("", "everybody")] + roles.map { ($0, $0.replacing("-", with: " ")) }
+                localized("I"), "type",
+                [("permit", localized("permit")), ("deny", localized("forbid"))])
+            html.select(
+                localized("these people"), "role",
+                [("", localized("everybody"))] + roles.map { ($0, ConsentWords.role($0)) }
                     + choices.map { ($0.value, $0.name + ($0.place.map { ", \($0)" } ?? "")) })
-            html.select("of", "member", members)
+            html.select(localized("of", context: "people of a provider"), "member", members)
             html.input(
-                "to see my records, until (optional)", [("name", "until"), ("type", "date")])
-            html.element("button", [("class", "first")], "Sign and save")
+                localized("to see my records, until (optional)"),
+                [("name", "until"), ("type", "date")])
+            html.element("button", [("class", "first")], localized("Sign and save"))
             html.element("p", [("role", "status"), ("id", "state")], "")
         }
     }
@@ -93,18 +101,29 @@ enum ConsentForm {
 /// A consent as a sentence. What narrows it is at least mentioned.
 package enum ConsentWords {
     /// What somebody should know before they take something back.
-    package static let end =
-        "A rule that you withdraw ends immediately, and copies that another member received under "
-        + "it are destroyed. Anything already read, printed or copied into another record "
-        + "remains."
+    package static var end: String {
+        localized(
+            """
+            A rule that you withdraw ends immediately, and copies that another member received \
+            under it are destroyed. Anything already read, printed or copied into another record \
+            remains.
+            """
+        )
+    }
+
+    /// A role's code, or a department, in words.
+    package static func role(_ code: String) -> String {
+        Role(rawValue: code)?.localizedName ?? code.replacing("-", with: " ")
+    }
 
     /// Who said it, where it was not the patient.
     package static func speaker(_ consent: Consents.Known) -> String {
         switch (Capacity(rawValue: consent.basis.opened.capacity), consent.draft.legal) {
-        case (.guardian, "prn"), (.guardian, "mth"), (.guardian, "fth"): " Signed by a parent."
-        case (.guardian, "guard"), (.guardian, ""): " Signed by a guardian."
-        case (.guardian, _): " Signed under a power of attorney."
-        case (.witnessed, _): " Recorded by two staff members."
+        case (.guardian, "prn"), (.guardian, "mth"), (.guardian, "fth"):
+            " " + localized("Signed by a parent.")
+        case (.guardian, "guard"), (.guardian, ""): " " + localized("Signed by a guardian.")
+        case (.guardian, _): " " + localized("Signed under a power of attorney.")
+        case (.witnessed, _): " " + localized("Recorded by two staff members.")
         default: ""
         }
     }
@@ -117,39 +136,50 @@ package enum ConsentWords {
         _ choices: [CareDirectory.Grantee]
     ) -> String {
         let provision = draft.provision
-        let member = members.first { $0.id == draft.grantee }?.name ?? "this member"
+        let member = members.first { $0.id == draft.grantee }?.name ?? localized("this member")
         if draft.portalToken != nil {
-            return "Whoever signed this rule sees them in their own account at \(member)."
+            return localized(
+                "Whoever signed this rule sees them in their own account at \(member).")
         }
-        var words = who(provision.whom, choices)
-        words += provision.whom == .everyone(true) ? ", at every member, " : " at \(member) "
-        words += draft.forbids ? "may not see them" : "may see them"
+        let who = who(provision.whom, choices)
+        let rule =
+            switch (provision.whom == .everyone(true), draft.forbids) {
+            case (true, true): localized("Everybody, at every member, may not see them")
+            case (true, false): localized("Everybody, at every member, may see them")
+            case (false, true): localized("\(who) at \(member) may not see them")
+            case (false, false): localized("\(who) at \(member) may see them")
+            }
+        var clauses = [rule]
         if provision.purposes == ["etreat", "treat"] {
-            words += ", for treatment"
+            clauses.append(localized("for treatment"))
         } else if !provision.purposes.isEmpty {
-            words += ", for \(codes(provision.purposes))"
+            clauses.append(localized("for \(codes(provision.purposes))", context: "purpose"))
         }
         if !provision.sensitivity.isEmpty {
-            words += draft.forbids ? ", if they are labelled " : ", including those labelled "
-            words +=
+            let labels =
                 provision.sensitivity == Choice<Sensitivity>.all.codes
-                ? "sensitive" : codes(provision.sensitivity)
+                ? localized("sensitive") : codes(provision.sensitivity)
+            clauses.append(
+                draft.forbids
+                    ? localized("if they are labelled \(labels)")
+                    : localized("including those labelled \(labels)"))
         }
-        if draft.isOfSome { words += ", limited to selected records" }
+        if draft.isOfSome { clauses.append(localized("limited to selected records")) }
         if provision.dataFromMs != 0 || provision.dataUntilMs != 0 {
-            words += ", limited to records from a certain period"
+            clauses.append(localized("limited to records from a certain period"))
         }
-        if draft.hasExceptions {
-            words += ", with exceptions"
-        }
+        if draft.hasExceptions { clauses.append(localized("with exceptions")) }
         if !draft.untouched.isEmpty {
-            words += ", not covering records labelled \(codes(draft.untouched))"
+            clauses.append(localized("not covering records labelled \(codes(draft.untouched))"))
         }
-        if draft.fromMs != 0 { words += ", from \(FHIRTime.day(Int64(clamping: draft.fromMs)))" }
+        if draft.fromMs != 0 {
+            clauses.append(
+                localized("from \(Local.day(Int64(clamping: draft.fromMs)))", context: "date"))
+        }
         if draft.untilMs != 0 {
-            words += ", until \(FHIRTime.day(Int64(clamping: draft.untilMs)))"
+            clauses.append(localized("until \(Local.day(Int64(clamping: draft.untilMs)))"))
         }
-        return words + "."
+        return Local.joined(clauses) + "."
     }
 
     private static func who(
@@ -159,11 +189,11 @@ package enum ConsentWords {
             choices.first { $0.value.hasPrefix("\(kind):\(Hex.encode(id))") }?.name
         }
         return switch whom {
-        case .person(let id): name("person", id) ?? "Person \(Hex.encode(id))"
-        case .role(let role): "Everybody with the role \(role.replacing("-", with: " "))"
-        case .attribute(let attribute): "Everybody with \(attribute)"
-        case .team(let id): name("team", id) ?? "Care team \(Hex.encode(id))"
-        case .everyone, nil: "Everybody"
+        case .person(let id): name("person", id) ?? localized("Person \(Hex.encode(id))")
+        case .role(let role): localized("Everybody with the role \(Self.role(role))")
+        case .attribute(let attribute): localized("Everybody with \(attribute)")
+        case .team(let id): name("team", id) ?? localized("Care team \(Hex.encode(id))")
+        case .everyone, nil: localized("Everybody")
         }
     }
 

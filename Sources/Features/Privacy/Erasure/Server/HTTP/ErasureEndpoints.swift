@@ -65,18 +65,18 @@ extension ErasureFeature: EndpointProvider {
                 "/erasures", name: "erasuresPage",
                 permission: .roles(reviewers.union([.patient, .guardian])),
                 summary: "Erasure requests that one decides or has made.", problems: [404]
-            ) { try await ErasureHandler($0).erasuresPage() }
+            ) { try await ErasureHandler($0).erasuresPage() }.translatedForPatients
         ]
         + Endpoint.form(
             "/erasures/{id}", name: "erasurePage",
             permission: .roles(reviewers.union([.patient, .guardian])),
             summary: "One erasure request; prepares a decision or an appeal for signing."
-        ) { try await ErasureHandler($0).erasurePage() }
+        ) { try await ErasureHandler($0).erasurePage() }.translatedForPatients
         + Endpoint.form(
             "/patients/{id}/erasure", name: "requestErasure",
             permission: .roles([.patient, .guardian]),
             summary: "Prepares a patient's erasure request for signing."
-        ) { try await ErasureHandler($0).requestErasure() }
+        ) { try await ErasureHandler($0).requestErasure() }.translatedForPatients
 
     package static let schemas = [
         APISchema.component(ErasureList.self), APISchema.component(ErasureScope.self),

@@ -8,6 +8,7 @@ import Hummingbird
 package import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -31,7 +32,7 @@ extension ErasureFeature: PageContributor {
             else { return nil }
             let id = patient.dropFirst("Patient/".count)
             let path = "/patients/\(id)/erasure?record=\(stored.row.reference)"
-            return { $0.buttonRow("Request erasure", path) }
+            return { $0.buttonRow(localized("Request erasure"), path) }
         case .patient, .patientActions: return nil
         }
     }
@@ -52,14 +53,15 @@ extension ErasureHandler {
             !Self.decides(caller, $0)
                 && (caller.reviewsEmergencies || Identifier($0.asker) == caller.person)
         }
-        return await page(title: "Erasure requests") { html in
+        return await page(title: localized("Erasure requests")) { html in
             if caller.reviewsEmergencies {
                 html.section(
                     "Waiting for you", id: "waiting", listing: waiting, empty: Self.noneWaiting)
             }
             html.section(
-                caller.reviewsEmergencies ? "Other requests" : "Your requests", id: "erasures",
-                listing: others, empty: "Requests and their outcomes will appear here.")
+                caller.reviewsEmergencies ? "Other requests" : localized("Your requests"),
+                id: "erasures",
+                listing: others, empty: localized("Requests and their outcomes will appear here."))
         }
     }
 
@@ -72,7 +74,8 @@ extension ErasureHandler {
         guard !items.isEmpty || caller.holds(.privacyOfficer) else { return nil }
         return { html in
             html.section(
-                "Erasure requests", id: "erasures", listing: items, empty: Self.noneWaiting)
+                localized("Erasure requests"), id: "erasures", listing: items,
+                empty: Self.noneWaiting)
         }
     }
 

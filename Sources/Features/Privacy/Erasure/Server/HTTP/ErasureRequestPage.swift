@@ -9,6 +9,7 @@ import Hummingbird
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 import RecordStore
 import SearchIndex
@@ -23,7 +24,7 @@ extension ErasureHandler {
         let patient = try await reader.read(type: "Patient", id: try call.resourceID(0))
         guard try await mayRequestErasure(of: patient, caller) else { throw Records.notOwn }
         var target = Records.ErasureTarget.subject(patient.row.fhirID)
-        var what = "all records of \(try Self.title(patient))"
+        var what = localized("all records of \(try Self.title(patient))")
         if let text = parameters.value("record") {
             let row = try reader.named(text)
             let stored = try await reader.forPeople().read(type: row.type, id: row.fhirID)
@@ -36,31 +37,45 @@ extension ErasureHandler {
         let member = try records.state.member(node.identity.member)?.description_p.name ?? ""
         let own = try erasureItems { Identifier($0.asker) == caller.person }
         let confirmation = Field(
-            "understood", "I understand that erased records cannot be restored", .checkbox,
+            "understood", localized("I understand that erased records cannot be restored"),
+            .checkbox,
             isRequired: true)
         let form = Form(
-            "Request erasure", action: call.path + (call.query.map { "?\($0)" } ?? ""),
-            fields: [confirmation], button: "Continue", cancel: "/patients/\(patient.row.fhirID)"
+            localized("Request erasure"), action: call.path + (call.query.map { "?\($0)" } ?? ""),
+            fields: [confirmation], button: localized("Continue"),
+            cancel: "/patients/\(patient.row.fhirID)"
         ) { [what] html in
-            html.paragraph("Ask \(member) to erase \(what).", style: "lead")
+            html.paragraph(localized("Ask \(member) to erase \(what)."), style: "lead")
             html.element(
                 "p",
-                "Its privacy officer decides. Records that the law requires it to keep are not "
-                    + "erased. Records that other organisations keep are not affected: ask them.")
+                localized(
+                    """
+                    Its privacy officer decides. Records that the law requires it to keep are not \
+                    erased. Records that other organisations keep are not affected: ask them.
+                    """
+                ))
             html.element(
                 "p",
-                "Before a whole record is erased, download it and withdraw your consents. To erase "
-                    + "a single record, open it and choose “Request erasure”.")
-            html.section("Your requests", id: "erasures", listing: own)
+                localized(
+                    """
+                    Before a whole record is erased, download it and withdraw your consents. To \
+                    erase a single record, open it and choose “Request erasure”.
+                    """
+                ))
+            html.section(localized("Your requests"), id: "erasures", listing: own)
         }
         return try await answer(form: form) { _ in
             var rows = try await reader.erasureScope(target)
             if case .record = target { rows += try corrections(of: rows, patient, reader) }
             return try await signaturePage(
                 SignatureRequest(
-                    title: "Request erasure",
-                    sentence: "I ask \(member) to permanently erase \(what) "
-                        + "(\(ErasureWords.count(rows.count))).",
+                    title: localized("Request erasure"),
+                    sentence: localized(
+                        """
+                        I ask \(member) to permanently erase \(what) \
+                        (\(ErasureWords.count(rows.count))).
+                        """
+                    ),
                     detail: ErasureWords.types(rows), commands: try requests(for: rows),
                     next: "/erasures", back: form.action))
         }
@@ -102,7 +117,8 @@ extension ErasureHandler {
     private func requests(for rows: [VersionRow]) throws -> [SignatureRequest.Command] {
         guard try rows.allSatisfy({ try records.state.recordGuard($0.record).asked.isEmpty }) else {
             throw FormError(
-                nil, "A request for some of these records is already waiting for a decision.")
+                nil,
+                localized("A request for some of these records is already waiting for a decision."))
         }
         return SignatureRequest.Command.erasures(
             of: rows, ground: ErasureGround.patientRequest.rawValue, reason: nil)
@@ -120,7 +136,10 @@ extension SignatureRequest.Command {
     /// - Parameter reason: of a privacy officer who decides at once.
     static func erasures(of rows: [VersionRow], ground: String, reason: String?) -> [Self] {
         // A patient may name a file only together with the records that refer to it.
-        let last: Set = ["Binary", "DiagnosticReport", "DocumentReference", "Media", "Patient"]
+        let last: Set = [
+            "Binary", "DiagnosticReport", "DocumentReference", "Media",
+            "Patient",
+        ]
         let ordered =
             rows.filter { last.contains($0.type) } + rows.filter { !last.contains($0.type) }
         let size = ErasureContractCommand.recordsMax

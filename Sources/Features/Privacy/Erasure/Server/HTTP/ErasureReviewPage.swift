@@ -8,6 +8,7 @@ import Hummingbird
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -35,31 +36,35 @@ extension ErasureHandler {
             Identifier(erasure.asker) == caller.person
         {
             let form = Form(
-                "Erasure request", action: call.path, fields: [], button: "Appeal",
+                localized("Erasure request"), action: call.path, fields: [],
+                button: localized("Appeal"),
                 cancel: "/erasures", introduction: facts)
             return try await answer(form: form) { _ in
                 try await signaturePage(
                     SignatureRequest(
-                        title: "Appeal", sentence: "I appeal the refusal of my erasure request.",
-                        detail: "Somebody else decides. You can appeal once.",
+                        title: localized("Appeal"),
+                        sentence: localized("I appeal the refusal of my erasure request."),
+                        detail: localized("Somebody else decides. You can appeal once."),
                         commands: [.erasure(.appeal(id, reason: "disputed"))], next: call.path))
             }
         }
         guard call.head.method != .post else {
             throw NodeError(
-                .conflict, "this request is not waiting for you", hint: "reload the page")
+                .conflict, translatable("this request is not waiting for you"),
+                hint: translatable("reload the page"))
         }
         // A guardian may not know everything about a patient, such as where they are treated.
         let mayKnow = caller.reviewsEmergencies || !caller.holds(.guardian)
         let outcome =
             erasure.isApproved && mayKnow
             ? try await node.erasureOutcomes.outcome(id, patience: .zero) : nil
-        return await page(title: "Erasure request", kind: "form") { html in
+        return await page(title: localized("Erasure request"), kind: "form") { html in
             facts(&html)
             if let outcome {
                 html.outcome(outcome)
             } else if erasure.isApproved {
-                html.element("p", "Other records may remain. The privacy officer can see which.")
+                html.element(
+                    "p", localized("Other records may remain. The privacy officer can see which."))
             }
         }
     }
@@ -118,11 +123,11 @@ extension ErasureHandler {
                     ? "" : "\(merged): \(ErasureWords.types(duplicates.erasable))"
             ),
             ("Not included", ([stays].compactMap(\.self) + others).joined(separator: " ")),
-            ("Requested by", try await person(erasure.asker)),
-            ("Ground", ErasureWords.ground(erasure.ground)),
-            ("Decided by", try await person(erasure.officer)),
+            (localized("Requested by"), try await person(erasure.asker)),
+            (localized("Ground"), ErasureWords.ground(erasure.ground)),
+            (localized("Decided by"), try await person(erasure.officer)),
             (
-                "Reason for refusal",
+                localized("Reason for refusal"),
                 [.refused, .appealed].contains(erasure.standing)
                     ? ErasureWords.reason(erasure.reason) : ""
             ),
@@ -130,19 +135,23 @@ extension ErasureHandler {
         return { html in
             html.element("p", [("class", "lead"), ("id", "standing")]) { html in
                 html.element("strong", ErasureWords.state(erasure.standing) + ".")
-                html.text(" \(ErasureWords.count(erasure.records.count)), requested on ")
-                html.time(ms: Int64(clamping: erasure.askedMs))
+                let (count, time) = (
+                    ErasureWords.count(erasure.records.count),
+                    Local.minute(Int64(clamping: erasure.askedMs))
+                )
+                html.text(" " + localized("\(count), requested on \(time)"))
             }
             html.facts(lines)
             if erasure.standing == .approved {
-                html.element("p", "The certificate appears here once all holders have signed.")
+                html.element(
+                    "p", localized("The certificate appears here once all holders have signed."))
             }
             guard erasure.standing == .done else { return }
             html.element("p") { html in
                 let path = "/api/v1/erasures/\(id)/certificate"
                 html.element(
                     "a", [("class", "button"), ("href", path), ("download", "erasure.cert")],
-                    "Download the certificate")
+                    localized("Download the certificate"))
             }
         }
     }
@@ -165,11 +174,14 @@ extension ErasureHandler {
     /// Somebody by the name under which they work here, or else by their roles.
     private func person(_ field: some Collection<UInt8>) async throws -> String {
         guard let id = Identifier(field) else { return "" }
-        if id == call.caller?.person { return "You" }
-        if try records.state.node(id) != nil { return "The node" }
+        if id == call.caller?.person { return localized("You") }
+        if try records.state.node(id) != nil { return localized("The node") }
         if let name = await name(of: id, isOwn: false) { return name }
-        let roles = (try records.state.person(id)?.roles ?? []).joined(separator: ", ")
-        return roles.isEmpty ? "A former account" : "The " + roles.replacing("-", with: " ")
+        let roles = (try records.state.person(id)?.roles ?? []).map {
+            Role(rawValue: $0)?.localizedName ?? $0.replacing("-", with: " ")
+        }.joined(separator: ", ")
+        return roles.isEmpty
+            ? localized("A former account") : localized("The \(roles)", context: "role")
     }
 
     /// - Parameter merged: the records of merged duplicates, which an approval takes along.
@@ -230,6 +242,12 @@ extension ErasureHandler {
 }
 
 extension HTML {
+    /// Members report in English.
+    private static func remainder(_ words: String) -> String {
+        words.wholeMatch(of: /([0-9]+) records?/).flatMap { Int($0.1) }.map(ErasureWords.count)
+            ?? translated(words)
+    }
+
     /// Each member's receipts, and what remains.
     mutating func outcome(_ outcome: ErasureOutcome) {
         let receipts = outcome.receipts.map { one in
@@ -237,18 +255,21 @@ extension HTML {
                 one.memberName,
                 path: one.erasure == outcome.erasure
                     ? nil : "/api/v1/erasures/\(one.erasure)/certificate",
-                detail: "Destroyed \(one.what).",
-                badge: one.erasure == outcome.erasure ? nil : "Separate certificate")
+                detail: localized("Destroyed \(Self.remainder(one.what))."),
+                badge: one.erasure == outcome.erasure ? nil : localized("Separate certificate"))
         }
         let remains = outcome.remains.map {
             WorkItem(
-                "\($0.memberName): \($0.what)", path: nil, detail: ConsolePage.sentence($0.reason),
-                badge: $0.pending ? "Being erased" : nil)
+                "\($0.memberName): \(Self.remainder($0.what))", path: nil,
+                detail: ConsolePage.sentence(Self.remainder($0.reason)),
+                badge: $0.pending ? localized("Being erased") : nil)
         }
-        section("Receipts", id: "receipts", listing: receipts, empty: "No member has signed yet.")
-        section("What remains", id: "remains") { html in
-            html.worklist(remains, empty: "No member reports anything.")
-            html.paragraph(ErasureOutcome.caveat, style: "quiet")
+        section(
+            localized("Receipts"), id: "receipts", listing: receipts,
+            empty: localized("No member has signed yet."))
+        section(localized("What remains"), id: "remains") { html in
+            html.worklist(remains, empty: localized("No member reports anything."))
+            html.paragraph(localized(key: ErasureOutcome.caveat), style: "quiet")
         }
     }
 }

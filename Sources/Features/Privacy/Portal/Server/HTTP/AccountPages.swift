@@ -8,6 +8,7 @@ import HTTPKit
 import Hummingbird
 import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -27,22 +28,26 @@ private struct AccessHistory {
         if accesses.hasOlder, !truncated.contains(member) { truncated.append(member) }
     }
 
-    func write(_ html: inout HTML, atMost limit: Int = .max) {
+    func write(_ html: inout HTML) {
         html.styleSheet("portal.css")
         for gap in gaps { html.paragraph(gap, style: "alert") }
         guard !entries.isEmpty else {
-            let place = gaps.isEmpty ? "" : " at the other providers"
-            return html.paragraph("Nobody else has accessed these records\(place).", style: "quiet")
+            let words =
+                gaps.isEmpty
+                ? localized("Nobody else has accessed these records.")
+                : localized("Nobody else has accessed these records at the other providers.")
+            return html.paragraph(words, style: "quiet")
         }
         html.element("ul", [("class", "lines")]) { html in
-            for (entry, custodian) in entries.prefix(limit) {
+            for (entry, custodian) in entries {
                 html.element("li") { html in
                     html.element("span") { html in
-                        html.element("strong", entry.actor)
+                        html.element("strong", Local.isolated(entry.actor))
                         html.text(entry.affiliation + " " + entry.deed(at: custodian) + ".")
                     }
                     if entry.isEmergency {
-                        html.element("span", [("class", "badge urgent")], "Emergency access")
+                        html.element(
+                            "span", [("class", "badge urgent")], localized("Emergency access"))
                     }
                     html.element("span", [("class", "quiet when")]) { $0.time(ms: entry.lastMs) }
                 }
@@ -51,83 +56,32 @@ private struct AccessHistory {
     }
 }
 
-/// The home page and the access log of patients and guardians.
+/// The access log of patients and guardians.
 extension PortalHandler {
-    /// Lines of the access log on the home page.
-    private static let accessesOnHome = 5
-
     /// GET /patients/{id}/access-log
     func accessLogPage() async throws -> Response {
         try requireNoQuery()
-        let account = try account()
+        let account = try Account(context)
         let history = try await accessHistory(account)
-        let title = try await title("Access log", of: account)
+        let title = try await title(localized("Access log"), of: account)
         return await page(title: title) { html in
             html.paragraph(
-                "Who else accessed the records at \(AccessEntry.list(history.members)), by day.",
+                localized(
+                    "Who else accessed the records at \(Local.list(history.members)), by day."),
                 style: "lead")
             for member in history.truncated {
                 html.paragraph(
-                    "Older accesses at \(member) are not shown. Its complete log has them.",
+                    localized(
+                        "Older accesses at \(member) are not shown. Its complete log has them."),
                     style: "quiet")
             }
             history.write(&html)
             html.element("p", [("class", "buttons")]) { html in
                 html.link(
-                    "Totals and the complete, verifiable log of \(history.members[0])",
+                    localized("Totals and the complete, verifiable log of \(history.members[0])"),
                     account.path + "/access")
             }
         }
-    }
-
-    func accountSections() async throws -> [PageSection] {
-        let caller = try caller
-        let all = try accounts.all(of: caller)
-        if all.isEmpty, !caller.roles.isEmpty,
-            caller.roles.allSatisfy({ $0 == .patient || $0 == .guardian })
-        {
-            let words =
-                "No record is linked to your account yet. Ask the registration desk to link it."
-            return [{ $0.paragraph(words, style: "lead") }]
-        }
-        var sections: [PageSection] = []
-        for account in all {
-            let history = try await accessHistory(account)
-            let name = account.isWard ? try await patientName(account.row) : nil
-            let suffix = all.count == 1 ? "" : "-\(account.row.fhirID)"
-            sections.append { html in
-                html.section(
-                    "Who saw \(name.map { "\($0)’s" } ?? "your") data", id: "seen\(suffix)"
-                ) {
-                    html in
-                    history.write(&html, atMost: Self.accessesOnHome)
-                }
-                html.section(
-                    "\(name.map { "\($0)’s" } ?? "Your") record", id: "account\(suffix)",
-                    listing: Self.tasks(account, history.members))
-            }
-        }
-        return sections
-    }
-
-    private static func tasks(_ account: Account, _ members: [String]) -> [WorkItem] {
-        [
-            WorkItem(
-                "Open the record", path: account.path,
-                detail: "Diagnoses, medication and results from \(AccessEntry.list(members))"),
-            WorkItem(
-                "Sharing", path: account.path + "/sharing",
-                detail: "Decide who may see the records, and connect other providers"),
-            WorkItem(
-                "Access log", path: account.path + "/access-log",
-                detail: "Who accessed the records, and when"),
-            WorkItem(
-                "Download the whole record", path: account.path + "/download",
-                detail: "One FHIR file to keep or take to another provider"),
-            WorkItem(
-                "Request erasure", path: account.path + "/erasure",
-                detail: "Ask \(members[0]) to erase its records"),
-        ]
     }
 
     private func accessHistory(_ account: Account) async throws -> AccessHistory {
@@ -141,7 +95,9 @@ extension PortalHandler {
             let name = connection.memberName
             if !history.members.contains(name) { history.members.append(name) }
             if let accesses { history.add(accesses, at: name) }
-            if let problem { history.gaps.append("\(problem) Accesses at \(name) are missing.") }
+            if let problem {
+                history.gaps.append(problem + " " + localized("Accesses at \(name) are missing."))
+            }
         }
         history.entries.sort { $0.entry.lastMs > $1.entry.lastMs }
         return history
@@ -149,18 +105,9 @@ extension PortalHandler {
 
     /// A page's title, which tells a guardian whose page it is.
     func title(_ title: String, of account: Account) async throws -> String {
-        account.isWard ? "\(title): \(try await patientName(account.row))" : title
+        account.isWard ? "\(title): \(try await reader.nameOfPatient(account.row))" : title
     }
 
-    /// The name in a Patient, or its id if the caller may not read it.
-    func patientName(_ row: VersionRow) async throws -> String {
-        let reader = try reader
-        guard try reader.referenced(type: "Patient", id: row.fhirID) != nil else {
-            return row.reference
-        }
-        let stored = try await reader.read(type: "Patient", id: row.fhirID)
-        return try stored.parsed()["name"]?.humanName ?? row.reference
-    }
 }
 
 extension PortalCall.Accesses {

@@ -14,7 +14,7 @@ extension PortalHandler {
     /// OperationOutcome in it names the members whose records are missing.
     func download() async throws -> Response {
         try requireNoQuery()
-        _ = try account()
+        _ = try Account(context)
         var writer = JSONWriter()
         writer.beginObject()
         writer.member("resourceType", "Bundle")

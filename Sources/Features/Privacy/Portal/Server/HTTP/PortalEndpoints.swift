@@ -6,6 +6,7 @@ import HTTPTypes
 import Hummingbird
 package import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 
 extension PortalFeature: EndpointProvider {
@@ -18,11 +19,11 @@ extension PortalFeature: EndpointProvider {
         .page(
             "/patients/{id}/sharing", name: "patientSharing", permission: anyRole,
             summary: "One's consents and objections at all members.", problems: [404, 410]
-        ) { try await PortalHandler($0).sharingPage() },
+        ) { try await PortalHandler($0).sharingPage() }.translatedForPatients,
         .page(
             "/patients/{id}/access-log", name: "patientAccessLog", permission: anyRole,
             summary: "Who accessed one's records at all members.", problems: [404, 410]
-        ) { try await PortalHandler($0).accessLogPage() },
+        ) { try await PortalHandler($0).accessLogPage() }.translatedForPatients,
         Endpoint(
             .get, "/patients/{id}/download", name: "patientDownload", permission: anyRole,
             traits: [.page, .onRecords],
@@ -85,11 +86,11 @@ extension PortalFeature: EndpointProvider {
             .page(
                 "/access-requests/{id}", name: "accessRequest", permission: anyRole,
                 summary: "An access request.", problems: [404]
-            ) { try await PortalHandler($0).requestPage() },
+            ) { try await PortalHandler($0).requestPage() }.translatedForPatients,
             .post(
                 "/access-requests/{id}/decline", name: "declineAccessRequest", permission: anyRole,
                 summary: "Declines an access request."
-            ) { try await PortalHandler($0).declineRequest() },
+            ) { try await PortalHandler($0).declineRequest() }.translatedForPatients,
         ]
 
     package static func prepare(_ handlers: Handlers) {
@@ -122,20 +123,16 @@ extension PortalFeature: PageContributor {
     {
         guard case .home = slot else { return nil }
         let handler = try PortalHandler(RouteContext(handlers, call))
-        let sections = try await handler.requestSections() + handler.accountSections()
+        let sections = try await handler.requestSections()
         return sections.isEmpty ? nil : { html in for section in sections { section(&html) } }
     }
 
-    /// Whoever has several accounts chooses among them on the home page.
     package static func navigation(for caller: Caller, _ handlers: Handlers) throws -> [PageLink] {
-        let accounts = try Accounts(node: handlers.node).all(of: caller)
-        guard let account = accounts.first,
-            accounts.count == 1 || !accounts.contains(where: \.isWard)
-        else { return [] }
+        guard let account = try Accounts(node: handlers.node).main(of: caller) else { return [] }
         return [
-            PageLink(account.isWard ? "Record" : "My record", account.path),
-            PageLink("Sharing", account.path + "/sharing"),
-            PageLink("Access log", account.path + "/access-log"),
+            PageLink(account.isWard ? localized("Record") : localized("My record"), account.path),
+            PageLink(localized("Sharing"), account.path + "/sharing"),
+            PageLink(localized("Access log"), account.path + "/access-log"),
         ]
     }
 }

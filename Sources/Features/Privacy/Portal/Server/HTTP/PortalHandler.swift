@@ -10,6 +10,7 @@ import Hummingbird
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import MemberCalls
 import NodeSupport
 import RecordStore
@@ -72,16 +73,6 @@ struct PortalHandler: RouteHandler {
 
     var accounts: Accounts { Accounts(node: node) }
 
-    /// The account in the path; anybody else's is not found.
-    func account() throws -> Account {
-        let id = try call.resourceID(0)
-        let row = try reader.named(id, type: "Patient")
-        guard
-            let account = try accounts.all(of: caller).first(where: { $0.row.record == row.record })
-        else { throw try records.state.missing("Patient", id) }
-        return account
-    }
-
     func listAccounts() throws -> AccountList {
         let patients = try accounts.all(of: caller).map { account in
             AccountList.Patient(
@@ -94,7 +85,7 @@ struct PortalHandler: RouteHandler {
     }
 
     func prepareConnection() async throws -> Response {
-        let (account, member) = (try account(), try otherMember())
+        let (account, member) = (try Account(context), try otherMember())
         let ward = account.isWard ? try await accounts.ward(account.row) : nil
         if let ward { _ = try await accounts.account(of: caller, ward: ward) }
         let question = PortalCall.Connecting(
@@ -111,7 +102,7 @@ struct PortalHandler: RouteHandler {
     }
 
     func prepareRemoteConsent() async throws -> Response {
-        let account = try account()
+        let account = try Account(context)
         let id = try onlyParameter("connection")
         guard
             let connection = try accounts.connections(of: account).first(where: { "\($0.id)" == id }
@@ -173,7 +164,13 @@ struct PortalHandler: RouteHandler {
                         return (position, answer, nil)
                     } catch {
                         let message = (error as? NodeError)?.message ?? "the request failed"
-                        return (position, nil, ConsolePage.sentence(message))
+                        let isSilent = message == "\(connection.memberName) cannot be reached"
+                        return (
+                            position, nil,
+                            isSilent
+                                ? localized("\(connection.memberName) cannot be reached.")
+                                : ConsolePage.sentence(message)
+                        )
                     }
                 }
             }

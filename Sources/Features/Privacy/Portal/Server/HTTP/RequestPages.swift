@@ -8,6 +8,7 @@ import HTTPTypes
 import Hummingbird
 import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 import Sharing
@@ -23,17 +24,21 @@ private struct NamedRequest {
 
     var status: String {
         switch request.answer {
-        case nil: "Waiting"
-        case .granted: "Granted"
-        case .declined: "Declined"
+        case nil: localized("Waiting")
+        case .granted: localized("Granted")
+        case .declined: localized("Declined")
         }
     }
 
     var sentence: String {
         party == .requester
-            ? "You asked to see the records of \(patient) at \(custodian)."
-            : "\(requester) at \(grantee) asks to see the records of \(patient) at \(custodian) "
-                + "for treatment."
+            ? localized("You asked to see the records of \(patient) at \(custodian).")
+            : localized(
+                """
+                \(requester) at \(grantee) asks to see the records of \(patient) at \(custodian) \
+                for treatment.
+                """
+            )
     }
 }
 
@@ -59,7 +64,7 @@ extension PortalHandler {
                 .notFound, "this member is not known to hold records of the patient that you lack",
                 hint: "the patient's page names the members whose records are missing")
         }
-        let name = try await patientName(row)
+        let name = try await reader.nameOfPatient(row)
         let form = Form(
             "Request access", action: "/patients/\(row.fhirID)/access-request?member=\(member)",
             fields: [], button: "Send request", cancel: "/patients/\(row.fhirID)"
@@ -85,13 +90,15 @@ extension PortalHandler {
         let (kept, party) = try await request()
         let named = try await named(kept, party)
         let answering = try answering(named)
-        return await page(title: "Access request", kind: "form") { html in
+        return await page(title: localized("Access request"), kind: "form") { html in
             html.paragraph(named.sentence, style: "lead")
             html.element("p") { html in
                 html.element("span", [("class", "badge"), ("id", "answer")], named.status)
                 html.element("span", [("class", "quiet")]) { html in
-                    html.text(" Requested on ")
-                    html.time(ms: Int64(clamping: kept.askedMs))
+                    html.text(
+                        " "
+                            + localized(
+                                "Requested on \(Local.minute(Int64(clamping: kept.askedMs)))"))
                 }
             }
             answering(&html)
@@ -124,13 +131,18 @@ extension PortalHandler {
             let named = try await named(kept, party)
             items.append(
                 WorkItem(
-                    party == .patient ? "Records at \(named.custodian)" : named.patient,
+                    party == .patient ? localized("Records at \(named.custodian)") : named.patient,
                     path: kept.request.path,
-                    detail: named.sentence, badge: party == .requester ? named.status : "To answer",
+                    detail: named.sentence,
+                    badge: party == .requester ? named.status : localized("To answer"),
                     isUrgent: party != .requester))
         }
         guard !items.isEmpty else { return [] }
-        return [{ [items] in $0.section("Access requests", id: "access-requests", listing: items) }]
+        return [
+            { [items] in
+                $0.section(localized("Access requests"), id: "access-requests", listing: items)
+            }
+        ]
     }
 
     private func request() async throws -> (RecordsRequest.Kept, RecordsRequest.Party) {
@@ -157,8 +169,8 @@ extension PortalHandler {
         let requester =
             try await name(of: person, isOwn: false) ?? node.access.listings.name(of: person)
         return NamedRequest(
-            kept: kept, party: party, row: row, patient: try await patientName(row),
-            requester: requester ?? "A clinician",
+            kept: kept, party: party, row: row, patient: try await reader.nameOfPatient(row),
+            requester: requester ?? localized("A clinician"),
             grantee: try accounts.memberName(kept.request.grantee),
             custodian: try accounts.memberName(kept.request.custodian))
     }
@@ -172,11 +184,15 @@ extension PortalHandler {
                 if isWaiting {
                     html.element(
                         "p",
-                        "The patient or \(named.custodian) can answer within "
-                            + "\(RecordsRequests.lifetimeDays) days. You will be notified."
+                        localized(
+                            """
+                            The patient or \(named.custodian) can answer within \
+                            \(RecordsRequests.lifetimeDays) days. You will be notified.
+                            """
+                        )
                     )
                 }
-                html.buttonRow("Open the record", "/patients/\(named.row.fhirID)")
+                html.buttonRow(localized("Open the record"), "/patients/\(named.row.fhirID)")
             }
         }
         let stamping = try Stamping(try handlers.ledgerPerson(call), node)
@@ -185,7 +201,7 @@ extension PortalHandler {
             html.signingTools(stamping)
             granting(&html)
             html.element("div", [("class", "buttons")]) {
-                $0.postButton("Decline", action: request.path + "/decline")
+                $0.postButton(localized("Decline"), action: request.path + "/decline")
             }
         }
     }
@@ -221,8 +237,10 @@ extension PortalHandler {
         guard connection != nil || request.custodian == node.identity.member else {
             return { html in
                 html.element(
-                    "p", "To allow this, first connect \(named.custodian) to your account.")
-                html.buttonRow("Connect", account.path + "/sharing#connect", isPrimary: true)
+                    "p",
+                    localized("To allow this, first connect \(named.custodian) to your account."))
+                html.buttonRow(
+                    localized("Connect"), account.path + "/sharing#connect", isPrimary: true)
             }
         }
         let attributes: [HTML.Attribute] =
@@ -233,12 +251,16 @@ extension PortalHandler {
             html.element("form", attributes) { html in
                 html.element(
                     "p",
-                    "You sign: \(named.requester) may see these records for treatment until you "
-                        + "withdraw this under Sharing.")
+                    localized(
+                        """
+                        You sign: \(named.requester) may see these records for treatment until \
+                        you withdraw this under Sharing.
+                        """
+                    ))
                 let audience = "person:\(request.requester):\(request.grantee)"
                 html.void("input", [("type", "hidden"), ("name", "audience"), ("value", audience)])
                 html.sensitiveOption()
-                html.element("button", [("class", "first")], "Sign and allow")
+                html.element("button", [("class", "first")], localized("Sign and allow"))
             }
         }
     }

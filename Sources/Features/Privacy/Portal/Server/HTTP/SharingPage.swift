@@ -8,6 +8,7 @@ import HTTPKit
 import Hummingbird
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -26,38 +27,47 @@ private struct Holding {
 extension PortalHandler {
     func sharingPage() async throws -> Response {
         try requireNoQuery()
-        let account = try account()
+        let account = try Account(context)
         let holdings = try await holdings(account)
         let members = try node.peers.members().filter { $0.until == nil }
         let people = try await node.access.careDirectory.choices(atMost: Accounts.choicesMax)
         let audiences =
-            members.map { ("member:\($0.id)", "All staff at \($0.name)") }
+            members.map { ("member:\($0.id)", localized("All staff at \($0.name)")) }
             + people.map { person in
                 let value = person.value + (person.place == nil ? ":\(node.identity.member)" : "")
                 return (value, "\(person.name), \(person.place ?? holdings[0].name)")
             }
         let others = members.filter { member in !holdings.contains { $0.member == member.id } }
         let stamping = try Stamping(try handlers.ledgerPerson(call), node)
-        let title = try await title("Sharing", of: account)
+        let title = try await title(localized("Sharing"), of: account)
         return await page(title: title) { html in
             html.paragraph(
-                "Changes take effect immediately. If you block access, the only exceptions are "
-                    + "emergencies, legal duties, and orders with their results.", style: "lead")
+                localized(
+                    """
+                    Changes take effect immediately. If you block access, the only exceptions are \
+                    emergencies, legal duties, and orders with their results.
+                    """
+                ), style: "lead")
             html.signingTools(stamping)
             for holding in holdings { holding.write(&html, audiences) }
             html.paragraph(ConsentWords.end, style: "quiet footnote")
             guard !others.isEmpty else { return }
-            html.section("Connect another provider", id: "connect") { html in
+            html.section(localized("Connect another provider"), id: "connect") { html in
                 html.element(
                     "p",
-                    "Its records, rules and access log then appear in this account. "
-                        + "\(holdings[0].name) keeps a copy of the records; connecting does not "
-                        + "give its staff access.")
+                    localized(
+                        """
+                        Its records, rules and access log then appear in this account. \
+                        \(holdings[0].name) keeps a copy of the records; connecting does not give \
+                        its staff access.
+                        """
+                    ))
                 html.element(
                     "form", [("class", "stack"), ("data-connect", account.row.fhirID)]
                 ) { html in
-                    html.select("Provider", "member", others.map { ("\($0.id)", $0.name) })
-                    html.element("button", [("class", "first")], "Sign and connect")
+                    html.select(
+                        localized("Provider"), "member", others.map { ("\($0.id)", $0.name) })
+                    html.element("button", [("class", "first")], localized("Sign and connect"))
                 }
             }
         }
@@ -102,13 +112,15 @@ extension Holding {
     fileprivate func write(_ html: inout HTML, _ audiences: [(String, String)]) {
         html.element("section", [("class", "part"), ("data-member", "\(member)")] + signing) {
             html in
-            html.element("h2", "Records at \(name)")
+            html.element("h2", localized("Records at \(name)"))
             guard let rules else {
-                return html.paragraph("\(problem ?? "") Its rules are not shown.", style: "alert")
+                return html.paragraph(
+                    (problem ?? "") + " " + localized("Its rules are not shown."), style: "alert")
             }
             if rules.isEmpty {
                 html.paragraph(
-                    "You have no rules here, so the usual access rules of \(name) apply.",
+                    localized(
+                        "You have no rules here, so the usual access rules of \(name) apply."),
                     style: "quiet")
             } else {
                 html.element("ul", [("class", "lines")]) { html in
@@ -116,25 +128,32 @@ extension Holding {
                 }
             }
             html.element("details") { html in
-                html.element("summary", "Add a rule")
+                html.element("summary", localized("Add a rule"))
                 form(&html, audiences)
             }
             guard let connection else { return }
             html.confirmation(
-                "Disconnect \(name)",
-                "You may see all the records at \(name) in this account. Withdraw this consent? "
-                    + "The records then leave this account, and your rules there stay in force.",
-                button: "Sign and disconnect", ("data-disconnect", "\(connection.id)"))
+                localized("Disconnect \(name)"),
+                localized(
+                    """
+                    You may see all the records at \(name) in this account. Withdraw this \
+                    consent? The records then leave this account, and your rules there stay in \
+                    force.
+                    """
+                ),
+                button: localized("Sign and disconnect"), ("data-disconnect", "\(connection.id)"))
         }
     }
 
     private func form(_ html: inout HTML, _ audiences: [(String, String)]) {
         html.element("form", [("class", "stack"), ("data-rule", "")]) { html in
-            html.select("I", "type", [("permit", "allow"), ("deny", "block")])
-            html.select("access to these records for", "audience", audiences)
-            html.input("until (optional)", [("name", "until"), ("type", "date")])
+            html.select(
+                localized("I"), "type",
+                [("permit", localized("allow")), ("deny", localized("block", context: "verb"))])
+            html.select(localized("access to these records for"), "audience", audiences)
+            html.input(localized("until (optional)"), [("name", "until"), ("type", "date")])
             html.sensitiveOption()
-            html.element("button", [("class", "first")], "Sign and save")
+            html.element("button", [("class", "first")], localized("Sign and save"))
         }
     }
 }
@@ -142,10 +161,11 @@ extension Holding {
 extension HTML {
     fileprivate mutating func rule(_ rule: PortalCall.Rule) {
         element("li") { html in
-            html.element("span", rule.sentence)
+            html.element("span", rule.translations?[Language.current.rawValue] ?? rule.sentence)
             html.confirmation(
-                "Withdraw", "Withdraw the rule above? It stops applying immediately.",
-                button: "Sign and withdraw", ("data-end", rule.id))
+                localized("Withdraw"),
+                localized("Withdraw the rule above? It stops applying immediately."),
+                button: localized("Sign and withdraw"), ("data-end", rule.id))
         }
     }
 
@@ -163,7 +183,7 @@ extension HTML {
     mutating func sensitiveOption() {
         element("label", [("class", "option")]) { html in
             html.void("input", [("name", "sensitive"), ("type", "checkbox")])
-            html.text("Also allow sensitive records, such as mental health or HIV")
+            html.text(localized("Also allow sensitive records, such as mental health or HIV"))
         }
     }
 
@@ -173,7 +193,8 @@ extension HTML {
         element("div", [("id", "signing")]) { html in
             html.element("p", [("role", "status"), ("id", "state")], "")
             html.element("label", [("id", "wallet"), ("hidden", "")]) { html in
-                html.text("Your wallet file. It stays in this browser until you log out.")
+                html.text(
+                    localized("Your wallet file. It stays in this browser until you log out."))
                 html.void("input", [("type", "file")])
             }
         }

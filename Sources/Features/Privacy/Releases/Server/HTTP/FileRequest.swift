@@ -2,6 +2,7 @@ import ConsoleKit
 import Contracts
 import FHIR
 import LedgerCore
+import Localization
 import ReleasesContract
 
 /// A file that somebody asks for, in words.
@@ -15,34 +16,42 @@ struct FileRequest {
     var member: String?
 
     private static let purposes: [PurposeOfUse: String] = [
-        .treat: "treatment", .etreat: "treatment in an emergency", .hpaymt: "payment",
-        .hoperat: "healthcare operations", .hresch: "research",
-        .pubhlth: "public health", .patrqt: "the patient, at their request",
+        .treat: translatable("treatment"), .etreat: translatable("treatment in an emergency"),
+        .hpaymt: translatable("payment"),
+        .hoperat: translatable("healthcare operations"), .hresch: translatable("research"),
+        .pubhlth: translatable("public health"),
+        .patrqt: translatable("the patient, at their request"),
     ]
     /// Codes that stand on the ledger, as `cairn approve --refuse` takes them.
     private static let reasons = [
-        ("not-needed", "it is not needed for this purpose"),
-        ("not-for-them", "the requester may not have it"),
-        ("other", "of another reason"),
+        ("not-needed", translatable("it is not needed for this purpose")),
+        ("not-for-them", translatable("the requester may not have it")),
+        ("other", translatable("of another reason")),
     ]
 
     private func name(_ person: some Sequence<UInt8>) -> String {
-        guard let id = Identifier(person) else { return "somebody" }
-        return names[id] ?? "person \("\(id)".prefix(8))"
+        guard let id = Identifier(person) else { return localized("somebody") }
+        return names[id] ?? localized("person \(id.description.prefix(8))")
     }
 
     /// Who asks for what.
     var question: String {
         let entry = asked.entry
         let purpose = PurposeOfUse(rawValue: entry.asked.purpose)
-        let words = purpose.flatMap { FileRequest.purposes[$0] } ?? entry.asked.purpose
-        let who = isOwn ? "You ask" : "\(name(entry.person)) of \(member ?? "a member") asks"
+        let words = localized(
+            key: purpose.flatMap { FileRequest.purposes[$0] } ?? entry.asked.purpose)
+        let (who, member) = (name(entry.person), member ?? localized("a member"))
         if entry.hasNext {
             let policy = (try? SignaturePolicy(entry.next.policy))?.text() ?? "nobody"
-            return "\(who) to change the release policy to \(policy)."
+            return isOwn
+                ? localized("You ask to change the release policy to \(policy).")
+                : localized("\(who) of \(member) asks to change the release policy to \(policy).")
         }
-        let file = asked.file.map { $0.replacing("/_history/", with: ", version ") }
-        return "\(who) for \(file ?? "a file"), for \(words)."
+        let file =
+            asked.file.map { $0.replacing("/_history/", with: ", version ") } ?? localized("a file")
+        return isOwn
+            ? localized("You ask for \(file), for \(words).")
+            : localized("\(who) of \(member) asks for \(file), for \(words).")
     }
 
     /// Who has answered, and until when there is time.
@@ -50,22 +59,26 @@ struct FileRequest {
         let entry = asked.entry
         let agreed = entry.stamps.filter(\.refusal.isEmpty).map { name($0.person) }
         let all =
-            agreed.isEmpty ? "Nobody has agreed yet" : "Agreed: \(agreed.joined(separator: ", "))"
-        func minute(_ timeMs: UInt64) -> String { FHIRTime.minute(Int64(clamping: timeMs)) }
+            agreed.isEmpty
+            ? localized("Nobody has agreed yet") : localized("Agreed: \(Local.joined(agreed))")
+        func minute(_ timeMs: UInt64) -> String { Local.minute(Int64(clamping: timeMs)) }
         switch asked.standing {
-        case .pending: return "\(all). Open until \(minute(entry.asked.untilMs))."
-        case .approved: return "\(all). It can be fetched until \(minute(entry.openUntilMs))."
+        case .pending: return localized("\(all). Open until \(minute(entry.asked.untilMs)).")
+        case .approved:
+            return localized("\(all). It can be fetched until \(minute(entry.openUntilMs)).")
         case .given where entry.hasNext:
-            return "\(all). In effect since \(minute(entry.givenMs))."
-        case .given: return "\(all). It was fetched on \(minute(entry.givenMs))."
-        case .expired: return "\(all). The request has expired: make a new one."
+            return localized("\(all). In effect since \(minute(entry.givenMs)).")
+        case .given: return localized("\(all). It was fetched on \(minute(entry.givenMs)).")
+        case .expired: return localized("\(all). The request has expired: make a new one.")
         case .refused:
             guard let refusal = entry.stamps.first(where: { !$0.refusal.isEmpty }) else {
-                return "Refused."
+                return localized("Refused.")
             }
             let reason = FileRequest.reasons.first { $0.0 == refusal.refusal }?.1
-            return "Refused by \(name(refusal.person)) on \(minute(entry.decidedMs))"
-                + (reason.map { ", because \($0)." } ?? ": \(refusal.refusal).")
+            let (who, time) = (name(refusal.person), minute(entry.decidedMs))
+            return reason.map {
+                localized("Refused by \(who) on \(time), because \(localized(key: $0)).")
+            } ?? localized("Refused by \(who) on \(time): \(refusal.refusal).")
         }
     }
 
@@ -79,9 +92,11 @@ struct FileRequest {
                 [("method", "dialog"), ("class", "stack"), ("data-release", "\(asked.id)")]
             ) { html in
                 html.element(
-                    "button", [("class", "first"), ("value", "agreed")], "Agree")
-                html.select("Or refuse it, because", "reason", FileRequest.reasons)
-                html.element("button", [("class", "plain"), ("value", "")], "Refuse it")
+                    "button", [("class", "first"), ("value", "agreed")], localized("Agree"))
+                html.select(
+                    localized("Or refuse it, because"), "reason",
+                    FileRequest.reasons.map { ($0, localized(key: $1)) })
+                html.element("button", [("class", "plain"), ("value", "")], localized("Refuse it"))
             }
         }
     }

@@ -7,6 +7,7 @@ import Hummingbird
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 import ReleasesContract
 
@@ -47,12 +48,17 @@ struct ReleaseHandler: RouteHandler {
         let sorted = requests.filter(\.asked.awaitsYou) + requests.filter { !$0.asked.awaitsYou }
         let lead =
             sorted.isEmpty
-            ? "You have no release requests. Requests that need your approval appear here."
-            : "A file is released once enough of the member's approvers agree. One refusal ends "
-                + "the request."
+            ? localized(
+                "You have no release requests. Requests that need your approval appear here.")
+            : localized(
+                """
+                A file is released once enough of the member's approvers agree. One refusal ends \
+                the request.
+                """
+            )
         return Response.page(
-            await page(title: "Release requests", kind: "releases").html { html in
-                html.element("h1", "File release requests")
+            await page(title: localized("Release requests"), kind: "releases").html { html in
+                html.element("h1", localized("File release requests"))
                 html.paragraph(lead, style: "lead")
                 html.element("ul", [("id", "asked"), ("class", "people")]) { html in
                     for request in sorted { request.write(to: &html) }

@@ -12,7 +12,7 @@ extension ReleasesFeature: EndpointProvider {
             "/releases", name: "askedFiles", permission: .roles(Set(Role.allCases)),
             summary: "File release requests, which several people must approve.",
             problems: [429, 503, 507]
-        ) { try await ReleaseHandler($0).requestsPage() },
+        ) { try await ReleaseHandler($0).requestsPage() }.translated,
         // Other members' people make requests too. The ledger says who may answer or fetch.
         .json(
             ReleaseRoutes.list, name: "releases", permission: .everyone, traits: [.onRecords],

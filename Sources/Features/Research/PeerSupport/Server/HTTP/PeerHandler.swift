@@ -8,6 +8,7 @@ import HTTPKit
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -54,8 +55,12 @@ struct PeerHandler: RouteHandler {
     /// `nil` once the ledger lets the node erase what a patient removes.
     func leavingWarning() throws -> String? {
         guard try !NodeRecords.areActive(node.access.state.overlay) else { return nil }
-        return "Leaving hides your pseudonym and messages at once. They are not erased until your "
-            + "provider's network has activated its upgrade."
+        return localized(
+            """
+            Leaving hides your pseudonym and messages at once. They are not erased until your \
+            provider's network has activated its upgrade.
+            """
+        )
     }
 
     /// - Parameter condition: a Condition's id, code or name.

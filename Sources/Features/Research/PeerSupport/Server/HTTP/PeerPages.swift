@@ -6,6 +6,7 @@ import HTTPTypes
 import Hummingbird
 package import Identity
 import LedgerCore
+import Localization
 
 extension PeerSupportFeature: PageContributor {
     package static let assets = [
@@ -13,7 +14,7 @@ extension PeerSupportFeature: PageContributor {
     ]
 
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
-        caller.holds(.patient) ? [PageLink("Peer support", "/peer-support")] : []
+        caller.holds(.patient) ? [PageLink(localized("Peer support"), "/peer-support")] : []
     }
 }
 
@@ -39,28 +40,41 @@ extension PeerHandler {
         let items = overview.profiles.map { own in
             WorkItem(
                 own.condition, path: "/peer-support/\(own.pseudonym)",
-                detail: "You are \(own.pseudonym)",
-                badge: own.conversations.contains(where: \.unread) ? "New message" : nil)
+                detail: localized("You are \(own.pseudonym)"),
+                badge: own.conversations.contains(where: \.unread) ? localized("New message") : nil)
         }
         let fields = [
             Field(
-                "condition", "Condition", .select(overview.conditions.map { ($0.id, $0.name) }),
+                "condition", localized("Condition"),
+                .select(overview.conditions.map { ($0.id, $0.name) }),
                 isRequired: true),
             Field(
-                "about", "Introduction",
-                hint: "Up to \(Profile.aboutCharactersMax) characters, which the others see. "
-                    + "Leave out what could identify you."),
+                "about", localized("Introduction"),
+                hint: localized(
+                    """
+                    Up to \(Profile.aboutCharactersMax) characters, which the others see. Leave \
+                    out what could identify you.
+                    """
+                )),
         ]
-        return await page("Peer support") { html in
+        return await page(localized("Peer support")) { html in
             html.paragraph(
-                "Write to other patients who have the same condition. They see a pseudonym, "
-                    + "never your name or your provider. You can leave at any time.", style: "lead")
+                localized(
+                    """
+                    Write to other patients who have the same condition. They see a pseudonym, \
+                    never your name or your provider. You can leave at any time.
+                    """
+                ), style: "lead")
             if !items.isEmpty { html.worklist(items, empty: "") }
-            html.section("Join for a condition", id: "join") { html in
+            html.section(localized("Join for a condition"), id: "join") { html in
                 guard !overview.conditions.isEmpty else {
-                    return html.worklist([], empty: "Your record has no other coded condition.")
+                    return html.worklist(
+                        [], empty: localized("Your record has no other coded condition."))
                 }
-                Form("Join", action: "/peer-support", fields: fields, button: "Join").write(&html)
+                Form(
+                    localized("Join"), action: "/peer-support", fields: fields,
+                    button: localized("Join")
+                ).write(&html)
             }
         }
     }
@@ -77,25 +91,31 @@ extension PeerHandler {
             WorkItem(
                 contact.pseudonym, path: path + contact.pseudonym,
                 detail: list.peers.first { $0.pseudonym == contact.pseudonym }?.about ?? "",
-                badge: contact.blocked ? "Blocked" : contact.unread ? "New message" : nil)
+                badge: contact.blocked
+                    ? localized("Blocked") : contact.unread ? localized("New message") : nil)
         }
         let others = list.peers.filter { profile.contacts[$0.pseudonym] == nil }.map {
             WorkItem($0.pseudonym, path: path + $0.pseudonym, detail: $0.about)
         }
         let leaving =
-            try leavingWarning() ?? "This deletes your pseudonym and your messages, for good."
+            try leavingWarning()
+            ?? localized("This deletes your pseudonym and your messages, for good.")
         return await page(profile.conditionName) { html in
-            html.paragraph("Others know you as \(profile.pseudonym).", style: "lead")
-            html.section("Your conversations", id: "conversations", listing: conversations)
-            html.section("People you can write to", id: "peers") { html in
+            html.paragraph(localized("Others know you as \(profile.pseudonym)."), style: "lead")
+            html.section(
+                localized("Your conversations"), id: "conversations", listing: conversations)
+            html.section(localized("People you can write to"), id: "peers") { html in
                 if let warning = list.warning { html.paragraph(warning, style: "alert") }
-                html.worklist(others, empty: "Others with this condition appear here as they join.")
+                html.worklist(
+                    others, empty: localized("Others with this condition appear here as they join.")
+                )
             }
             html.element("details", [("class", "part")]) { html in
-                html.element("summary", "Leave")
+                html.element("summary", localized("Leave"))
                 html.element("p", leaving)
                 html.element("div", [("class", "buttons")]) {
-                    $0.postButton("Leave and delete", action: profile.path, values: ["leave": "1"])
+                    $0.postButton(
+                        localized("Leave and delete"), action: profile.path, values: ["leave": "1"])
                 }
             }
         }
@@ -114,8 +134,9 @@ extension PeerHandler {
         }
         let conversation = try await exchange.conversation(of: profile, with: peer)
         let field = Field(
-            "text", "Your message", .lines, isRequired: true,
-            hint: "Nobody checks these messages. Ask your doctor before you change a treatment.")
+            "text", localized("Your message"), .lines, isRequired: true,
+            hint: localized(
+                "Nobody checks these messages. Ask your doctor before you change a treatment."))
         return await page(peer) { html in
             html.element("ol", [("class", "messages")]) { html in
                 for message in conversation.messages { write(message, &html) }
@@ -123,13 +144,14 @@ extension PeerHandler {
             if let words = conversation.state.explanation {
                 html.paragraph(words, style: "alert")
             } else {
-                Form("Write", action: path, fields: [field], button: "Send").write(&html)
+                Form("Write", action: path, fields: [field], button: localized("Send")).write(&html)
             }
             let isBlocked = conversation.state == .blocked
             html.element("div", [("class", "buttons part")]) { html in
-                html.linkButton("Back to the list", profile.path)
+                html.linkButton(localized("Back to the list"), profile.path)
                 html.postButton(
-                    isBlocked ? "Unblock" : "Block", action: path,
+                    isBlocked ? localized("Unblock") : localized("Block", context: "verb"),
+                    action: path,
                     values: ["block": isBlocked ? "no" : "yes"])
             }
         }
@@ -139,7 +161,7 @@ extension PeerHandler {
         let isOwn = message.from != peer
         html.element("li", isOwn ? [("class", "own")] : []) { html in
             html.element("p", [("class", "quiet")]) { html in
-                html.text("\(isOwn ? "You" : peer) · ")
+                html.text((isOwn ? localized("You") : peer) + " · ")
                 html.time(ms: Instant.parse(message.time) ?? 0)
             }
             html.element("p", [("class", "typed"), ("dir", "auto")], message.text)
@@ -151,7 +173,9 @@ extension PeerList {
     var warning: String? {
         missing == 0
             ? nil
-            : "\(missing) \(missing == 1 ? "provider" : "providers") did not answer, so some "
-                + "people may be missing."
+            : localized(
+                "\(missing) provider did not answer, so some people may be missing.",
+                plural: "\(missing) providers did not answer, so some people may be missing.",
+                count: missing)
     }
 }

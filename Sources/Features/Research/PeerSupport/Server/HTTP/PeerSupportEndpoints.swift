@@ -56,14 +56,14 @@ extension PeerSupportFeature: EndpointProvider {
         Endpoint.form(
             "/peer-support", name: "peerSupportPage", permission: patients,
             summary: "Your conditions' groups, and joining one."
-        ) { try await PeerHandler($0).overviewPage() },
+        ) { try await PeerHandler($0).overviewPage() }.translated,
         Endpoint.form(
             "/peer-support/{own}", name: "peersPage", permission: patients, traits: [],
             summary: "Your conversations and peers, and leaving."
-        ) { try await PeerHandler($0).peersPage() },
+        ) { try await PeerHandler($0).peersPage() }.translated,
         Endpoint.form(
             "/peer-support/{own}/peers/{peer}", name: "peerConversationPage", permission: patients,
             traits: [], summary: "A conversation, and blocking."
-        ) { try await PeerHandler($0).conversationPage() },
+        ) { try await PeerHandler($0).conversationPage() }.translated,
     ]
 }

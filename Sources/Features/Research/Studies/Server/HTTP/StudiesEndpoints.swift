@@ -78,7 +78,7 @@ extension StudiesFeature: EndpointProvider {
             .page(
                 "/studies/{id}", name: "studyPage", permission: .ownPeople, traits: [],
                 summary: "A study, its approvals and budget."
-            ) { try await StudyHandler($0).studyPage() },
+            ) { try await StudyHandler($0).studyPage() }.translatedForPatients,
             .post(
                 "/studies/{id}", name: "studyButton", permission: forActions, traits: [],
                 summary: "Approve, decline or close a study."
@@ -91,15 +91,15 @@ extension StudiesFeature: EndpointProvider {
             .page(
                 "/research", name: "ownResearchPage", permission: .roles(choosers),
                 summary: "The caller's research choices, or their wards'."
-            ) { try await StudyHandler($0).ownResearchPage() },
+            ) { try await StudyHandler($0).ownResearchPage() }.translatedForPatients,
             .page(
                 "/patients/{id}/research", name: "researchPage", permission: forChoices,
                 summary: "A patient's choices, and the studies that used their data."
-            ) { try await StudyHandler($0).researchPage() },
+            ) { try await StudyHandler($0).researchPage() }.translatedForPatients,
             .post(
                 "/patients/{id}/research", name: "researchChoiceButton",
                 permission: .roles(choosers), summary: "Sign a research choice."
-            ) { try await StudyHandler($0).choiceButton() },
+            ) { try await StudyHandler($0).choiceButton() }.translatedForPatients,
         ],
         Endpoint.form(
             "/new-study", name: "studyForm", permission: .roles([.researcher]), traits: [],

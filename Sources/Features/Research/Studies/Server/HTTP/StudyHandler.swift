@@ -9,6 +9,7 @@ package import Identity
 import KeyValue
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
 import RecordStore
 import StudiesContract
@@ -194,7 +195,7 @@ extension StudiesFeature: PageContributor {
     package static func navigation(for caller: Caller, _ handlers: Handlers) throws -> [PageLink] {
         let links = [
             (viewers, PageLink("Studies", "/studies")),
-            (choosers, PageLink("Research", "/research")),
+            (choosers, PageLink(localized("Research"), "/research")),
         ].filter { !$0.0.isDisjoint(with: caller.roles) }.map(\.1)
         return try links.isEmpty || caller.holds(.researcher) || handlers.node.studies.isInUse()
             ? links : []
@@ -211,7 +212,9 @@ extension StudiesFeature: PageContributor {
         case .patientActions(let patient)
         where try patient.sidecar.origin == nil && !recorders.isDisjoint(with: caller.roles)
             && service.isInUse():
-            return { $0.linkButton("Research", "/patients/\(patient.row.fhirID)/research") }
+            return {
+                $0.linkButton(localized("Research"), "/patients/\(patient.row.fhirID)/research")
+            }
         default: return nil
         }
     }

@@ -5,6 +5,7 @@ import HTTPKit
 import Hummingbird
 import Identity
 import LedgerCore
+import Localization
 import RecordStore
 import StudiesContract
 
@@ -34,8 +35,10 @@ extension StudyHandler {
         for row in rows {
             items.append(WorkItem(try await name(row), path: "/patients/\(row.fhirID)/research"))
         }
-        return await page("Research") {
-            $0.worklist(items, empty: "No record is linked to your account yet. Ask at reception.")
+        return await page(localized("Research")) {
+            $0.worklist(
+                items,
+                empty: localized("No record is linked to your account yet. Ask at reception."))
         }
     }
 
@@ -46,11 +49,14 @@ extension StudyHandler {
         let standing = try service.standing(of: patient)
         let isSelf = try service.records.patients(ofPerson: caller.person).contains(patient.row)
         let view = ResearchView(
-            patient: patient, standing: standing, whose: isSelf ? "your" : "this patient's",
+            patient: patient, standing: standing,
+            whose: isSelf ? localized("your data") : localized("this patient's data"),
             sponsors: try standing.lines.reduce(into: [:]) {
                 $0[$1.study.id] = try service.name(of: $1.study.sponsor)
             })
-        return await page(isSelf ? "Research" : "Research: \(try await name(patient.row))") {
+        return await page(
+            isSelf ? localized("Research") : localized("Research: \(try await name(patient.row))")
+        ) {
             view.write(&$0)
         }
     }
@@ -62,7 +68,7 @@ extension StudyHandler {
             try ResearchAnswer(typed: values["answer"], for: "answer"), patient,
             try values["study"].map(service.study(named:)))
         return try await signaturePage(
-            "Research: \(try await name(patient.row))", statement, next: patient.path)
+            localized("Research: \(try await name(patient.row))"), statement, next: patient.path)
     }
 
     func paperForm() async throws -> Response {
@@ -108,49 +114,63 @@ private struct ResearchView {
 
     func write(_ html: inout HTML) {
         let used = standing.lines.filter { !$0.usesMs.isEmpty }
-        let count = used.count == 1 ? "1 study has" : "\(used.count) studies have"
+        let count = localized(
+            "\(used.count) study has used \(whose).",
+            plural: "\(used.count) studies have used \(whose).", count: used.count)
         html.paragraph(
-            "\(used.isEmpty ? "No study has" : count) used \(whose) data.", style: "lead")
+            used.isEmpty ? localized("No study has used \(whose).") : count, style: "lead")
         if !used.isEmpty { html.worklist(used.map(use), empty: "") }
-        html.section("All research", id: "all-research", general)
-        html.section("Studies", id: "studies") { html in
+        html.section(localized("All research"), id: "all-research", general)
+        html.section(localized("Studies"), id: "studies") { html in
             let lines = standing.lines.filter { !$0.study.isOver || $0.isEnrolled }
-            if lines.isEmpty { html.paragraph("No study is running.", style: "quiet") }
+            if lines.isEmpty { html.paragraph(localized("No study is running."), style: "quiet") }
             for line in lines { html.element("div", [("class", "study")]) { study(line, &$0) } }
         }
     }
 
     private func use(_ line: ResearchStanding.Line) -> WorkItem {
-        let times = line.usesMs.count == 1 ? "once, on" : "\(line.usesMs.count) times, last on"
+        let (count, last) = (line.usesMs.count, Local.minute(Int64(line.usesMs.last ?? 0)))
+        let times = localized(
+            "once, on \(last)", plural: "\(count) times, last on \(last)", count: count)
         return WorkItem(
             line.study.title, path: "/studies/\(line.study.id)",
-            detail: "\(sponsors[line.study.id] ?? "") · \(times) "
-                + FHIRTime.minute(Int64(line.usesMs.last ?? 0)))
+            detail: "\(sponsors[line.study.id] ?? "") · \(times)")
     }
 
     private func general(_ html: inout HTML) {
+        let policy = ResearchPolicy(isOptOut: standing.isOptOut).meaning
         let isIn = !standing.objects && standing.general?.isIn ?? standing.isOptOut
         html.element("p", [("id", "general")]) { html in
-            html.element("strong", "Approved studies may \(isIn ? "" : "not ")use \(whose) data. ")
+            html.element(
+                "strong",
+                (isIn
+                    ? localized("Approved studies may use \(whose).")
+                    : localized("Approved studies may not use \(whose).")) + " ")
             html.text(
                 standing.objects
-                    ? "A rule under Sharing refuses research, and comes before any choice here."
+                    ? localized(
+                        "A rule under Sharing refuses research, and comes before any choice here.")
                     : source(standing.general)
-                        ?? "No choice was made, and in this network "
-                        + ResearchPolicy(isOptOut: standing.isOptOut).meaning + ".")
+                        ?? localized("No choice was made, and in this network \(policy)."))
         }
         html.paragraph(
-            "Researchers get no names. They get statistics with noise or, if this provider "
-                + "allows it, records without names, addresses, notes or real dates. The choice "
-                + "does not affect anybody's care, and a choice about one study comes first.",
+            localized(
+                """
+                Researchers get no names. They get statistics with noise or, if this provider \
+                allows it, records without names, addresses, notes or real dates. The choice does \
+                not affect anybody's care, and a choice about one study comes first.
+                """
+            ),
             style: "quiet study-text")
         html.element("div", [("class", "buttons")]) { html in
             guard !patient.signsFor.isEmpty else {
                 return html.linkButton("Record a paper form", patient.path + "-form")
             }
-            if standing.general?.isIn != true { button("Allow research", .yes, nil, &html) }
+            if standing.general?.isIn != true {
+                button(localized("Allow research"), .yes, nil, &html)
+            }
             if standing.general?.isIn != false || standing.general?.isRecorded == true {
-                button("Refuse research", .no, nil, &html)
+                button(localized("Refuse research"), .no, nil, &html)
             }
         }
     }
@@ -160,30 +180,40 @@ private struct ResearchView {
         html.element("h3") { html in
             html.element("a", [("href", "/studies/\(study.id)")], study.title)
             html.element(
-                "span", [("class", "badge")], line.takesPart ? "Taking part" : "Not taking part")
-            if line.isEnrolled { html.element("span", [("class", "badge")], "Enrolled") }
+                "span", [("class", "badge")],
+                line.takesPart ? localized("Taking part") : localized("Not taking part"))
+            if line.isEnrolled { html.element("span", [("class", "badge")], localized("Enrolled")) }
         }
         html.paragraph(study.purpose, style: "study-text")
         let terms = study.entry.terms
         html.paragraph(
-            "\(sponsors[study.id] ?? ""), \(terms.period). It uses \(terms.data). "
+            "\(sponsors[study.id] ?? ""), \(terms.period). " + localized("It uses \(terms.data).")
+                + " "
                 + (source(line.answer) ?? ""), style: "quiet study-text")
         html.paragraph(PrivacyBudget.meaning(study.budget), style: "study-text")
         guard !patient.signsFor.isEmpty else { return }
         html.element("div", [("class", "buttons")]) { html in
             if line.takesPart {
-                button("Leave this study", .no, study, &html)
+                button(localized("Leave this study"), .no, study, &html)
             } else if !standing.objects, !study.isOver {
-                button("Join this study", .yes, study, &html)
+                button(localized("Join this study"), .yes, study, &html)
             }
-            if line.answer != nil { button("Follow the general choice", .standard, study, &html) }
-            if line.isEnrolled { button("Withdraw from the trial", .withdraw, study, &html) }
+            if line.answer != nil {
+                button(localized("Follow the general choice"), .standard, study, &html)
+            }
+            if line.isEnrolled {
+                button(localized("Withdraw from the trial"), .withdraw, study, &html)
+            }
         }
     }
 
     private func source(_ answer: PatientAnswer?) -> String? {
         answer.map {
-            ($0.isIn ? "Agreed " : "Refused ") + ($0.isRecorded ? "on a paper form." : "online.")
+            guard $0.isRecorded else {
+                return $0.isIn ? localized("Agreed online.") : localized("Refused online.")
+            }
+            return $0.isIn
+                ? localized("Agreed on a paper form.") : localized("Refused on a paper form.")
         }
     }
 

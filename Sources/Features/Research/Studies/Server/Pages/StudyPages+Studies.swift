@@ -6,6 +6,7 @@ import HTTPKit
 import Hummingbird
 import Identity
 import LedgerCore
+import Localization
 import StudiesContract
 
 /// The pages of researchers, and of those who approve.
@@ -95,25 +96,27 @@ extension StudyHandler {
             try await name(of: study.researcher, isOwn: false)
             ?? service.access.listings.name(of: study.researcher)
         let facts: KeyValuePairs<String, String?> = [
-            "Status": study.status.label,
-            "Researcher": [person, try service.name(of: study.sponsor)].compactMap { $0 }
+            localized("Status"): study.status.label,
+            localized("Researcher"): [person, try service.name(of: study.sponsor)].compactMap { $0 }
                 .joined(separator: ", "),
-            "Period": terms.period.capitalisedFirst, "Data": terms.data.capitalisedFirst,
-            "Proposed": FHIRTime.minute(Int64(study.entry.proposedMs)),
-            "Protocol, SHA-256": Hex.encode(terms.protocolDigest), "Study id": "\(study.id)",
+            localized("Period"): terms.period.capitalisedFirst,
+            localized("Data"): terms.data.capitalisedFirst,
+            localized("Proposed"): Local.minute(Int64(study.entry.proposedMs)),
+            localized("Protocol, SHA-256"): Hex.encode(terms.protocolDigest),
+            localized("Study id"): "\(study.id)",
         ]
         let decisions = try zip(study.members, study.entry.decisions).map {
             WorkItem(
                 try service.name(of: $0), path: nil,
-                detail: $1.atMs == 0 ? "" : FHIRTime.minute(Int64($1.atMs)),
-                badge: $1.verdict.word.capitalisedFirst)
+                detail: $1.atMs == 0 ? "" : Local.minute(Int64($1.atMs)),
+                badge: translatedTerm($1.verdict.word.capitalisedFirst))
         }
         return await page(study.title) { html in
             html.paragraph(study.purpose, style: "lead study-text")
             buttons(study, &html)
             html.facts(facts.map { ($0, $1) }, style: "facts study-facts")
-            html.section("Privacy budget", id: "budget") { budget(study, &$0) }
-            html.section("Members", id: "members") { $0.worklist(decisions, empty: "") }
+            html.section(localized("Privacy budget"), id: "budget") { budget(study, &$0) }
+            html.section(localized("Members"), id: "members") { $0.worklist(decisions, empty: "") }
         }
     }
 
@@ -128,7 +131,7 @@ extension StudyHandler {
                 html.linkButton("Count patients", "/cohorts", isPrimary: true)
             }
             if study.status == .active {
-                html.linkButton("Extracts", "/studies/\(study.id)/extracts")
+                html.linkButton(localized("Extracts"), "/studies/\(study.id)/extracts")
             }
             for (action, label) in labels
             where service.obstacle(to: action, study, for: caller) == nil {
@@ -140,20 +143,23 @@ extension StudyHandler {
     }
 
     private func budget(_ study: Study, _ html: inout HTML) {
+        let (spent, budget) = (PrivacyBudget.text(study.spent), PrivacyBudget.text(study.budget))
         let queries = study.entry.queries
         html.element(
             "p",
-            "Epsilon \(PrivacyBudget.text(study.spent)) of \(PrivacyBudget.text(study.budget)) "
-                + "spent on \(queries) \(queries == 1 ? "query" : "queries").")
+            localized(
+                "Epsilon \(spent) of \(budget) spent on \(queries) query.",
+                plural: "Epsilon \(spent) of \(budget) spent on \(queries) queries.", count: queries
+            ))
         html.element(
             "progress",
             [
                 ("class", "study-budget"), ("value", "\(study.spent)"), ("max", "\(study.budget)"),
-                ("aria-label", "Budget spent"),
+                ("aria-label", localized("Budget spent")),
             ], "")
         html.paragraph(PrivacyBudget.meaning(study.budget), style: "study-text")
         html.paragraph(
-            "A smaller budget protects more. The ledger refuses queries beyond it.",
+            localized("A smaller budget protects more. The ledger refuses queries beyond it."),
             style: "quiet study-text")
     }
 
@@ -222,7 +228,7 @@ extension StudyHandler {
 }
 
 extension StudyStatus {
-    var label: String { self == .expired ? "Ended" : rawValue.capitalisedFirst }
+    var label: String { translatedTerm(self == .expired ? "Ended" : rawValue.capitalisedFirst) }
 }
 
 extension String {

@@ -5,6 +5,7 @@ package import HTTPKit
 import Hummingbird
 package import Identity
 import LedgerCore
+import Localization
 import Studies
 import StudiesContract
 
@@ -17,7 +18,7 @@ extension TrialsFeature: PageContributor {
         let users = Screening.clinicians.union([.patient, .guardian])
         return try caller.holds(.researcher)
             || !users.isDisjoint(with: caller.roles) && handlers.node.trials.isInUse
-            ? [PageLink("Trials", "/trials")] : []
+            ? [PageLink(localized("Trials"), "/trials")] : []
     }
 
     /// It screens nobody: that waits until a clinician asks.
@@ -30,14 +31,20 @@ extension TrialsFeature: PageContributor {
             let study = trial.study
             let own = try await handlers.node.trialInvitations.own(in: study, handlers.reader(call))
             if own.contains(where: { $0.status == .invited }) {
-                items.append(WorkItem(study.title, path: study.trialPath, badge: "You are invited"))
+                items.append(
+                    WorkItem(
+                        study.title, path: study.trialPath, badge: localized("You are invited")))
             }
             guard Screening.mayScreen(caller, for: trial) else { continue }
             items.append(
-                WorkItem(study.title, path: study.trialPath + "/candidates", badge: "Recruiting"))
+                WorkItem(
+                    study.title, path: study.trialPath + "/candidates",
+                    badge: localized("Recruiting")))
         }
         guard !items.isEmpty else { return nil }
-        return { $0.section("Clinical trials", id: "trials") { $0.worklist(items, empty: "") } }
+        return {
+            $0.section(localized("Clinical trials"), id: "trials") { $0.worklist(items, empty: "") }
+        }
     }
 }
 
@@ -50,12 +57,18 @@ extension TrialHandler {
                 trial.title, path: "/trials/\(trial.id)", detail: trial.sponsor,
                 badge: trial.invitations.first?.status.label ?? trial.label)
         }
-        return await page(title: "Trials") { html in
-            html.worklist(items, empty: "Trials appear here once their researcher publishes them.")
+        return await page(title: localized("Trials")) { html in
+            html.worklist(
+                items, empty: localized("Trials appear here once their researcher publishes them."))
             for title in list.missing {
                 html.element(
                     "p", [("class", "alert"), ("role", "alert")],
-                    "“\(title)” is missing: it could not be fetched from the researcher's member.")
+                    localized(
+                        """
+                        “\(title)” is missing: it could not be fetched from the researcher's \
+                        member.
+                        """
+                    ))
             }
             guard caller.holds(.researcher) else { return }
             html.buttonRow("Publish a trial", "/publish-trial", isPrimary: true)
@@ -143,11 +156,19 @@ extension TrialHandler {
 }
 
 extension TrialStatus {
-    var label: String { rawValue.prefix(1).uppercased() + rawValue.dropFirst() }
+    var label: String {
+        switch self {
+        case .candidate: localized("Candidate")
+        case .invited: localized("Invited")
+        case .declined: localized("Declined")
+        case .enrolled: localized("Enrolled")
+        case .withdrawn: localized("Withdrawn")
+        }
+    }
 }
 
 extension TrialReport {
-    var label: String { open ? "Recruiting" : "Not recruiting here" }
+    var label: String { open ? localized("Recruiting") : localized("Not recruiting here") }
 }
 
 /// A trial's page, where a patient reads the protocol and answers their invitation.
@@ -171,54 +192,72 @@ extension TrialHandler {
                     invitation(own, trial, &$0)
                 }
             }
-            html.section("Protocol", id: "protocol") { file(text, study, &$0) }
-            html.section("Details", id: "details") { details(report, &$0) }
+            html.section(localized("Protocol"), id: "protocol") { file(text, study, &$0) }
+            html.section(localized("Details"), id: "details") { details(report, &$0) }
         }
     }
 
     private func invitation(_ own: PatientReport, _ trial: Trial, _ html: inout HTML) {
         html.element("p", [("class", "typed")]) { html in
             let by = own.invitedBy ?? ""
-            html.text(own.status == .invited ? "Invited by \(by) on " : "\(own.status.label) on ")
-            html.time(ms: own.time.flatMap(Instant.parse) ?? 0)
-            html.text(". Taking part is your choice, and you can withdraw at any time. ")
-            html.text("Your care stays the same either way.")
-            if own.status == .invited { html.text(" Read the protocol below first.") }
+            let time = Local.minute(own.time.flatMap(Instant.parse) ?? 0)
+            html.text(
+                own.status == .invited
+                    ? localized("Invited by \(by) on \(time)")
+                    : localized("\(own.status.label) on \(time)", context: "outcome, date"))
+            html.text(
+                ". "
+                    + localized(
+                        """
+                        Taking part is your choice, and you can withdraw at any time. Your care \
+                        stays the same either way.
+                        """
+                    ))
+            if own.status == .invited {
+                html.text(" " + localized("Read the protocol below first."))
+            }
         }
         // The Research page's own route prepares the signature.
         let (sign, id) = ("/patients/\(own.patient)/research", "\(trial.study.id)")
         html.element("div", [("class", "buttons")]) { html in
             if own.status == .enrolled {
                 html.postButton(
-                    "Withdraw", action: sign, values: ["answer": "withdraw", "study": id])
+                    localized("Withdraw"), action: sign,
+                    values: ["answer": "withdraw", "study": id])
             } else if trial.isOpen {
                 html.postButton(
-                    "Enrol", action: sign, values: ["answer": "enrol", "study": id],
+                    localized("Enrol"), action: sign, values: ["answer": "enrol", "study": id],
                     isPrimary: own.status == .invited)
             }
             guard own.status == .invited else { return }
             html.postButton(
-                "Decline", action: trial.study.trialPath + "/decline",
+                localized("Decline"), action: trial.study.trialPath + "/decline",
                 values: ["patient": own.patient])
         }
     }
 
     private func file(_ text: String?, _ study: Study, _ html: inout HTML) {
         html.element("p", [("class", "quiet typed")]) { html in
-            html.text("This is the protocol that was recorded on the ledger on ")
-            html.time(ms: Int64(study.entry.proposedMs))
-            html.text(", before anybody could enrol. Its digest was checked just now.")
+            let time = Local.minute(Int64(study.entry.proposedMs))
+            html.text(
+                localized(
+                    """
+                    This is the protocol that was recorded on the ledger on \(time), before \
+                    anybody could enrol. Its digest was checked just now.
+                    """
+                ))
         }
         if let text { html.element("div", [("class", "typed protocol")], text) }
         html.element("p") {
-            $0.linkButton("Download the protocol", "/api/v1\(study.trialPath)/protocol")
+            $0.linkButton(localized("Download the protocol"), "/api/v1\(study.trialPath)/protocol")
         }
     }
 
     private func details(_ report: TrialReport, _ html: inout HTML) {
         let facts: KeyValuePairs = [
-            "Inclusion criteria": report.criteria, "Exclusion criteria": report.exclude,
-            "Protocol, SHA-256": [report.protocolDigest],
+            localized("Inclusion criteria"): report.criteria,
+            localized("Exclusion criteria"): report.exclude,
+            localized("Protocol, SHA-256"): [report.protocolDigest],
         ]
         html.element("dl", [("class", "facts criteria")]) { html in
             for (name, values) in facts where !values.isEmpty {
@@ -226,7 +265,9 @@ extension TrialHandler {
                 html.element("dd") { html in for value in values { html.element("code", value) } }
             }
         }
-        html.element("p") { $0.linkButton("The study and its approvals", "/studies/\(report.id)") }
+        html.element("p") {
+            $0.linkButton(localized("The study and its approvals"), "/studies/\(report.id)")
+        }
     }
 
     func declineButton() async throws -> Response {

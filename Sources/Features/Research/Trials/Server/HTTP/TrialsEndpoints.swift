@@ -61,11 +61,11 @@ extension TrialsFeature: EndpointProvider {
         .page(
             "/trials", name: "trialsPage", permission: .ownPeople,
             summary: "Trials, and your invitations.", problems: problems
-        ) { try await TrialHandler($0).trialsPage() },
+        ) { try await TrialHandler($0).trialsPage() }.translatedForPatients,
         .page(
             "/trials/{id}", name: "trialPage", permission: .ownPeople,
             summary: "A trial's protocol, and your invitation.", problems: problems
-        ) { try await TrialHandler($0).trialPage() },
+        ) { try await TrialHandler($0).trialPage() }.translatedForPatients,
         .page(
             "/trials/{id}/candidates", name: "trialCandidatesPage", permission: clinicians,
             summary: "A trial's candidates.", problems: problems
@@ -77,7 +77,7 @@ extension TrialsFeature: EndpointProvider {
         .post(
             "/trials/{id}/decline", name: "trialDeclineButton", permission: patients,
             summary: "Decline an invitation."
-        ) { try await TrialHandler($0).declineButton() },
+        ) { try await TrialHandler($0).declineButton() }.translatedForPatients,
     ]
 
     private static let form = Endpoint.form(

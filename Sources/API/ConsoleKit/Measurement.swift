@@ -1,44 +1,49 @@
-import ConsoleKit
-import FHIR
+package import FHIR
 import LedgerCore
-import RecordStore
+import Localization
+package import RecordStore
 
 /// One value of an Observation, or a blood pressure's two, as the chart shows it.
-struct Measurement {
-    let reference: String
+package struct Measurement {
+    package let reference: String
     /// The same for all values of one test: its LOINC code, or else its codes and name.
-    private(set) var test: String
-    private(set) var title: String
+    package private(set) var test: String
+    package private(set) var title: String
     /// With its comparator and all its digits.
-    private(set) var value: String
-    let unit: String
+    package private(set) var value: String
+    package let unit: String
     /// What the true value can be: a single number, unless it has a comparator.
-    private(set) var bounds: ClosedRange<Double>?
-    private(set) var interpretation: Interpretation
+    package private(set) var bounds: ClosedRange<Double>?
+    package private(set) var interpretation: Interpretation
     /// As written.
-    let time: String?
+    package let time: String?
     /// The time of storage, if it is undated.
-    let timeMs: Int64
-    let status: String
+    package let timeMs: Int64
+    package let status: String
     private let subject: Identifier?
     private var spread: String?
     private let isPatientReported: Bool
 
-    static let (systolic, diastolic, pressure) = ("8480-6", "8462-4", "85354-9")
-    static let panels = [pressure, "55284-4", "35094-2"]
+    package static let (systolic, diastolic, pressure) = ("8480-6", "8462-4", "85354-9")
+    package static let panels = [pressure, "55284-4", "35094-2"]
 
-    var day: String { String((time ?? "").prefix(10)) }
-    var when: String { time.map(FHIRTime.words) ?? "undated" }
-    var isCancelled: Bool { status == "cancelled" }
-    var valueWithUnit: String { unit.isEmpty ? value : "\(value) \(unit)" }
+    package var day: String { String((time ?? "").prefix(10)) }
+    package var when: String { time.map(Local.date) ?? localized("undated") }
+    package var isCancelled: Bool { status == "cancelled" }
+    package var valueWithUnit: String { unit.isEmpty ? value : "\(value) \(unit)" }
     /// The status, unless it goes without saying; else the extremes of a mean. Then its source.
-    var remark: String? {
-        let note = ["preliminary", "amended", "corrected"].contains(status) ? status : spread
-        return isPatientReported ? (note.map { "\($0), " } ?? "") + "patient-reported" : note
+    package var remark: String? {
+        let told = [
+            translatable("preliminary"), translatable("amended"), translatable("corrected"),
+        ]
+        let note = told.contains(status) ? localized(key: status) : spread
+        return isPatientReported
+            ? Local.joined([note, localized("patient-reported")].compactMap(\.self)) : note
     }
 
     /// The values of Observations, newest first, and of simultaneous ones the gravest.
-    static func all(in versions: [StoredVersion], _ interpret: (JSONView) -> Interpretation) throws
+    package static func all(in versions: [StoredVersion], _ interpret: (JSONView) -> Interpretation)
+        throws
         -> [Measurement]
     {
         var all = [Measurement]()
@@ -84,7 +89,7 @@ struct Measurement {
         if let number = mean.bounds?.lowerBound, number >= 10 {
             mean.value = "\((number * 10).rounded() / 10)"
         }
-        mean.spread = "mean of " + extremes.joined(separator: "–")
+        mean.spread = localized("mean of \(extremes.joined(separator: "–"))")
         return mean
     }
 
@@ -104,11 +109,12 @@ struct Measurement {
         let numbers = (halves.count == 2 ? halves : [quantity].compactMap(\.self))
             .compactMap { one in one.digits.map { (one.comparator ?? "") + $0 } }
         let number = numbers.isEmpty ? nil : numbers.joined(separator: "/")
-        guard let value = isCancelled ? "Cancelled" : number ?? reading.value(of: part) else {
+        guard let value = isCancelled ? localized("Cancelled") : number ?? reading.value(of: part)
+        else {
             return nil
         }
         (reference, subject, self.value) = (stored.row.reference, stored.sidecar.patient, value)
-        title = reading.name(of: part["code"]) ?? reading.title
+        title = translatedTerm(reading.name(of: part["code"]) ?? reading.title)
         test =
             part.codes("code", in: "http://loinc.org").first
             ?? part.codes("code").first(where: [Self.systolic, Self.diastolic].contains)
@@ -143,7 +149,7 @@ struct Measurement {
             if joined.interpretation.level == .normal {
                 joined = pair.first { $0.interpretation.level == .unknown } ?? joined
             }
-            (joined.test, joined.title) = (pressure, "Blood pressure")
+            (joined.test, joined.title) = (pressure, localized("Blood pressure"))
             (joined.value, joined.bounds) = ("\(value.value)/\(other.value)", nil)
             joined.interpretation.range = nil
             return joined
@@ -153,7 +159,7 @@ struct Measurement {
 
 extension HTML {
     /// A link that opens a record's panel.
-    mutating func recordLink(
+    package mutating func recordLink(
         _ reference: String, level: Interpretation.Level, _ content: (inout HTML) -> Void
     ) {
         let target: [Attribute] = [("href", "#\(reference)"), ("data-record", reference)]

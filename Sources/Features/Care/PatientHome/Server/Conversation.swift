@@ -1,0 +1,69 @@
+import Contracts
+import FeatureKit
+import LedgerCore
+import NodeSupport
+
+/// The messages between one patient or guardian and the care team about one matter.
+struct Conversation: PatientRecordValue {
+    struct Message: Codable, Sendable {
+        let person: Identifier
+        /// Empty for a refill request without a remark.
+        let text: String
+        let atMs: Int64
+        /// Of the form that sent it, so that a repeated submission adds nothing.
+        let key: String?
+    }
+
+    static let kind = "care-conversation"
+    static let waitingKey = "waiting"
+
+    let id: String
+    /// The ledger id of the Patient.
+    let patient: Identifier
+    /// The patient or guardian who began it.
+    let author: Identifier
+    let isByGuardian: Bool
+    /// For a refill, the ledger id of the MedicationRequest.
+    var prescription: Identifier?
+    /// The prescription's classes.
+    var sensitivity: [String] = []
+    var messages: [Message] = []
+
+    /// - Parameter matter: tells it from the author's other conversations about this patient.
+    init(about matter: String, patient: Identifier, author: Identifier, isByGuardian: Bool) {
+        let digest = Digest.sha256(author.bytes + patient.bytes + matter.utf8)
+        id = Hex.encode(digest.bytes.prefix(Identifier.size))
+        (self.patient, self.author, self.isByGuardian) = (patient, author, isByGuardian)
+    }
+
+    static func path(_ id: String) -> String { "/patient-messages/\(id)" }
+
+    var path: String { Self.path(id) }
+    var isWaiting: Bool { messages.last?.person == author }
+    var lastMs: Int64 { messages.last?.atMs ?? 0 }
+    /// Of the first unanswered message: a reminder does not send it to the end of the queue.
+    var waitingSinceMs: Int64 {
+        messages.reversed().prefix { $0.person == author }.last?.atMs ?? lastMs
+    }
+
+    var filing: PatientFiling {
+        var classes = Choice<Sensitivity>.none
+        for one in sensitivity.compactMap(Sensitivity.init(rawValue:)) { classes.bits |= one.bit }
+        return PatientFiling(
+            name: id, patient: patient, sources: [prescription].compactMap(\.self),
+            keys: ["\(author)", "\(patient)"] + (isWaiting ? [Self.waitingKey] : []),
+            sensitivity: classes)
+    }
+}
+
+/// Both are about a conversation's id.
+extension Notice.Kind {
+    static let patientMessage = Notice.Kind(
+        "patient-message", isAwaited: true,
+        headline: "A patient's message or refill request waits for an answer"
+    ) { "a patient waits for an answer in the console: \(Conversation.path($0))" }
+
+    static let messageAnswered = Notice.Kind(
+        "message-answered", headline: "Your care team has answered"
+    ) { "your care team has answered; see the console: \(Conversation.path($0))" }
+}

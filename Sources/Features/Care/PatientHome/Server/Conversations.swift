@@ -1,0 +1,172 @@
+import AccessAudit
+import AccessPolicy
+import ConsoleKit
+import Contracts
+import FeatureKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import Localization
+import NodeSupport
+import Notifications
+import RecordStore
+
+/// Stores conversations and decides who reads them. They are private records, because the ledger
+/// takes FHIR resources only from staff.
+final class Conversations: Sendable {
+    typealias Entry = PatientRecordStore<Conversation>.Entry
+
+    static let clinicians: Set<Role> = [.practitioner, .nurse]
+    /// A page of text.
+    private static let charactersMax = 2_000
+    /// Each version of a conversation's record holds all its messages.
+    private static let messagesMax = 100
+    /// Of one person: a refill for each of many medicines, but no flood.
+    private static let waitingMax = 20
+
+    let store: PatientRecordStore<Conversation>
+    private let access: AccessControl
+    /// By author, while their conversations are counted.
+    private let turns = KeyedMutex()
+
+    init(_ context: NodeContext) { (store, access) = (PatientRecordStore(context), context.access) }
+
+    /// What lets the caller read a conversation; `nil` if nothing does.
+    ///
+    /// It is decided like a Communication of the patient, and needs the Patient and the
+    /// prescription as well. Of the patient and their guardians only the author reads it, whatever
+    /// other roles they hold.
+    func permit(_ conversation: Conversation, _ reader: RecordReader) throws -> AccessDecision? {
+        let (caller, index) = (reader.request.caller, access.records.index)
+        guard caller.member == access.member,
+            let patient = try index.found(record: conversation.patient), !patient.row.deleted,
+            let subject = patient.data.subject
+        else { return nil }
+        let subjects = try reader.combined(conversation.patient).subjects
+        let isFamily = subjects.contains(where: reader.request.own.contains)
+        guard isFamily == (caller.person == conversation.author),
+            isFamily || !Self.clinicians.isDisjoint(with: caller.roles),
+            try reader.judge(patient, .read).decision.isPermitted
+        else { return nil }
+        if let record = conversation.prescription {
+            guard let found = try index.found(record: record),
+                found.data.subject.map(subjects.contains) == true,
+                try reader.judge(found, .read).decision.isPermitted
+            else { return nil }
+        }
+        var data = AccessedData(
+            record: subject, type: "Communication", subject: subject, dataMs: conversation.lastMs)
+        (data.contexts, data.entries) = ([], [])
+        let decision = try reader.judge(FoundRecord(row: patient.row, data: data), .read).decision
+        return decision.isPermitted ? decision : nil
+    }
+
+    /// Whether the caller may read a conversation. If so, the read is audited.
+    func open(_ entry: Entry, _ reader: RecordReader) throws -> Bool {
+        guard let decision = try permit(entry.value, reader) else { return false }
+        reader.trail.add(
+            AccessNote(.opening, of: entry.found.data.subject, decision), record: entry.row.record)
+        return true
+    }
+
+    /// Those with a key that the caller may read, the latest first. Nothing is audited yet.
+    func all(_ key: String, _ reader: RecordReader) async throws -> [Entry] {
+        try await store.all(withKey: key).filter { try permit($0.value, reader) != nil }
+            .sorted { $0.value.lastMs > $1.value.lastMs }
+    }
+
+    /// Those that wait for the caller's answer, the oldest first.
+    func waiting(for reader: RecordReader) async throws -> [Entry] {
+        let caller = reader.request.caller
+        guard !Self.clinicians.isDisjoint(with: caller.roles) else { return [] }
+        return try await all(Conversation.waitingKey, reader).filter {
+            $0.value.author != caller.person
+        }
+        .sorted { $0.value.waitingSinceMs < $1.value.waitingSinceMs }
+    }
+
+    /// Whether a clinician may read it; for a refill, one who prescribes.
+    func reachesStaff(_ conversation: Conversation) throws -> Bool {
+        let roles = conversation.prescription == nil ? Self.clinicians : [.practitioner]
+        return try PeopleDirectory(state: access.state).staff(and: []).contains { person in
+            guard person.id != conversation.author, !roles.isDisjoint(with: person.knownRoles),
+                let reader = try access.listener(person.id, .treat)
+            else { return false }
+            return try permit(conversation, reader) != nil
+        }
+    }
+
+    static var unreachable: String {
+        localized(
+            """
+            No clinician here may read this, because of a sharing rule or because none is \
+            treating the patient. Telephone your provider.
+            """
+        )
+    }
+
+    /// Adds a message, and stores the conversation if it is new.
+    ///
+    /// - Parameter seen: how many messages the clinician who answers was shown.
+    /// - Throws: `FormError` if it is refused.
+    func add(_ message: Conversation.Message, to draft: Conversation, seen: Int?) async throws {
+        guard message.text.unicodeScalars.count <= Self.charactersMax else {
+            throw FormError("text", localized("Use at most \(Self.charactersMax) characters."))
+        }
+        let turn = await turns.take(["\(draft.author)"])
+        defer { turn.end() }
+        try await store.update(draft.id) { known in
+            var conversation = known ?? draft
+            let earlier = conversation.messages
+            if let key = message.key,
+                earlier.contains(where: { $0.key == key && $0.text == message.text })
+            {
+                return nil
+            }
+            conversation.messages.append(message)
+            if message.person == draft.author {
+                try await requireDeliverable(conversation)
+            } else if seen != earlier.count {
+                throw FormError(
+                    nil,
+                    localized("A new message has arrived. Read it, then send your answer again."))
+            }
+            return conversation
+        }
+    }
+
+    private func requireDeliverable(_ conversation: Conversation) async throws {
+        guard try reachesStaff(conversation) else { throw FormError(nil, Self.unreachable) }
+        guard conversation.messages.count <= Self.messagesMax else {
+            throw FormError(nil, localized("This conversation is full. Write a new message."))
+        }
+        let others = try await store.all(withKey: "\(conversation.author)").count {
+            $0.value.isWaiting && $0.value.id != conversation.id
+        }
+        guard others < Self.waitingMax else {
+            throw FormError(
+                nil,
+                localized(
+                    "Too many of your messages are waiting for an answer. Telephone your provider.")
+            )
+        }
+    }
+}
+
+extension Conversations: RecordNoticeSource {
+    func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
+        let own =
+            reader.request.own.isEmpty
+            ? [] : try await all("\(reader.request.caller.person)", reader)
+        return try await (waiting(for: reader) + own.filter { !$0.value.isWaiting }).map(\.value)
+            .map {
+                Notice(
+                    kind: $0.isWaiting ? .patientMessage : .messageAnswered,
+                    atMs: UInt64(clamping: $0.lastMs), about: $0.id)
+            }
+    }
+
+    func address(of notice: Notice) -> String? {
+        PatientHomeFeature.noticeKinds.contains(notice.kind) ? Conversation.path(notice.about) : nil
+    }
+}

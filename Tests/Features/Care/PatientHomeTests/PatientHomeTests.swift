@@ -1,0 +1,237 @@
+import Contracts
+import FHIR
+import LedgerCore
+import Testing
+
+@testable import NodeTestSupport
+
+@Suite struct PatientHomeTests {
+    @Test func aPatientReadsAndWritesAndAGuardianSeesLess() async throws {
+        try await TestNetwork.with(["Hospital"]) { network in
+            let stage = try await HomeStage(network[0])
+            try await stage.readResults()
+            try await stage.seeCorrections()
+            try await stage.converse()
+            try await stage.requestRefill()
+            try await stage.limitGuardians()
+            try await stage.blockTheStaff()
+        }
+    }
+}
+
+private struct HomeStage {
+    let hospital: TestMember
+    let doctor, nurse, ada, ben: TestPerson
+
+    let messages = "/patients/ada/messages"
+    let results = "/patients/ada/test-results"
+    let subject = #","subject":{"reference":"Patient/ada"}"#
+    let sensitive = """
+        ,"meta":{"security":[{"system":"http://terminology.hl7.org/CodeSystem/v3-ActCode",
+        "code":"PSY"}]}
+        """
+
+    init(_ hospital: TestMember) async throws {
+        self.hospital = hospital
+        doctor = try await hospital.enrol(.practitioner, name: "Dr. Lee")
+        nurse = try await hospital.enrol(.nurse)
+        ada = try await hospital.enrolPatient(
+            "ada", #","birthDate":"1980-02-03","name":[{"text":"Ada Quill"}]"#)
+        ben = try await hospital.enrolPatient("ben")
+    }
+
+    private func time(inHours hours: Int64) -> String {
+        Instant.format(Int64(TestNode.clock()) + hours * 3_600_000)
+    }
+
+    private func potassium(
+        _ id: String, _ value: String, daysAgo: Int64, _ status: String = "final",
+        _ more: String = ""
+    ) async throws {
+        try await hospital.put(
+            "Observation", id,
+            """
+            \(subject)\(more),"status":"\(status)","category":[{"coding":[{"code":"laboratory"}]}],
+            "code":{"coding":[{"system":"http://loinc.org","code":"2823-3"}],"text":"Potassium"},
+            "effectiveDateTime":"\(time(inHours: -24 * daysAgo))","valueQuantity":{"value":\(value),
+            "unit":"mmol/L","system":"http://unitsofmeasure.org","code":"mmol/L"}
+            """)
+    }
+
+    private func prescribe(_ name: String, _ status: String = "active", _ more: String = "")
+        async throws
+    {
+        try await hospital.put(
+            "MedicationRequest", name,
+            """
+            \(subject)\(more),"status":"\(status)","intent":"order",
+            "medicationCodeableConcept":{"text":"\(name)"},"dosageInstruction":[{"text":"1 daily"}]
+            """)
+    }
+
+    private func refill(_ name: String) -> String { "/patients/ada/medicines/\(name)/refill" }
+
+    func readResults() async throws {
+        try await potassium("old", "4.1", daysAgo: 400)
+        #expect(try await ada.get("/home").shows("Nothing new is shown"))
+        try await potassium("new", "7.2", daysAgo: 2, "preliminary")
+        try await hospital.put(
+            "Appointment", "a",
+            """
+            ,"status":"booked","start":"\(time(inHours: 2))","end":"\(time(inHours: 3))",
+            "participant":[{"status":"accepted","actor":{"reference":"Patient/ada"}}]
+            """)
+        #expect(
+            try await ada.get("/home").shows(
+                "New result: Potassium", "7.2 mmol/L", "Critical high", "#Appointment/a"))
+        let page = results + "/Observation/new"
+        #expect(
+            try await ada.get(page).shows("urgent care", "not final", "<polyline", "4.1 mmol/L"))
+        #expect(try await ada.get(results + "/Observation/old").shows("a newer result"))
+        #expect(
+            try await ada.get("/patients/ada/summary").shows(
+                "Ada Quill", "7.2 mmol/L", "does not mean that there are none"))
+        #expect(
+            try await ada.get(page, headers: ["accept-language": "es"]).shows(
+                "atención urgente", "7.2 mmol/L"))
+        for path in [
+            page, results, messages, "/patients/ada/summary",
+            "/patients/ben/test-results/Observation/new",
+        ] {
+            #expect(try await ben.get(path).status == 404, "\(path)")
+        }
+    }
+
+    func seeCorrections() async throws {
+        let page = results + "/Observation/new"
+        try await potassium("new", "4.4", daysAgo: 2, "corrected")
+        #expect(try await ada.get("/home").shows("Changed result", "4.4 mmol/L"))
+        #expect(try await ada.get(page).shows("was corrected"))
+        try await potassium("new", "4.4", daysAgo: 2, "entered-in-error")
+        for path in ["/home", results, page] {
+            let text = try await ada.page(path).lowercased()
+            #expect(text.contains("withdrawn") && !text.contains("4.4 mmol"), "\(path)")
+        }
+        try await hospital.put(
+            "Observation", "x",
+            subject + #","status":"final","code":{"text":"Zinc"},"valueInteger":3"#)
+        #expect(try await ada.get(results + "/Observation/x").shows("may or may not be normal"))
+    }
+
+    func converse() async throws {
+        #expect(try await ada.get(messages).shows("Not for urgent problems"))
+        for text in ["", String(repeating: "a", count: 2_001)] {
+            #expect(try await ada.post(messages, form: ["text": text]).status == 422)
+        }
+        let form = ["text": "Dizzy \(TestPerson.markup)", "form-key": "\(ada.id)"]
+        let path = try await ada.save(messages, form)
+        #expect(try await ada.save(messages, form) == path)
+        #expect(try await nurse.get("/home").shows("Waiting for an answer: 1"))
+        for list in ["/inbox", "/patient-messages", "/patients/ada"] {
+            #expect(try await nurse.get(list).shows(path), "\(list)")
+        }
+        #expect(try await doctor.get(path).shows("Ada Quill", "Dizzy", "?seen=1"))
+        #expect(try await ben.get(path).status == 404)
+        #expect(try await ben.post(path + "?seen=1", form: ["text": "Hello"]).status == 404)
+        try await ada.save(path, ["text": "Now worse"])
+        let crossed = try await doctor.post(path + "?seen=1", form: ["text": "Rest"])
+        #expect(crossed.status == 422 && crossed.shows("Now worse", "?seen=2"))
+        try await doctor.save(path + "?seen=2", ["text": "Come in today"])
+        #expect(try await ada.get("/home").shows("has answered", path))
+        #expect(try await ada.get(path).shows("Dr. Lee", "Come in today"))
+        #expect(try await !nurse.page("/patient-messages").contains(path))
+        #expect(try await doctor.find("Communication").isEmpty)
+    }
+
+    func requestRefill() async throws {
+        try await prescribe("Ramipril")
+        try await prescribe("Warfarin", "on-hold")
+        let list = try await ada.get("/patients/ada/medicines")
+        #expect(
+            list.shows(refill("Ramipril"), "1 daily", "on hold") && !list.shows(refill("Warfarin")))
+        #expect(try await ada.post(refill("Warfarin")).status == 409)
+        let path = try await ada.save(refill("Ramipril"))
+        #expect(try await ada.get(path).shows("not a prescription", "Not answered yet"))
+        #expect(try await doctor.get(path).shows("/prescribe/ada?renew=Ramipril"))
+        try await doctor.save(path + "?seen=1", ["text": "After your blood test"])
+        #expect(try await !ada.page(path).contains("new prescription"))
+        try await prescribe(
+            "Renewed", "active", #","priorPrescription":{"reference":"MedicationRequest/Ramipril"}"#
+        )
+        #expect(try await ada.get(path).shows("new prescription", "/prescriptions/Renewed"))
+        try await hospital.put(
+            "MedicationStatement", "again",
+            subject + #","status":"active","medicationCodeableConcept":{"text":"ramipril"}"#)
+        #expect(try await ada.get("/patients/ada/medicines").shows("more than once"))
+        #expect(!list.shows("more than once"))
+    }
+
+    private func appoint(
+        _ guardian: TestPerson, _ limit: String, _ code: String, isActive: Bool = true
+    ) async throws {
+        try await hospital.put(
+            "RelatedPerson", "g",
+            """
+            \(guardian.identifier),"patient":{"reference":"Patient/ada"},"period":{"end":"2099"},
+            "active":\(isActive),"relationship":[{"coding":[{"code":"MTH",
+            "system":"http://terminology.hl7.org/CodeSystem/v3-RoleCode"}]}],
+            "extension":[{"url":"urn:cairn:guardian-scope",
+            "extension":[{"url":"\(limit)","valueCode":"\(code)"}]}]
+            """)
+    }
+
+    func limitGuardians() async throws {
+        let mother = try await hospital.enrol(.guardian, .nurse)
+        try await appoint(mother, "except", "psy")
+        func pages() async throws -> [Substring] {
+            var all = [Substring]()
+            for path in [
+                "/home", results, results + "/Observation/old", "/patients/ada/medicines",
+                "/patient-messages",
+            ] {
+                all += try await mother.page(path).split(separator: "<main").dropFirst()
+            }
+            return all
+        }
+        let before = try await pages()
+        try await prescribe("Lithium", "active", sensitive)
+        try await potassium("hidden", "6.9", daysAgo: 1, "final", sensitive)
+        let secrets = [
+            try await ada.save(refill("Lithium")),
+            try await ada.save(messages, ["text": "Private"]),
+        ]
+        #expect(try await pages() == before && before.count == 5)
+        for path in secrets + [refill("Lithium"), results + "/Observation/hidden"] {
+            #expect(try await mother.get(path).status == 404, "\(path)")
+        }
+        for path in [messages, "/patients/ada/summary"] {
+            #expect(try await !mother.page(path).contains(/Lithium|Private|6\.9 mmol/), "\(path)")
+        }
+        let own = try await mother.save(messages, ["text": "She coughs"])
+        #expect(try await doctor.get(own).shows("A guardian will read"))
+        try await appoint(mother, "acts", "read")
+        #expect(try await mother.post(own, form: ["text": "Still"]).shows("but not write"))
+        try await appoint(mother, "acts", "read", isActive: false)
+        #expect(try await mother.get(own).status == 404)
+        #expect(try await doctor.get(own).shows("can no longer read"))
+    }
+
+    func blockTheStaff() async throws {
+        let path = try await ben.save("/patients/ben/messages", ["text": "Hello"])
+        let prepared = try await ben.post(
+            "/api/v1/consents",
+            json: """
+                {"resourceType":"Consent","patient":{"reference":"Patient/ben"},
+                "provision":{"type":"deny"}}
+                """)
+        var command = WireBasisCommand()
+        command.open = try Wire.decode(
+            WireOpenBasis.self, from: try #require(prepared.json.at("command").flatMap(Hex.decode)),
+            what: "command", limitBytes: WireLimit.intentBytes)
+        try await ben.stamp("basis", Wire.encode(command))
+        #expect(try await doctor.get(path).status == 404)
+        #expect(try await ben.get(path).shows("No clinician here may read"))
+        let refused = try await ben.post("/patients/ben/messages", form: ["text": "Anyone?"])
+        #expect(refused.status == 422 && refused.shows("No clinician here may read", "Anyone?"))
+    }
+}
