@@ -39,7 +39,8 @@ extension ConsoleHandler {
                     html.element("tbody") { html in
                         for key in person.keys {
                             KeysPage.write(
-                                key, isDoubted: node.passkeys.isDoubted(key.id), nowMs: nowMs,
+                                key, isDoubted: node.passkeys.isDoubted(key.id),
+                                isCurrent: key.id == call.caller?.key, nowMs: nowMs,
                                 to: &html)
                         }
                     }
@@ -62,11 +63,18 @@ extension ConsoleHandler {
 /// The parts of the page.
 enum KeysPage {
     static func write(
-        _ key: PeopleDirectory.Person.Key, isDoubted: Bool, nowMs: UInt64, to html: inout HTML
+        _ key: PeopleDirectory.Person.Key, isDoubted: Bool, isCurrent: Bool, nowMs: UInt64,
+        to html: inout HTML
     ) {
         html.element("tr") { html in
             html.element("th", [("scope", "row")]) { html in
                 html.element("span", place(of: key.scheme))
+                // These tell a lost key from its replacement.
+                if isCurrent { html.element("div", localized("You logged in with this key.")) }
+                if key.fromMs > 0, key.fromMs <= nowMs {
+                    let day = Local.day(Int64(clamping: key.fromMs))
+                    html.element("div", localized("Added by others, valid since \(day)."))
+                }
                 html.element("code", [("class", "hash")], "\(key.id)")
                 if let did = key.did { html.element("code", [("class", "hash")], did) }
             }

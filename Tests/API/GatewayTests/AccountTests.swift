@@ -24,6 +24,7 @@ struct Invitee {
         let page = try await staff.post(form, fields).text
         let link = try #require(
             page.firstMatch(of: /invitations\/(\w+)#invitation=(\w+)/), "\(page)")
+        #expect(!page.contains("Ada ") && !page.contains("born"))
         (server, id, secret) = (staff.server, String(link.1), String(link.2))
         device = try SoftAuthenticator()
     }
@@ -104,7 +105,9 @@ struct Invitee {
         #expect(try await !ada.get("/home").text.contains("was restored"))
         #expect(try await nurse.post("\(chart)/patient", [:]).status == 409)
 
+        #expect(try await !ada.get("/home").text.contains("no access to a record"))
         try await end(ada, chart, by: clerk)
+        #expect(try await ada.get("/home").text.contains("no access to a record"))
         #expect(try await ada.get("/patients/own").status == 403)
         #expect(try await nurse.post("\(ada.path)/finish", code).status == 404)
         #expect(try await ada.server.send("GET", "/fhir/Patient/own").text.contains("mrn-own"))
@@ -194,6 +197,7 @@ struct Invitee {
         #expect(try await doctor.get("/inbox").text.contains("adding a key for you"))
         #expect(try await !administrator.get("/votes").text.contains(#"value="approve""#))
         try await lost.confirm(by: administrator)
+        #expect(try await lost.get("/keys").text.contains("with this key.</div><div>Added by"))
         let home = try await lost.get("/home").text
         #expect(home.contains("was restored") && home.contains("\(nurse.person)".prefix(8)))
         _ = try await Invitee(by: administrator, form)

@@ -16,7 +16,7 @@ import Localization
 import NodeSupport
 package import RecordStore
 
-extension AccountsFeature: PageContributor, ChartContributor {
+extension AccountsFeature: PageContributor, ChartContributor, HomeLayout {
     package static let assets = [
         "invitation.js": Asset.File(PackageResources.invitation_js, Asset.script),
         "accounts.css": Asset.File(PackageResources.accounts_css, "text/css; charset=utf-8"),
@@ -32,19 +32,26 @@ extension AccountsFeature: PageContributor, ChartContributor {
         return [PatientAction(localized("Online access"), path, group: .administration)]
     }
 
+    /// What concerns an account stands above everything else.
+    package static func arrange(_ sections: [PageSection], _ context: RouteContext) async throws
+        -> [PageSection]
+    {
+        guard try context.caller.member == context.node.identity.member else { return sections }
+        let handler = AccountHandler(context: context)
+        return try await [handler.restoredNotice(), handler.endedNotice()].compactMap { $0 }
+            + sections
+    }
+
     package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
         async throws -> PageSection?
     {
         guard case .home = slot, call.caller?.member == handlers.node.identity.member else {
             return nil
         }
-        let handler = AccountHandler(context: RouteContext(handlers, call))
-        let (restored, waiting) = (try await handler.restoredNotice(), try await handler.waiting())
-        guard restored != nil || !waiting.isEmpty else { return nil }
-        let title = localized("Passkeys to activate")
-        return { html in
-            restored?(&html)
-            html.section(title, id: "activations", listing: waiting)
+        let waiting = try await AccountHandler(context: RouteContext(handlers, call)).waiting()
+        guard !waiting.isEmpty else { return nil }
+        return {
+            $0.section(localized("Passkeys to activate"), id: "activations", listing: waiting)
         }
     }
 
@@ -85,6 +92,15 @@ extension AccountHandler {
         return items
     }
 
+    /// For a patient or guardian whose access was ended or has expired.
+    fileprivate func endedNotice() throws -> PageSection? {
+        guard StaffSignatures.arePatientRoles(try caller.roles.map(\.rawValue)),
+            try reader.request.own.isEmpty
+        else { return nil }
+        let text = localized("This account has no access to a record. Ask the staff to invite you.")
+        return { $0.paragraph(text, style: "alert") }
+    }
+
     /// It follows from the ledger, so staff cannot suppress it by replacing the invitation.
     fileprivate func restoredNotice() async throws -> PageSection? {
         let (person, nowMs) = (try handlers.ledgerPerson(call), clock())
@@ -92,7 +108,9 @@ extension AccountHandler {
         guard let key = given.max(by: { $0.fromMs < $1.fromMs }),
             key.fromMs + Self.restoredNoticeMs > nowMs
         else { return nil }
-        let invitation = try await store.get("\(person.id)")?.value
+        let invitation: Invitation? = await FailureLog.attempt("reading an invitation") {
+            try await store.get("\(person.id)")?.value
+        }
         let signers = try await names(
             of: invitation?.request?.key?.id == key.id ? invitation?.signers ?? [] : [])
         return { html in

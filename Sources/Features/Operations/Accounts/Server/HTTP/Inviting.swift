@@ -101,7 +101,7 @@ extension AccountHandler {
             (invitation.patient, invitation.birthDate) = (chart?.row.record, chart?.birthDate)
             invitation.email = address?.description
             let link = try await issue(&invitation)
-            guard let server, let address else { return await show(invitation, link, to: name) }
+            guard let server, let address else { return await show(invitation, link) }
             do {
                 try await InvitationMail(link: link, sender: try node.memberName, sentMs: clock())
                     .send(to: address, values, through: server)
@@ -127,8 +127,12 @@ extension AccountHandler {
         return "\(origin)/invitations/\(invitation.person)#invitation=\(secret)"
     }
 
-    private func show(_ invitation: Invitation, _ link: String, to name: String) async -> Response {
-        await page(title: localized("Invitation for \(name)"), kind: "form") { html in
+    /// The invited person looks at this page, so it has no banner and no date of birth.
+    private func show(_ invitation: Invitation, _ link: String) async -> Response {
+        var anonymous = call
+        anonymous.arguments = []
+        let context = RouteContext(handlers, anonymous)
+        return await context.page(title: localized("Invitation"), kind: "form") { html in
             html.styleSheet("accounts.css")
             html.element(
                 "p",
