@@ -29,7 +29,7 @@ struct DemoPeople {
         "patient": "Read a result, request a refill, then withdraw your consent to the hospital.",
         "doctor": "Open Maren Castellanos, compare her allergy statements and order an HbA1c.",
         "clinic-doctor": "Acknowledge Tobias Wrenfield's result once the laboratory has sent it.",
-        "nurse": "Answer Maren Castellanos's message, and record her vital signs.",
+        "nurse": "Answer Maren's message, and invite Rafael Soto under Online access.",
         "clerk": "Decide which look-alike registrations are the same person. One is a twin.",
         "technician": "Enter the result that the clinic waits for. Potassium of 6.8 is critical.",
         "radiographer": "Report on Gregor Achterberg's chest X-ray.",

@@ -1,4 +1,4 @@
-import NodeTestSupport
+@testable import NodeTestSupport
 import Testing
 
 extension Story {

@@ -88,6 +88,9 @@ struct InviteeHandler: RouteHandler {
     func answerInvitation() async throws -> Response {
         try requireNoQuery()
         let values = try await FormValues(call)
+        guard values["invitation"] != nil || values["key"] != nil else {
+            throw NodeError(.badRequest, translatable("this invitation link is incomplete"))
+        }
         let offered =
             values["key"] == nil ? nil : try PeopleHandler(context: context).keyRequest(values).0
         let (digest, date) = (
