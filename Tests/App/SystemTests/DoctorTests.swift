@@ -1,6 +1,9 @@
+import CairnClient
+import Contracts
 import Etcd
 import EtcdOrdering
 import Foundation
+import Identity
 @testable import Setup
 import Testing
 
@@ -101,6 +104,33 @@ import Testing
             "POST", "/fhir/Patient", Data(#"{"resourceType":"Patient"}"#.utf8))
         _ = try await unused.stop()
         #expect(try await !RunningServer.start(data).stop().stderr.contains("#login="))
+    }
+
+    @Test func aRenamedMemberAdmitsOthersAndProvesItsRecords() async throws {
+        let network = try await Network()
+        let server = network.hospital
+        let wallet = try WalletFile.read(server.wallet).unlock(passphrase: nil)
+        let address = try #require(ServerAddress(server.url))
+        let command = try #require(MemberName("Riverside")).bytes
+        try await CairnHTTPClient.with(server: address, credentials: .wallet(wallet)) {
+            _ = try await $0.submit(command, to: "settings", wallet, channel: "main")
+        }
+        #expect(try await step("members", server).contains("cairn network invite"))
+        let clinic = try await network.partner("Clinic").server
+        #expect(try await step("members", clinic).contains("Other members: Riverside."))
+        #expect(try await server.client().get("/setup/name").status == 409)
+
+        _ = try await server.client().send(
+            "PUT", "/fhir/Patient/a", Data(#"{"resourceType":"Patient","id":"a"}"#.utf8))
+        let proof = folder.path + "/proof"
+        try await Network.eventually("the record is final") {
+            let made = try await server.run(["proof", "Patient/a", "--out", proof])
+            return (made.exit == 0, "\(made)")
+        }
+        let verified = try await server.run(
+            ["verify", "--proof", proof, "--trust", network.hospitalData + "/genesis.cairn"])
+        #expect(verified.exit == 0, "\(verified)")
+        _ = try await clinic.stop()
     }
 
     @Test func anEtcdThatDoesNotAnswerIsNotPassed() {

@@ -34,6 +34,10 @@ package enum SetupFeature: EndpointProvider {
             "/setup/name", name: "nameMember", permission: administrators, traits: [],
             summary: "Prepares the member's new name for signing."
         ) { try await SetupPages($0).nameMember() }
+        + Endpoint.form(
+            "/setup/introduction", name: "nameFounder", permission: administrators,
+            summary: "Writes the first administrator's Practitioner."
+        ) { try await SetupPages($0).introduce() }
 }
 
 extension SetupFeature: PageContributor {

@@ -3,7 +3,11 @@ extension FeatureRoutes {
         permissions: [
             ("GET /api/v1/checks", "a"), ("GET /setup", "a"), ("GET /setup/checks", "a"),
             ("GET /setup/name", "a"), ("POST /setup/name", "a"),
+            ("GET /setup/introduction", "a"), ("POST /setup/introduction", "a"),
         ],
-        // They read no record. The checklist says only whether the node has any patient.
-        apart: ["checks", "checklist", "checksPage", "nameMember", "nameMemberSubmit"])
+        // They read no patient's record. The checklist says only whether there is any.
+        apart: [
+            "checks", "checklist", "checksPage", "nameMember", "nameMemberSubmit", "nameFounder",
+            "nameFounderSubmit",
+        ])
 }

@@ -1,4 +1,5 @@
 import CLIKit
+import ConsoleKit
 import Contracts
 import FeatureKit
 import HTTPKit
@@ -33,6 +34,7 @@ struct Checklist: RouteHandler {
         let backup = await withTaskExecutorPreference(SerialThread("cairn.doctor")) {
             await Check.run("backup", doctor.backup)
         }
+        let named = await Check.run("introduction", introduction)
         return await [
             Step(title: "Turn on HTTPS", check: .run("tls", doctor.tls)),
             Step(
@@ -41,6 +43,9 @@ struct Checklist: RouteHandler {
             Step(
                 title: "Name the organisation", check: .run("name") { try name(canRename) },
                 link: canRename ? ("Set the name", "/setup/name") : nil),
+            Step(
+                title: "Add your own name", check: named,
+                link: named.status == .failed ? ("Add your name", "/setup/introduction") : nil),
             Step(title: "Protect the keys", check: .run("keys", doctor.keys)),
             Step(
                 title: "Invite staff", check: .run("staff", staff),
@@ -59,10 +64,28 @@ struct Checklist: RouteHandler {
     }
 
     private func passkey() throws -> Check {
-        let keys = try node.people.person(caller.person)?.keys ?? []
-        return keys.contains { $0.scheme == .webauthn && !$0.revoked && $0.fromMs <= clock() }
-            ? Check(.passed, "You have a passkey.")
-            : Check(.failed, "You need one to log in and to sign changes in the browser.")
+        let origins = try Stamping(handlers.ledgerPerson(call), node).passkeys
+            .flatMap { $0.relyingParty?.origins ?? [] }
+        guard let first = origins.first else {
+            return Check(.failed, "You need one to log in and to sign changes in the browser.")
+        }
+        guard origins.contains(handlers.configuration.publicURL ?? call.origin) else {
+            return Check(
+                .failed, "Your passkey works at \(first), not at the node's present address.",
+                remedy:
+                    "Log in with your wallet file, create another, and register it under People.")
+        }
+        return Check(.passed, "You have a passkey.")
+    }
+
+    /// Passes once the caller has a Practitioner, which only clinical staff can write.
+    func introduction() throws -> Check {
+        guard try records.resources("Practitioner", ofPerson: caller.person).isEmpty else {
+            return Check(.passed, "Patients see your name in their access log.")
+        }
+        return try caller.holds(.practitioner)
+            ? Check(.failed, "Orders and patients' access logs show only your roles.")
+            : Check(.skipped, "You are not a practitioner.")
     }
 
     private func name(_ canRename: Bool) throws -> Check {
@@ -120,11 +143,13 @@ struct Checklist: RouteHandler {
         guard others.isEmpty else {
             return Check(.passed, "Other members: \(others.joined(separator: ", ")).")
         }
-        let finding = "A clinic can work alone. Members of one network can share records."
+        let finding =
+            "A clinic can work alone. Members of one network can share records, and can no longer "
+            + "change their names."
         guard await handlers.configuration.peerURL() != nil else {
             return Check(
                 .failed, finding,
-                remedy: "To invite one, first restart the node with a port for other members, "
+                remedy: "To invite one, restart the node with a port for other members, "
                     + "keeping your other options.",
                 command: commands.local("serve --peer-listen HOST:9443"))
         }

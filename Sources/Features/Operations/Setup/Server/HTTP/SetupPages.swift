@@ -1,8 +1,10 @@
 import ConsoleKit
 import Contracts
+import FHIR
 import FeatureKit
 import HTTPKit
 import Hummingbird
+import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -66,6 +68,24 @@ struct SetupPages: RouteHandler {
                 }
             }
             html.buttonRow("Back to the checklist", "/setup")
+        }
+    }
+
+    /// Nobody enrolled the first administrator, so nobody gave their name.
+    func introduce() async throws -> Response {
+        try requireNoQuery()
+        let form = Form(
+            "Add your own name", action: "/setup/introduction",
+            fields: [Field("name", "Name", isRequired: true)], cancel: "/setup")
+        return try await answer(form: form) { values in
+            guard try Checklist(context).introduction().status == .failed else {
+                throw FormError(nil, "Only a practitioner without a name can add one here.")
+            }
+            let identifier = JSONObject.identifier(Records.personSystem, "\(try caller.person)")
+            let name = JSONObject(["text": values["name"]])
+            let members = JSONObject(["identifier": [identifier], "active": true, "name": [name]])
+            try await save([.creating("Practitioner", members)], values)
+            return .saved(next: "/setup")
         }
     }
 
