@@ -187,8 +187,8 @@ class Container:
         assert result.returncode == 0, f"{self.host}: {arguments}: {result.stderr}"
         return result.stdout.strip()
 
-    def get(self, path: str, token: str = "", port: int = 8080, status: int = 200, via: str = "") -> str:
-        """The body of a response with this status, or nothing."""
+    def get(self, path: str, token: str = "", port: int = 8080, via: str = "") -> str:
+        """The body of a successful response, or nothing."""
         url = f"{self.scheme}://{self.machine.address(self.host, port)}{path}"
         request = urllib.request.Request(url, headers={"Authorization": f"Bearer {token}"} if token else {})
         if via:
@@ -204,11 +204,11 @@ class Container:
         except OSError:
             return ""
         with answer:
-            return answer.read().decode() if answer.status == status else ""
+            return answer.read().decode() if answer.status == 200 else ""
 
-    def wait_for(self, words: str, status: int = 200) -> None:
+    def wait_for(self, words: str) -> None:
         self.machine.eventually(
-            f"{self.host} says {words!r}", lambda: words in self.get("/readyz", status=status))
+            f"{self.host} says {words!r}", lambda: words in self.get("/readyz"))
 
     def publish(self, outer: int, inner: int) -> str:
         """Forwards a port as `docker run -p OUTER:INNER` does. Returns its URL."""

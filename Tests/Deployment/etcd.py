@@ -95,7 +95,7 @@ def main(machine: Machine) -> None:
 
     machine.eventually(
         "etcd is full", lambda: "space exceeded" in shell(etcd, "etcdctl put x", "x" * 400_000).stderr)
-    node.wait_for("NOSPACE", status=503)
+    node.wait_for("reads only: etcd has raised its NOSPACE alarm")
     assert "\ncairn_etcd_full 1" in node.get("/metrics", node.cairn("token"))
     node.cairn("search", "Patient")
     operate(etcd, documented("When etcd is full"))

@@ -55,8 +55,8 @@ extension LedgerHandler {
 
     private func readyz(_ status: ConsortiumStatus) -> Response {
         if node.engine.isWaitingForSpace { return unready("no space is left for the next block") }
-        if status.isFull, let problem = status.problem { return unready(problem + warnings) }
         let behind = (status.height ?? 0) - min(status.height ?? 0, node.engine.heads.height)
+        // A fault of etcd's hits every node at once, so 503 would end all reads behind a balancer.
         var lines = ["ready"]
         if let problem = status.problem {
             lines.append("reads only: \(problem)")

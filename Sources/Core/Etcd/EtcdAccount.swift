@@ -8,11 +8,14 @@ package struct EtcdAccount: Sendable {
 
     let user: String
     private let passwordFile: String
+    /// Those that the operator named, as opposed to the ledger's or a proposal's.
+    private let endpoints: [String]
 
     /// - Throws: `EtcdError.settings` if the file has no password.
-    package init(user: String, passwordFile: String) throws(EtcdError) {
+    package init(user: String, passwordFile: String, endpoints: [String]) throws(EtcdError) {
         self.user = user
         self.passwordFile = passwordFile
+        self.endpoints = endpoints
         _ = try password()
     }
 
@@ -27,11 +30,20 @@ package struct EtcdAccount: Sendable {
         return String(line)
     }
 
-    /// Refuses an endpoint to which the password would cross a network unencrypted.
-    static func requirePrivate(_ endpoint: String) throws(EtcdError) {
-        let safe = ["https://", "http://localhost:", "http://127.0.0.1:", "http://[::1]:"]
-        guard safe.contains(where: endpoint.hasPrefix) else {
-            throw .settings("\(endpoint) must use https, because it gets etcd's password")
+    /// Refuses an endpoint that must not get the password. Any member can propose a server with a
+    /// public certificate, so the operator has to name either the endpoint or its authority.
+    func requireTrusted(_ settings: EtcdSettings) throws(EtcdError) {
+        let loopback = ["http://localhost:", "http://127.0.0.1:", "http://[::1]:"]
+        for endpoint in settings.endpoints {
+            let isEncrypted = endpoint.hasPrefix("https://")
+            guard isEncrypted || loopback.contains(where: endpoint.hasPrefix) else {
+                throw .settings("\(endpoint) must use https, because it gets etcd's password")
+            }
+            guard endpoints.contains(endpoint) || isEncrypted && settings.authority != nil else {
+                throw .settings(
+                    "\(endpoint) gets etcd's password only if --etcd names it, or --etcd-ca "
+                        + "issued its certificate")
+            }
         }
     }
 }

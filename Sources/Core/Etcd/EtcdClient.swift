@@ -35,9 +35,7 @@ package final class EtcdClient: Sendable {
     /// - Throws: `EtcdError.settings` if a file cannot be used.
     package init(_ settings: EtcdSettings) throws(EtcdError) {
         guard !settings.endpoints.isEmpty else { throw .settings("no etcd endpoint is named") }
-        if EtcdAccount.current != nil {
-            for endpoint in settings.endpoints { try EtcdAccount.requirePrivate(endpoint) }
-        }
+        try EtcdAccount.current?.requireTrusted(settings)
         endpoints = settings.endpoints
         var configuration = HTTPClient.Configuration(
             tlsConfiguration: try settings.tls(), redirectConfiguration: .disallow,

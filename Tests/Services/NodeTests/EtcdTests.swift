@@ -42,8 +42,10 @@ struct EtcdTests {
             let lost = try await client.transact(
                 if: [.value("a/1", [9])], then: [.put("a/1", [2])], else: [.put("a/2", [3])])
             #expect(!lost.succeeded)
+            try await client.requireWritable("a/1")
             let page = try await client.range(EtcdRange(folder: "a/"), limit: 1)
             #expect(page.entries.map(\.value) == [[1]] && page.hasMore)
+            #expect(page.revision == lost.revision)
             let timeMs = try #require(client.timeMs)
             #expect(abs(Int64(timeMs) - Int64(TestNode.clock())) < 60_000)
 
@@ -66,6 +68,32 @@ struct EtcdTests {
                 try await client.watch(EtcdRange(folder: "a/"), from: first.revision) { _ in }
             }
             await client.shutdown()
+        }
+    }
+
+    @Test func thePasswordGoesOnlyWhereTheOperatorAllows() async throws {
+        try await withEtcd { settings, folder in
+            try FileSystem.write(Array("secret".utf8), to: folder + "/password", mode: 0o600)
+            func probe(_ settings: EtcdSettings, named: [String] = []) async throws {
+                let account = try EtcdAccount(
+                    user: "clinic", passwordFile: folder + "/password", endpoints: named)
+                try await EtcdAccount.$current.withValue(account) {
+                    try await EtcdClient.probe(settings)
+                }
+            }
+            try await probe(settings)
+            var (anyAuthority, plain) = (settings, settings)
+            anyAuthority.authority = nil
+            plain.endpoints = settings.endpoints.map { $0.replacing("https:", with: "http:") }
+            for proposed in [anyAuthority, plain] {
+                // A named endpoint is called, and fails for its TLS.
+                for named in [[], proposed.endpoints] {
+                    let error = await #expect(throws: EtcdError.self) {
+                        try await probe(proposed, named: named)
+                    }
+                    #expect(error?.description.contains("--etcd names it") == named.isEmpty)
+                }
+            }
         }
     }
 

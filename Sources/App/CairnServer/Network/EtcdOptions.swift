@@ -56,7 +56,15 @@ package struct EtcdOptions: ParsableArguments {
         guard let etcdUser, let etcdPassword else {
             throw CommandFailure.usage("etcd's user and password must be set together", hint: hint)
         }
-        do { return try EtcdAccount(user: etcdUser, passwordFile: etcdPassword) } catch {
+        let endpoints = try EtcdEndpoints.parse(urls)
+        guard !endpoints.isEmpty || etcdCA != nil else {
+            throw CommandFailure.usage(
+                "--etcd-password needs --etcd-ca or --etcd",
+                hint: "they say which servers may get the password")
+        }
+        do {
+            return try EtcdAccount(user: etcdUser, passwordFile: etcdPassword, endpoints: endpoints)
+        } catch {
             throw CommandFailure.usage(error.description, hint: hint)
         }
     }
