@@ -1,14 +1,16 @@
 // The live chart of a device: one small chart a series, which asks every second for what is new.
 
+import { locale, localized, translatedTerm } from "./localized.js";
+
 const chart = document.getElementById("device-chart");
 const status = document.getElementById("device-status");
 const points = new Map();
 const POINTS_MAX = 2_000;
 const [HEIGHT, LEFT, TOP, BOTTOM] = [180, 44, 8, 24];
-const SPANS = [["5 minutes", 5], ["Hour", 60], ["Day", 1_440], ["All", Infinity]];
-const number = new Intl.NumberFormat("en-GB", { maximumSignificantDigits: 4 });
+const SPANS = [[localized("5 minutes"), 5], [localized("Hour"), 60], [localized("Day"), 1_440], [localized("All"), Infinity]];
+const number = new Intl.NumberFormat("en-GB", { maximumSignificantDigits: 4, useGrouping: locale === "en-GB" });
 const moment = (ms) =>
-  new Date(ms).toLocaleString("en-GB", { day: "numeric", month: "short", hour: "2-digit", minute: "2-digit", second: "2-digit" });
+  new Date(ms).toLocaleString(locale, { day: "numeric", month: "short", hour: "2-digit", minute: "2-digit", second: "2-digit" });
 let cursor = 0;
 
 function html(name, className, ...children) {
@@ -25,7 +27,7 @@ function svg(name, attributes, ...children) {
 }
 
 const span = html("select", "", ...SPANS.map(([label, minutes]) => new Option(label, minutes)));
-span.setAttribute("aria-label", "Time span");
+span.setAttribute("aria-label", localized("Time span"));
 span.addEventListener("change", draw);
 addEventListener("resize", draw);
 
@@ -42,7 +44,7 @@ function figure(all) {
   const text = (words, at, height, anchor) => svg("text", { x: at, y: height, "text-anchor": anchor }, words);
   const dot = (point, style) => svg("circle", { class: style, cx: x(point.ms), cy: y(point.value), r: 4 });
   const value = `${number.format(last.value)} ${last.unit ?? ""}`;
-  const picture = svg("svg", { role: "img", "aria-label": `${last.label}: ${shown.length} values, the last ${value}` });
+  const picture = svg("svg", { role: "img", direction: "ltr", "aria-label": localized("{0}: {1} values, the last {2}", translatedTerm(last.label), shown.length, value) });
   if (last.below !== undefined || last.above !== undefined) {
     const top = y(last.above ?? high);
     picture.append(svg("rect", { class: "allowed", x: LEFT, y: top, width: right - LEFT, height: y(last.below ?? low) - top }));
@@ -54,8 +56,8 @@ function figure(all) {
     ...[low + margin, high - margin].map((tick) => text(number.format(tick), LEFT - 6, y(tick) + 4, "end")),
     text(moment(start), LEFT, HEIGHT - 6, "start"), text(moment(last.ms), right, HEIGHT - 6, "end"));
   return html("figure", "series",
-    html("figcaption", "", html("span", "", last.label), html("strong", last.alarm ? "bad" : "", value),
-      html("span", "quiet", last.alarm ? "alarm" : "min" in last ? "mean" : "")),
+    html("figcaption", "", html("span", "", translatedTerm(last.label)), html("strong", last.alarm ? "bad" : "", value),
+      html("span", "quiet", last.alarm ? localized("alarm") : "min" in last ? localized("mean") : "")),
     picture);
 }
 
@@ -76,7 +78,7 @@ function draw() {
 async function follow() {
   const answer = await fetch(`/api/v1/devices/${chart.dataset.device}/chart?after=${cursor}`).catch(() => null);
   if (answer?.status === 401) return location.reload();
-  const words = answer?.ok ? "" : "The chart is not up to date. Trying again.";
+  const words = answer?.ok ? "" : localized("The chart is not up to date. Trying again.");
   if (status.textContent !== words) status.textContent = words;
   if (!answer?.ok) return;
   const news = await answer.json();

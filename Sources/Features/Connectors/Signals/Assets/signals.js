@@ -1,6 +1,7 @@
 // Browses a recording. The node downsamples each window to the width of the screen.
 
 import { ask } from "./ask.js";
+import { locale, localized } from "./localized.js";
 
 const root = document.querySelector("#signal");
 const part = (selector) => root.querySelector(selector);
@@ -89,16 +90,16 @@ async function load() {
 function describe() {
   const { start, duration, rate, traces } = shown;
   const day = recording.start_local
-    ? `${moment(start).toLocaleDateString("en-GB", { dateStyle: "medium", timeZone: "UTC" })}, ` : "";
-  const words = `${day}${clock(start)} · ${length(duration)} of ${length(recording.duration)}`;
+    ? `${moment(start).toLocaleDateString(locale, { dateStyle: "medium", timeZone: "UTC" })}, ` : "";
+  const words = localized("{0} · {1} of {2}", day + clock(start), length(duration), length(recording.duration));
   part("output").textContent = words;
   canvas.ariaLabel = `${traces.map((trace) => trace.label).join(", ")}: ${words}`;
   part("#rate").hidden = !rate;
   if (!rate) return;
   const perMinute = rate.beats_per_minute;
-  part("#rate strong").textContent = perMinute ? `${Math.round(perMinute)} beats/min` : "No heart rate";
+  part("#rate strong").textContent = perMinute ? localized("{0} beats/min", Math.round(perMinute)) : localized("No heart rate");
   part("#rate span").textContent = perMinute
-    ? `Mean of ${rate.beats} beats in ${rate.channel.label}` : "Too few clear beats in this window";
+    ? localized("Mean of {0} beats in {1}", rate.beats, rate.channel.label) : localized("Too few clear beats in this window");
   if (named("save")) Object.assign(named("save"), { disabled: !perMinute, textContent: "Save to record" });
 }
 
@@ -166,7 +167,7 @@ function drawTrace(pen, use, x, trace, top, height) {
   pen.fillText(trace.label, 4, top + 15);
   use("quiet");
   const round = (sample) => +sample.toPrecision(4);
-  const range = time.length ? `${round(low)} to ${round(high)} ${trace.unit ?? ""}` : "No samples";
+  const range = time.length ? localized("{0} to {1} {2}", round(low), round(high), trace.unit ?? "") : localized("No samples");
   pen.fillText(range, pen.measureText(trace.label).width + 12, top + 15);
   const beats = trace.number === shown.rate?.channel.number ? shown.rate.beat_times ?? [] : [];
   use("accent");
@@ -227,7 +228,7 @@ async function open() {
   const found = await get("/annotations");
   annotations = found.annotations ?? [];
   named("annotation").append(...annotations.map(({ onset, text }) => new Option(`${clock(onset)} ${text}`, onset)));
-  if (found.more_annotations) named("annotation").append(new Option("Later annotations are not shown", ""));
+  if (found.more_annotations) named("annotation").append(new Option(localized("Later annotations are not shown"), ""));
   named("annotation").hidden = !annotations.length;
   draw();
 }

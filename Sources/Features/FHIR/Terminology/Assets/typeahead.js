@@ -1,6 +1,7 @@
 // Suggestions below a text field, as the combobox pattern of WAI-ARIA. Nothing is chosen for the user.
 
 import { ask } from "./ask.js";
+import { locale, localized, localizedPlural } from "./localized.js";
 
 const pauseMs = 80;
 const guard = document.querySelector("meta[name=guard]")?.content ?? "";
@@ -15,7 +16,7 @@ export function enhance(marker) {
   const [input, chosen] = [name, `${name}.code`].map((key) => marker.form.elements.namedItem(key));
   // A review page passes all three on as hidden fields.
   if (input?.type !== "text" || input.role) return;
-  const list = make("ul", { id: `${input.id}-list`, role: "listbox", ariaLabel: "Suggestions", hidden: true, tabIndex: -1 });
+  const list = make("ul", { id: `${input.id}-list`, role: "listbox", ariaLabel: localized("Suggestions"), hidden: true, tabIndex: -1 });
   const status = make("p", { id: `${input.id}-status`, role: "status", className: "quiet" });
   const box = make("div", { className: "suggestions" });
   box.append(status, list);
@@ -53,7 +54,7 @@ export function enhance(marker) {
     show([]);
   }
 
-  const coding = (term) => (term?.code ? `Coded as ${codeOf(term)}.` : "Uncoded text.");
+  const coding = (term) => (term?.code ? localized("Coded as {0}.", codeOf(term)) : localized("Uncoded text."));
 
   function choose(term) {
     close();
@@ -64,7 +65,7 @@ export function enhance(marker) {
       const items = input.value.split(",").slice(0, -1).map((item) => item.trim());
       input.value = `${[...new Set([...items, ...term.items])].join(", ")}, `;
     }
-    status.textContent = chosen ? coding(term) : `Added ${term.display}.`;
+    status.textContent = chosen ? coding(term) : localized("Added {0}.", term.display);
     input.dispatchEvent(new Event("change", { bubbles: true }));
   }
 
@@ -75,8 +76,9 @@ export function enhance(marker) {
     if (chosen && named) return `${named.display}. ${coding(named)}`;
     const count = found.terms.length;
     const result = count
-      ? `${count} ${found.corrected ? "similar spelling" : "suggestion"}${count > 1 ? "s" : ""}.`
-      : `No match in ${found.searched.join(" or ") || "the short list"}.`;
+      ? (found.corrected ? localizedPlural("{0} similar spelling.", "{0} similar spellings.", count)
+        : localizedPlural("{0} suggestion.", "{0} suggestions.", count))
+      : localized("No match in {0}.", new Intl.ListFormat(locale, { type: "disjunction" }).format(found.searched) || localized("the short list"));
     return chosen ? `${coding()} ${result}` : result;
   }
 

@@ -64,7 +64,8 @@ extension DeviceHandler {
                 WorkItem(
                     name ?? "Patient \(id)",
                     path: "/devices/\(DeviceAlert.device(of: alert.row.fhirID))",
-                    detail: "\(alert.words) · \(Local.minute(alert.atMs))",
+                    detail: Local.joined(
+                        [translated(alert.words), Local.minute(alert.atMs)], separator: " · "),
                     badge: localized("Alert"),
                     isUrgent: true))
         }
@@ -81,7 +82,9 @@ extension DeviceHandler {
         let isOrphaned = treats && device.isActive && author?.person != device.clinician
         return await page(title: device.name) { html in
             html.styleSheet("devices.css")
-            if !device.isActive { html.paragraph("This device is revoked.", style: "lead") }
+            if !device.isActive {
+                html.paragraph(localized("This device is revoked."), style: "lead")
+            }
             if isOrphaned {
                 html.paragraph(
                     "The responsible clinician may no longer write this patient's records. "
@@ -92,10 +95,10 @@ extension DeviceHandler {
             let ids = alerts.map(\.row.fhirID).joined(separator: " ")
             html.element(
                 "div", [("id", "device-chart"), ("data-device", device.id), ("data-alerts", ids)]
-            ) { $0.paragraph("Numbers appear here as they arrive.", style: "quiet") }
+            ) { $0.paragraph(localized("Numbers appear here as they arrive."), style: "quiet") }
             html.element(
                 "p", [("id", "device-status"), ("class", "quiet"), ("role", "status")], "")
-            html.section("What is kept", id: "policy") { $0.devicePolicy(device.policy) }
+            html.section(localized("What is kept"), id: "policy") { $0.devicePolicy(device.policy) }
             if treats, device.isActive { html.linkButton("Revoke", "/devices/\(device.id)/revoke") }
             html.script("devices.js")
         }
@@ -132,7 +135,7 @@ extension HTML {
     fileprivate mutating func deviceAlert(_ alert: DeviceAlert, mayAcknowledge: Bool) {
         element("div", [("class", "alert device-alert"), ("role", "alert")]) { html in
             html.element("span") { html in
-                html.element("strong", alert.words + ". ")
+                html.element("strong", translated(alert.words) + ". ")
                 html.time(ms: alert.atMs)
             }
             guard mayAcknowledge else { return }
@@ -142,23 +145,33 @@ extension HTML {
 
     fileprivate mutating func devicePolicy(_ policy: FilterPolicy) {
         let lines =
-            (policy.rules + [policy.fallback]).map { rule in
-                let name = !rule.name.isEmpty ? rule.name : policy.rules.isEmpty ? "All" : "Others"
+            (policy.rules + [policy.fallback]).map { rule -> String in
+                let name =
+                    !rule.name.isEmpty
+                    ? rule.name
+                    : policy.rules.isEmpty
+                        ? localized("All", context: "readings")
+                        : localized("Others", context: "readings")
                 let action =
                     switch rule.action {
-                    case .store: "every reading is stored"
-                    case .summarise: "summarised every \(rule.windowSeconds) s"
-                    case .drop: "dropped"
+                    case .store: localized("every reading is stored")
+                    case .summarise: localized("summarised every \(rule.windowSeconds) s")
+                    case .drop: localized("dropped")
                     }
-                let limits = [("below", rule.below), ("above", rule.above)]
-                    .compactMap { word, limit in limit.map { "\(word) \($0.decimalText)" } }
-                let alert = limits.isEmpty ? "" : ", alert " + limits.joined(separator: " or ")
-                return "\(name): \(action)\(alert)."
+                switch (rule.below?.decimalText, rule.above?.decimalText) {
+                case (let low?, let high?):
+                    return localized("\(name): \(action), alert below \(low) or above \(high).")
+                case (let low?, nil): return localized("\(name): \(action), alert below \(low).")
+                case (nil, let high?): return localized("\(name): \(action), alert above \(high).")
+                case (nil, nil): return "\(Local.joined([name, action], separator: ": "))."
+                }
             }
-            + [policy.silenceSeconds.map { "Alert after \($0) s without readings." }]
+            + [policy.silenceSeconds.map { localized("Alert after \($0) s without readings.") }]
             .compactMap { $0 }
         element("ul") { html in
-            for line in lines + ["An alarm is always stored."] { html.element("li", line) }
+            for line in lines + [localized("An alarm is always stored.")] {
+                html.element("li", line)
+            }
         }
     }
 }

@@ -88,7 +88,7 @@ extension DevicesFeature: EndpointProvider {
             .page(
                 "/devices/{id}", name: "devicePage", permission: readers,
                 summary: "A device with its alerts and a live chart.", problems: [404, 410]
-            ) { try await DeviceHandler($0).devicePage() },
+            ) { try await DeviceHandler($0).devicePage() }.translatedForPatients,
             .post(
                 "/device-alerts/{id}/acknowledge", name: "acknowledgeDeviceAlertSubmit",
                 permission: clinicians, summary: "Acknowledges a device's alert."

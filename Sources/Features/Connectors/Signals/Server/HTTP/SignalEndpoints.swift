@@ -56,7 +56,7 @@ extension SignalsFeature: EndpointProvider {
             permission: .rolesOrOwnRecord(Permissions.authors),
             traits: [.onRecords, .inEmergencies],
             summary: "Shows a recording, a window at a time.", problems: [404, 410]
-        ) { try await SignalHandler($0).signalViewer() },
+        ) { try await SignalHandler($0).signalViewer() }.translatedForPatients,
     ]
 
     private static func span(usually usual: String) -> [APIOperation.Parameter] {

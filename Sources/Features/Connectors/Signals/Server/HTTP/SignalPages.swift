@@ -97,8 +97,11 @@ extension SignalHandler {
             html.styleSheet("signals.css")
             html.element("p", [("class", "quiet")]) { html in
                 let path = "/patients/\(patient.row.fhirID)"
-                html.element("a", [("href", path)], person["name"]?.humanName ?? "No name")
-                html.text(person["birthDate"]?.string.map { ", born \(Local.date($0))" } ?? "")
+                html.element(
+                    "a", [("href", path)], person["name"]?.humanName ?? localized("No name"))
+                html.text(
+                    person["birthDate"]?.string.map { ", " + localized("born \(Local.date($0))") }
+                        ?? "")
             }
             html.element("div", [("id", "signal"), ("data-recording", row.reference)]) { html in
                 html.raw(
@@ -108,25 +111,49 @@ extension SignalHandler {
                 if maySave {
                     html.raw(#"<button class="plain" name="save">Save to record</button>"#)
                 }
-                html.raw(
-                    """
-                    </p><p id="problem" class="alert" role="alert" hidden></p>\
-                    <output>Loading…</output>\
-                    <canvas tabindex="0" role="img" aria-label="Signals"></canvas>\
-                    <div class="moves">\
-                    <input name="start" type="range" min="0" step="any" aria-label="Position">\
-                    <button class="plain" name="previous">Previous</button>\
-                    <button class="plain" name="out" aria-label="Zoom out">−</button>\
-                    <button class="plain" name="in" aria-label="Zoom in">+</button>\
-                    <button class="plain" name="next">Next</button></div>\
-                    <select name="annotation" aria-label="Annotations" hidden>\
-                    <option value="">Go to an annotation…</option></select>\
-                    <details><summary>Channels</summary><div id="channels"></div></details>\
-                    <p class="quiet hint">Swipe or use ← → to move, and + − to zoom. Each channel \
-                    is scaled to the range beside its name. Not for primary diagnosis.</p>
-                    """)
+                html.raw(#"</p><p id="problem" class="alert" role="alert" hidden></p>"#)
+                html.signalControls()
             }
             html.script("signals.js")
         }
+    }
+}
+
+extension HTML {
+    fileprivate mutating func signalControls() {
+        element("output", localized("Loading…"))
+        element(
+            "canvas", [("tabindex", "0"), ("role", "img"), ("aria-label", localized("Signals"))], ""
+        )
+        element("div", [("class", "moves"), ("dir", "ltr")]) { html in
+            html.void(
+                "input",
+                [
+                    ("name", "start"), ("type", "range"), ("min", "0"), ("step", "any"),
+                    ("aria-label", localized("Position")),
+                ])
+            for (name, label, sign) in [
+                ("previous", localized("Previous"), nil), ("out", localized("Zoom out"), "−"),
+                ("in", localized("Zoom in"), "+"), ("next", localized("Next"), nil),
+            ] {
+                html.element(
+                    "button", [("class", "plain"), ("name", name), ("aria-label", label)],
+                    sign ?? label)
+            }
+        }
+        let list: [Attribute] = [("name", "annotation"), ("aria-label", localized("Annotations"))]
+        element("select", list + [("hidden", "")]) {
+            $0.element("option", [("value", "")], localized("Go to an annotation…"))
+        }
+        element("details") { html in
+            html.element("summary", localized("Channels"))
+            html.element("div", [("id", "channels")], "")
+        }
+        paragraph(
+            localized(
+                """
+                Swipe or use ← → to move, and + − to zoom. Each channel is scaled to the range \
+                beside its name. Not for primary diagnosis.
+                """), style: "quiet hint")
     }
 }

@@ -39,8 +39,8 @@ extension SampleLoginFeature: PageContributor, LogInPageContributor {
         if case .remote(let url) = login.account { page = url + path }
         html.element("a", [("href", "\(page)#as=\(login.label)")]) { html in
             html.element("strong", login.name)
-            html.element("span", [("class", "quiet")], login.title)
-            html.element("span", [("dir", "auto")], login.suggestion)
+            html.element("span", [("class", "quiet"), ("lang", "en")], login.title)
+            html.element("span", [("lang", "en"), ("dir", "auto")], login.suggestion)
         }
         // Text inside a link cannot be selected with the mouse.
         if let code = login.code { html.element("code", code) }

@@ -90,7 +90,7 @@ extension HTML {
             ),
             (localized("Valid from"), day(entry.terms.fromMs)),
             (localized("Valid until"), day(entry.terms.untilMs)),
-            (localized("Prescriber"), joined(signature.name, view.issuerName)),
+            (localized("Prescriber"), joined(translated(signature.name), view.issuerName)),
             (
                 localized("Signature"),
                 signature.isVerified

@@ -7,6 +7,7 @@ package import HTTPKit
 import Hummingbird
 package import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 import SupplyChainContract
 
@@ -22,7 +23,10 @@ extension SupplyChainFeature: PageContributor {
 
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
         guard worksHere(caller) else { return [] }
-        return [PageLink("Verify a pack", "/packs"), PageLink("Stock", "/packs/stock")]
+        return [
+            PageLink(localized("Verify a pack"), "/packs"),
+            PageLink(localized("Stock"), "/packs/stock"),
+        ]
             + (caller.holds(.supplyChainOfficer)
                 ? [PageLink("Recall", PackAction.recall.path)] : [])
     }

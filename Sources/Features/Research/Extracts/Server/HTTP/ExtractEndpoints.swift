@@ -4,6 +4,7 @@ import HTTPTypes
 import Hummingbird
 import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 import Studies
 import StudiesContract
@@ -45,7 +46,7 @@ extension ExtractsFeature: EndpointProvider {
         .page(
             "/studies/{id}/extracts", name: "extractsPage", permission: .ownPeople, traits: [],
             summary: "Who allows extracts for a study.", problems: [404, 409]
-        ) { try await ExtractHandler($0).extractsPage() },
+        ) { try await ExtractHandler($0).extractsPage() }.translatedForPatients,
         .post(
             "/studies/{id}/extracts", name: "extractPermitButton", permission: .roles(officers),
             traits: [], summary: "Allow or stop extracts for a study."
@@ -102,17 +103,26 @@ extension ExtractHandler {
         let downloads = study.researcher == caller.person && study.status == .active
         let refusals = downloads ? try await node.extracts.refusals(of: study) : []
         let own = try await permitSection(study, caller)
-        return await page(title: "Extracts: \(study.title)") { html in
+        return await page(title: localized("Extracts: \(study.title)")) { html in
             html.paragraph(
-                "An extract is a set of tables about the patients who take part. It has pseudonyms "
-                    + "and shifted dates, and no names, addresses or notes.", style: "lead")
+                localized(
+                    """
+                    An extract is a set of tables about the patients who take part. It has \
+                    pseudonyms and shifted dates, and no names, addresses or notes.
+                    """), style: "lead")
             html.paragraph(
-                "Unlike counts, its rows have no noise. Somebody who knows much about a patient "
-                    + "might recognise them, so each member decides whether to allow extracts.",
+                localized(
+                    """
+                    Unlike counts, its rows have no noise. Somebody who knows much about a \
+                    patient might recognise them, so each member decides whether to allow \
+                    extracts.
+                    """),
                 style: "quiet")
             own?(&html)
             if downloads { html.downloads(study, refusals) }
-            html.element("p") { $0.element("a", [("href", "/studies/\(study.id)")], "The study") }
+            html.element("p") {
+                $0.element("a", [("href", "/studies/\(study.id)")], localized("The study"))
+            }
         }
     }
 
@@ -130,18 +140,21 @@ extension ExtractHandler {
         let permit = try node.extractSource.permits.permit(of: study.id)
         let isAllowed = permit?.isAllowed == true
         let decides = !ExtractsFeature.officers.isDisjoint(with: caller.roles)
-        var officer = "an officer"
+        var officer = localized("an officer")
         if decides, let id = permit.flatMap({ Identifier(hex: $0.officer) }) {
             officer = await name(of: id, isOwn: false) ?? officer
         }
         return { html in
             html.section(member, id: "permit") { html in
                 html.element("p") { html in
-                    html.element("strong", "Extracts are \(isAllowed ? "" : "not ")allowed. ")
+                    let state =
+                        isAllowed
+                        ? localized("Extracts are allowed.")
+                        : localized("Extracts are not allowed.")
+                    html.element("strong", state + " ")
                     guard let permit else { return }
-                    html.text("Decided by \(officer) on ")
-                    html.time(ms: Int64(clamping: permit.atMs))
-                    html.text(".")
+                    let time = Local.minute(Int64(clamping: permit.atMs))
+                    html.text(localized("Decided by \(officer) on \(time)."))
                 }
                 guard decides else { return }
                 html.element("div", [("class", "buttons")]) {

@@ -49,7 +49,7 @@ extension GenomesFeature: EndpointProvider {
             "/patients/{id}/variants", name: "variantsPage",
             permission: .rolesOrOwnRecord(Permissions.treating),
             summary: "A patient's variants as a table."
-        ) { try await GenomeHandler($0).variantsPage() },
+        ) { try await GenomeHandler($0).variantsPage() }.translatedForPatients,
     ]
 
     private static let form = Endpoint.form(

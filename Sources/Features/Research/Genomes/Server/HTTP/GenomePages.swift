@@ -90,7 +90,7 @@ extension GenomeHandler {
     func variantsPage() async throws -> Response {
         let values = try call.values(among: ["region", "offset"])
         let reader = try reader
-        let patient = try await reader.read(type: "Patient", id: call.argument(0))
+        let patient = try await reader.read(type: localized("Patient"), id: call.argument(0))
         let path = "/patients/\(patient.row.fhirID)"
         let name = try JSONDocument(parsing: patient.content).root.displayName
         let (text, offset) = (values["region"], try values.number("offset", in: 0...Int(Int32.max)))
@@ -100,17 +100,20 @@ extension GenomeHandler {
         return await page(title: localized("Genetic variants")) { html in
             html.styleSheet("genomes.css")
             html.link(to: patient, named: name)
-            for genome in found.genomes { html.paragraph(genome.words, style: "quiet") }
+            for genome in found.genomes { html.paragraph(translated(genome.words), style: "quiet") }
             html.regionSearch(text ?? "", action: path + "/variants")
             guard region != nil || text == nil else {
+                let example = "17:43044295-43125483"
                 return html.element(
                     "p", [("class", "alert"), ("role", "alert")],
-                    "Enter a chromosome, a position or a range, such as 17:43044295-43125483.")
+                    localized("Enter a chromosome, a position or a range, such as \(example)."))
             }
             html.variants(found)
             html.element("p", [("class", "buttons")]) { html in
                 let before = offset.flatMap { $0 > 0 ? max(0, $0 - Self.variantsShown) : nil }
-                for case (let label, let start?) in [("Previous", before), ("Next", found.next)] {
+                for case (let label, let start?) in [
+                    (localized("Previous"), before), (localized("Next"), found.next),
+                ] {
                     let query = RequestTarget.query(["offset": "\(start)", "region": text])
                     html.linkButton(label, path + "/variants" + query)
                 }
@@ -126,20 +129,21 @@ extension Assembly {
 extension HTML {
     fileprivate mutating func link(to patient: StoredVersion, named name: String?) {
         element("p", [("class", "lead")]) {
-            $0.element("a", [("href", "/patients/\(patient.row.fhirID)")], name ?? "Patient")
+            $0.element(
+                "a", [("href", "/patients/\(patient.row.fhirID)")], name ?? localized("Patient"))
         }
     }
 
     fileprivate mutating func regionSearch(_ text: String, action: String) {
         element("form", [("class", "variant-search"), ("action", action)]) { html in
-            html.element("label", [("for", "region")], "Position or range")
+            html.element("label", [("for", "region")], localized("Position or range"))
             html.void(
                 "input",
                 [
                     ("type", "text"), ("id", "region"), ("name", "region"), ("value", text),
                     ("placeholder", "17:43044295-43125483"), ("autocomplete", "off"),
                 ])
-            html.element("button", [("class", "first")], "Search")
+            html.element("button", [("class", "first")], localized("Search"))
         }
     }
 
@@ -147,15 +151,18 @@ extension HTML {
         guard !page.variants.isEmpty else {
             return paragraph(
                 page.genomes.isEmpty
-                    ? "There is no genome that you may read."
-                    : "No variant is recorded here. The region may not have been sequenced.",
+                    ? localized("There is no genome that you may read.")
+                    : localized(
+                        "No variant is recorded here. The region may not have been sequenced."),
                 style: "quiet")
         }
         element("div", [("class", "variants"), ("tabindex", "0")]) { html in
-            html.table([], columns: VariantPage.Row.headings) { html in
+            html.table([], columns: VariantPage.Row.headings.map(translatedTerm)) { html in
                 for row in page.variants {
                     html.element("tr") { html in
-                        for cell in row.cells { html.element("td", cell == "." ? "" : cell) }
+                        for cell in row.cells {
+                            html.element("td", cell == "." ? "" : translatedTerm(cell))
+                        }
                     }
                 }
             }
