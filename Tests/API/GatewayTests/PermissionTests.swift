@@ -109,6 +109,8 @@ import Testing
                         && route.pattern.hasPrefix("/patients/{id}")
                         // Staff record a paper form there.
                         && !route.pattern.hasSuffix("/research-form")
+                        // Only staff invite and restore.
+                        && !route.pattern.hasPrefix("/patients/{id}/accounts")
                     let expected = isOwn || Self.isPermitted(row.who, role, tier: .bound)
                     #expect((decision == .permitted) == expected, "\(row.route) \(role)")
                 }

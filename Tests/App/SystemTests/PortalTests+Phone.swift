@@ -28,6 +28,7 @@ extension PortalTests {
                 #expect(try await browser.number("document.documentElement.scrollWidth") <= 390)
             }
             try await browser.wait("document.querySelector('\(goal)')")
+            try await browser.picture("phone-\(taps[0].dropFirst())")
         }
         try await tap("form.form button.first", browser)
         try await browser.wait("document.querySelector('#standing')")
