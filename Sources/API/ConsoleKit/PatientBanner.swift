@@ -107,7 +107,7 @@ package struct PatientBanner {
                 (allergy.isHighRisk ? [localized("high risk")] : [])
                 + (disputed.contains(allergy) ? [localized("statements differ")] : [])
             allergies.append(
-                allergy.name + (notes.isEmpty ? "" : " (\(Local.joined(notes)))"))
+                Local.isolated(allergy.name) + (notes.isEmpty ? "" : " (\(Local.joined(notes)))"))
         }
     }
 

@@ -90,7 +90,7 @@ extension GenomeHandler {
     func variantsPage() async throws -> Response {
         let values = try call.values(among: ["region", "offset"])
         let reader = try reader
-        let patient = try await reader.read(type: localized("Patient"), id: call.argument(0))
+        let patient = try await reader.read(type: "Patient", id: call.argument(0))
         let path = "/patients/\(patient.row.fhirID)"
         let name = try JSONDocument(parsing: patient.content).root.displayName
         let (text, offset) = (values["region"], try values.number("offset", in: 0...Int(Int32.max)))
