@@ -25,6 +25,7 @@ enum Imports {
         "FHIRSearch": ["FHIR", "FHIRPath", "SearchIndex"],
         "KeyValue": ["CRocksDB"],
         "Compression": ["CZstd"],
+        "QRCodes": ["CQREncode"],
         "Vault": [
             "Threads", "LedgerCore", "KeyValue", "Compression", "CISAL", "Ordering", "VaultJournal",
         ],

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CLIKit
 import Identity
+import QRCodes
 
 /// `cairn wallet print`
 struct WalletPrintCommand: ParsableCommand {
