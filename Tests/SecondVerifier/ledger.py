@@ -30,6 +30,7 @@ class Ledger:
         self.network, self.clock = genesis.network, genesis.body.created_ms
         self.parameters = embedded(genesis.body, "parameters")
         self.members, self.nodes, self.people, self.keys = {}, {}, {}, {}
+        self.enrolled_ms, self.staff_ms = {}, {}
         self.authorities = {}
         self.accepted, self.height = set(), 1
         self.approvals = Approvals(self)

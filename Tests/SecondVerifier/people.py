@@ -25,9 +25,18 @@ def any_of(roles):
     return ("or", [("role", role, None) for role in roles])
 
 
-def sponsor(roles):
+def are_patients(roles):
+    return bool(roles) and set(roles) <= {"patient", "guardian"}
+
+
+def enrolment(roles):
     """Who enrols somebody with these roles, from version 5."""
-    return any_of(CLINICAL) if roles and set(roles) <= {"patient", "guardian"} else administrator()
+    pair = [any_of(CLINICAL[1:]), any_of(CLINICAL[1:] + ["registration-clerk"])]
+    return ("or", [administrator(), ("out_of", 2, pair)]) if are_patients(roles) else administrator()
+
+
+def is_staff(person):
+    return bool(person.keys and person.roles) and not are_patients(person.roles)
 
 
 def is_restoration(person, intent):
@@ -48,7 +57,7 @@ def declared(ledger, intent, command):
     if command.enrol is not None:
         member = embedded(command.enrol, "person").member
         demand(len(member) == 16, "member")
-        return sponsor(embedded(command.enrol, "person").roles if version > 4 else []), member
+        return enrolment(embedded(command.enrol, "person").roles if version > 4 else []), member
     change = person_change(command)
     node = node_with_keys(ledger, command, version)
     if node is not None:
@@ -58,7 +67,8 @@ def declared(ledger, intent, command):
     if command.plan is not None:
         return ("person", change.person), person.member
     if command.recover is not None and is_restoration(person, intent):
-        return ("out_of", 2, [sponsor(person.roles), any_of(STAFF)]), person.member
+        sponsor = any_of(CLINICAL) if are_patients(person.roles) else administrator()
+        return ("out_of", 2, [sponsor, any_of(STAFF)]), person.member
     if command.recover is not None:
         plan = recovery(person, intent.not_before_ms)
         demand(plan is not None, "recovery")
@@ -126,14 +136,25 @@ def apply(ledger, intent, command, signers):
         attributes.appoint(ledger, command.authorities)
     elif command.enrol is not None:
         ledger.enrol(embedded(command.enrol, "person"))
+        _note(ledger, ledger.enrolled_ms, command.enrol.person.id, intent, signers)
+        if is_staff(ledger.people[command.enrol.person.id]):
+            _note(ledger, ledger.staff_ms, command.enrol.person.id, intent, signers)
     elif node_with_keys(ledger, command, intent.contract_version) is not None:
         _change_node(ledger, command)
     else:
         change = person_change(command)
         person = ledger.people[change.person]
-        before = administers(person)
+        before, was_staff = administers(person), is_staff(person)
         if command.recover is not None and is_restoration(person, intent):
             demand(intent.not_after_ms - intent.not_before_ms <= RESTORATION_MS, "window")
+            by_ms = intent.not_before_ms - USUAL_DELAY_MS
+            by_ms = max(by_ms, ledger.enrolled_ms.get(change.person, 0))
+            ballot.approved = [s for s in signers if ledger.staff_ms.get(s.person, 0) <= by_ms]
+            demand(policies.standing(policy, ballot) == policies.MET, "seniority")
+            for key in person.keys:
+                _revoke_key(ledger, person, key)
+            person.recovery = None
+            _plan_ahead(person)
             held = {text for signer in signers for text in signer.attributes}
             person.vouched = [one for one in person.vouched if one.attribute in held]
             _add_key(ledger, person, change, intent.not_before_ms)
@@ -157,6 +178,14 @@ def apply(ledger, intent, command, signers):
             if command.revoke_key is not None:
                 _end_plan(person, change.key, last_until(signers) or intent.not_before_ms)
         ledger.count(person.member, administers(person) - before)
+        if is_staff(person) and not was_staff:
+            _note(ledger, ledger.staff_ms, change.person, intent, signers)
+
+
+def _note(ledger, times, person, intent, signers):
+    row = ledger.versions.find("people")
+    if row is not None and row.newest > 4:
+        times[person] = after(0, intent, signers)
 
 
 def _change_node(ledger, command):

@@ -79,6 +79,16 @@ enum People {
         _ intent: Intent, _ authority: Authority, state: inout StateOverlay
     ) throws {
         let command: WirePeopleCommand = try Contracts.command(intent.command)
+        let atMs = Recovery.lastMs(of: intent, by: authority)
+        try Seniority.recording(command, atMs: atMs, &state) {
+            try apply(command, intent, authority, state: &$0)
+        }
+    }
+
+    private static func apply(
+        _ command: WirePeopleCommand, _ intent: Intent, _ authority: Authority,
+        state: inout StateOverlay
+    ) throws {
         let version = intent.contractVersion
         guard version >= firstVersion(of: command) else { throw Refusal(.malformed) }
         try authority.require(
@@ -135,7 +145,8 @@ enum People {
             }
         case .recover(let recover):
             try change(recover.person, &state) { person, state in
-                let fromMs = try Recovery.recover(&person, by: intent, authority)
+                guard let id = Identifier(recover.person) else { throw Refusal(.malformed) }
+                let fromMs = try Recovery.recover(id, &person, by: intent, authority, &state)
                 try addKey(
                     recover.key, of: [UInt8](recover.person), fromMs: fromMs, &person, &state)
             }
@@ -190,7 +201,7 @@ enum People {
         person.keys = (person.keys + [key]).sorted { $0.lexicographicallyPrecedes($1) }
     }
 
-    private static func revokeKey(
+    static func revokeKey(
         _ field: [UInt8], _ person: inout WirePersonState, _ state: inout StateOverlay
     ) throws {
         guard person.keys.contains(field.field), let id = Digest(field),

@@ -120,7 +120,8 @@ enum Recovery {
 
     /// Prepares a person for a `recover` command, and returns when its key becomes valid.
     static func recover(
-        _ person: inout WirePersonState, by intent: Intent, _ authority: Authority
+        _ id: Identifier, _ person: inout WirePersonState, by intent: Intent,
+        _ authority: Authority, _ state: inout StateOverlay
     ) throws -> UInt64 {
         let atMs = intent.notBeforeMs
         guard StaffSignatures.restores(person, version: intent.contractVersion, atMs: atMs) else {
@@ -129,6 +130,16 @@ enum Recovery {
         guard intent.notAfterMs - atMs <= StaffSignatures.windowMaxMs else {
             throw Refusal(.windowTooLong)
         }
+        let senior = try authority.signers.filter {
+            try Seniority.countsFromMs($0.person, for: id, state) <= atMs
+        }
+        guard let member = Identifier(person.member),
+            StaffSignatures.restoration(of: person).isMet(by: senior, at: member)
+        else { throw Refusal(.policyNotMet) }
+        // Whoever has the lost device could otherwise revoke the new key, or name trustees.
+        for key in person.keys { try People.revokeKey([UInt8](key), &person, &state) }
+        person.clearRecovery()
+        person.clearPlanAhead()
         // The signers could not grant what other members vouched for, so they must not gain it.
         person.vouched.removeAll { vouched in
             !authority.signers.contains { $0.attributes.contains(vouched.attribute) }
@@ -182,7 +193,7 @@ enum Recovery {
     }
 
     /// No stamp was made later than this.
-    private static func lastMs(of intent: Intent, by authority: Authority) -> UInt64 {
+    static func lastMs(of intent: Intent, by authority: Authority) -> UInt64 {
         // Stamps that come with the command itself are made in its own window.
         collectedMs(authority) ?? intent.notAfterMs
     }

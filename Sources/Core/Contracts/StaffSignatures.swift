@@ -23,9 +23,14 @@ package enum StaffSignatures {
         !roles.isEmpty && roles.allSatisfy { [.patient, .guardian].contains(Role(rawValue: $0)) }
     }
 
-    /// Who may enrol somebody with these roles.
+    /// Who may enrol somebody with these roles. A patient's account reads past objections and
+    /// restricted classes, so no clinician makes one alone.
     static func enrolment(as roles: [String]) -> SignaturePolicy {
-        arePatientRoles(roles) ? .or(clinical.map { .role($0) }) : People.policy
+        guard arePatientRoles(roles) else { return People.policy }
+        let pair = [
+            any([.practitioner, .nurse]), any([.practitioner, .nurse, .registrationClerk]),
+        ]
+        return .or([People.policy, .outOf(2, pair)])
     }
 
     /// Whether a `recover` command is a restoration. Staff cannot override a person's own plan.
@@ -33,9 +38,11 @@ package enum StaffSignatures {
         version >= Self.version && !person.roles.isEmpty && person.recovery(atMs: atMs) == nil
     }
 
-    /// Two members of staff, one of whom could enrol somebody with the same roles. So the pair
-    /// gains no role by keeping the key.
+    /// Two members of staff, one of whom could grant the person's roles or reads as much. So the
+    /// pair gains no role by keeping the key.
     static func restoration(of person: WirePersonState) -> SignaturePolicy {
-        .outOf(2, [enrolment(as: person.roles), .or(staff.map { .role($0) })])
+        .outOf(2, [arePatientRoles(person.roles) ? any(clinical) : People.policy, any(staff)])
     }
+
+    private static func any(_ roles: [Role]) -> SignaturePolicy { .or(roles.map { .role($0) }) }
 }

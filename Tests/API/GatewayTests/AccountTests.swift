@@ -81,7 +81,7 @@ struct Invitee {
         return "/patients/\(id)/accounts"
     }
 
-    @Test func aLinkOpensNothingUntilAClinicianSignsForTheCode() async throws {
+    @Test func aLinkOpensNothingUntilTwoOfStaffSignForTheCode() async throws {
         let (clerk, nurse) = try await (user(.registrationClerk), user(.nurse))
         let (chart, _) = try await (chart("own"), chart("other"))
         let ada = try await Invitee(by: clerk, "\(chart)/patient")
@@ -91,11 +91,12 @@ struct Invitee {
         stranger.device = try SoftAuthenticator()
         #expect(try await stranger.answer().text.contains("used already"))
 
-        #expect(try await clerk.post(ada.path, code).status == 403)
         #expect(try await user(.pharmacist).get(ada.path).status == 404)
         #expect(try await nurse.post(ada.path, ["code": "000000"]).status == 422)
         #expect(try await nurse.post("\(ada.path)/finish", code).status == 409)
         #expect(try await nurse.get("/home").text.contains(ada.path))
+        try await ada.confirm(by: clerk)
+        #expect(try await ada.logIn().status == 403)
         // The browser fails after the signature, and the nurse enters the code again.
         #expect(try await nurse.sign(ada.path, code).contains("Ada own (born 1980-05-17)"))
         #expect(try await nurse.post(ada.path, code).status == 204)
@@ -111,6 +112,12 @@ struct Invitee {
         #expect(try await ada.get("/patients/own").status == 403)
         #expect(try await nurse.post("\(ada.path)/finish", code).status == 404)
         #expect(try await ada.server.send("GET", "/fhir/Patient/own").text.contains("mrn-own"))
+
+        let second = try await Invitee(by: nurse, "\(chart)/patient")
+        try await second.confirm(by: nurse)
+        #expect(try await nurse.post(second.path, second.code()).text.contains("Another member"))
+        #expect(try await second.logIn().status == 403)
+        try await nurse.sign("\(second.path)/withdraw", [:])
     }
 
     private func end(_ invitee: Invitee, _ chart: String, by staff: User) async throws {
@@ -134,7 +141,7 @@ struct Invitee {
         var last = try await Invitee(by: nurse, form)
         #expect(try await replaced.answer().text.contains("withdrawn"))
         let code = try await last.code()
-        try await nurse.sign(last.path, code)
+        for staff in [nurse, try await user(.nurse)] { try await staff.sign(last.path, code) }
         #expect(try await nurse.post("\(last.path)/withdraw", [:]).status == 204)
         #expect(try await nurse.post("\(last.path)/finish", code).status == 409)
         #expect(try await last.get("/patients/dead").status == 403)
@@ -147,33 +154,54 @@ struct Invitee {
         nurse.server.ahead.turn(toMinutes: 0)
         #expect(answer.text.contains("expired"))
         let deceased = try await chart("deceased", #""deceasedBoolean":true,"#)
-        #expect(try await nurse.post("\(deceased)/patient", [:]).status == 409)
+        for form in ["patient", "guardian"] {
+            #expect(try await nurse.post("\(deceased)/\(form)", [:]).status == 409)
+        }
     }
 
     @Test func aGuardianGetsTheChosenScopeAndCanBeRestored() async throws {
+        let (clerk, sibling) = try await (user(.registrationClerk), chart("sibling"))
         let (nurse, chart) = try await (user(.nurse), chart("ward"))
         var fields = ["name": "Grace", "relationship": "PRN", "until": "2001-01-01"]
         #expect(try await nurse.post("\(chart)/guardian", fields).status == 422)
         fields["until"] = "2999-01-01"
+        let mistyped = try await Invitee(by: nurse, "\(chart)/guardian", fields)
         let grace = try await Invitee(by: nurse, "\(chart)/guardian", fields)
-        try await grace.confirm(by: nurse)
+        #expect(try await mistyped.answer().text.contains("withdrawn"))
+        for staff in [nurse, clerk] { try await grace.confirm(by: staff) }
         #expect(try await grace.get("/patients/ward").status == 200)
         let related = try await nurse.server.send("GET", "/fhir/RelatedPerson?patient=ward").text
         #expect(related.contains(#""valueCode":"psy""#) && related.contains(#""valueCode":"read""#))
 
+        fields["account"] = grace.id
+        #expect(try await nurse.post("\(chart)/guardian", fields).text.contains("here already"))
+        for (name, status) in [("Gwen", 422), ("Grace", 204)] {
+            fields["name"] = name
+            #expect(try await nurse.post("\(sibling)/guardian", fields).status == status)
+        }
+        let listed = try await clerk.get(sibling).text
+        let ward = String(try #require(listed.firstMatch(of: /\/accounts\/\w{32}/)).0)
+        #expect(try await nurse.post(ward, [:]).status == 409)
+        #expect(try await grace.get("/patients/sibling").status == 403)
+        #expect(try await clerk.get(ward).text.contains("Add to their account"))
+        for status in [204, 409] { #expect(try await clerk.post(ward, [:]).status == status) }
+
         let again = try await Invitee(by: nurse, "\(grace.path)/invite")
-        #expect(try await nurse.get(again.path).text.contains("Grace, guardian of Ada ward"))
-        for staff in [nurse, try await user(.registrationClerk)] {
+        #expect(try await nurse.get(again.path).text.contains("Grace, guardian of Ada "))
+        for staff in [nurse, clerk] {
             try await again.confirm(by: staff)
         }
         #expect(try await again.get("/home").text.contains("Your access was restored"))
         #expect(try await again.get("/patients/ward").status == 200)
         try await end(grace, chart, by: nurse)
         #expect(try await again.get("/patients/ward").status == 403)
+        #expect(try await again.get("/patients/sibling").status == 200)
+        #expect(try await grace.logIn().status == 403)
     }
 
     @Test func twoOfStaffRestoreADoctorWhoIsTold() async throws {
-        let (doctor, nurse) = try await (user(.practitioner), user(.nurse))
+        let (nurse, doctor) = try await (user(.nurse), user(.practitioner))
+        let phone = try await SessionTests.browser(nurse.server, as: .wallet(doctor.key))
         let administrator = User(administratorOf: nurse.server)
         let form = "/accounts/\(doctor.person)/invite"
         #expect(try await nurse.post(form, [:]).status == 404)
@@ -191,7 +219,9 @@ struct Invitee {
         #expect(try await nurse.post(form, [:]).status == 403)
 
         let lost = try await Invitee(by: administrator, form)
+        #expect(try await user(.nurse).post(lost.path, lost.code()).text.contains("three days"))
         try await lost.confirm(by: nurse)
+        #expect(try await phone.send("GET", "/fhir/Patient").status == 200)
         #expect(try await nurse.post(lost.path, lost.code()).status == 422)
         #expect(try await lost.logIn().status == 403)
         #expect(try await doctor.get("/inbox").text.contains("adding a key for you"))
@@ -201,17 +231,24 @@ struct Invitee {
         let home = try await lost.get("/home").text
         #expect(home.contains("was restored") && home.contains("\(nurse.person)".prefix(8)))
         _ = try await Invitee(by: administrator, form)
-        #expect(try await doctor.get("/home").text.contains("was restored"))
+        #expect(try await lost.get("/home").text.contains("was restored"))
+        #expect(try await phone.send("GET", "/fhir/Patient").status == 401)
+        let alone = try await administrator.post("/accounts/\(administrator.person)/invite", [:])
+        #expect(alone.status == 409 && alone.text.contains("wallet file"))
     }
 
-    @Test func aWaitingPasskeySaysSo() async throws {
+    /// The routes and the stored link are those of 0.5.0.
+    @Test func oneAdministratorsLinkGivesAKeyThatWaits() async throws {
         let nurse = try await user(.nurse)
-        let lost = try await Invitee(
-            by: User(administratorOf: nurse.server), "/accounts/\(nurse.person)/invite")
-        var command = WirePeopleCommand()
-        command.addKey.person = nurse.person.bytes.field
-        command.addKey.key = try lost.device.publicKey().wire
-        try await nurse.server.govern(command, version: 2)
+        let administrator = User(administratorOf: nurse.server)
+        let change = "/people/\(nurse.person)/change"
+        let lost = try await Invitee(by: administrator, change, ["do": "invite"])
+        #expect(try await lost.code() == lost.code())
+        var stranger = lost
+        stranger.device = try SoftAuthenticator()
+        #expect(try await stranger.answer().status == 403)
+        try await administrator.sign(change, ["do": "register"])
+        #expect(try await lost.answer().json["isActive"] as? Bool == false)
         let refused = try await lost.logIn()
         #expect(refused.status == 403 && refused.text.contains("waiting period"))
     }

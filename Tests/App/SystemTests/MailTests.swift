@@ -94,6 +94,20 @@ struct MailTests {
         #expect(text.contains("लिंक") && !text.contains("Moss"), "\(text)")
         let link = try #require(text.firstMatch(of: /(\/invitations\/\w+)#(invitation=\w+)/))
         #expect(try await post("\(link.2)", to: "\(link.1)").status == 200)
+
+        let wallet = "\(service.folder.path)/ada.wallet"
+        let made = try await node.run(["wallet", "new", "--out", wallet, "--json"])
+        let person = try #require(try JSONText(Data(made.stdout.utf8))["person"]?.text)
+        _ = try await node.run(["person", "enrol", "--wallet-public", wallet, "--role", "patient"])
+        let own = #","identifier":[{"system":"urn:cairn:person","value":"\#(person)"}]}"#
+        _ = try await client.send(
+            "PUT", "/fhir/Patient/ada", Data("\(patient.dropLast())\(own)".utf8))
+        let warning = try await post("person=\(person)", to: "/patients/ada/accounts").text
+        let digest = try #require(warning.firstMatch(of: /value="(\w{64})"/)).1
+        _ = try await post("person=\(person)&confirmed=\(digest)", to: "/patients/ada/accounts")
+        try await Network.eventually("she is told that her access ended") {
+            (try service.mails().contains { $0.lines.joined().contains("Staff ended") }, "")
+        }
         try service.folder.write(Data(), to: "busy")
         #expect(try await post("email=ada@home.example").text.contains("was not sent"))
         #expect(try await node.stop().exit == 0)

@@ -91,28 +91,32 @@ enum ProposalVectors {
         }
     }
 
-    /// Version 5 of people. A nurse enrols a patient and proposes a key, which then signs.
+    /// Version 5 of people. Two nurses enrol a patient, and one proposes a key, which then signs.
     private static func staffSignatures(_ list: inout ProofVectorList) throws {
         for (name, isPatient, second, reason) in [
             ("patient-restored", true, 4, ProofRefusal.Reason?.none),
+            ("founder-restored-by-a-new-nurse", false, 0, .membershipInvalid),
             ("nurse-restored", false, 0, nil),
             ("nurse-restored-by-nurses", false, 4, .membershipInvalid),
         ] {
             let (cast, patient) = (try Cast(), Fresh.identifier())
             let (ledger, nurse, key) = (cast.ledger, cast.people[3], SigningKey.ed25519(.init()))
+            let colleague = cast.people[name.hasPrefix("founder") ? 0 : 4]
             let lost = Cast.Person(
-                id: isPatient ? patient : cast.people[4].id, key: key, member: ledger.home)
+                id: isPatient ? patient : colleague.id, key: key, member: ledger.home)
             func propose(_ change: PeopleCommand, by person: Cast.Person) throws -> Digest {
                 let command = try cast.propose(change.bytes, nil, by: person, version: 5)
                 try ledger.force(try cast.approvals(Wire.encode(command), by: person))
                 return Intent.id(of: [UInt8](command.propose.intent))
             }
-            _ = try propose(
+            let enrolment = try propose(
                 .enrol(person: patient, member: ledger.home.id, keys: [], roles: ["patient"]),
                 by: nurse)
+            try ledger.force(try cast.approvals(Act.approve(enrolment), by: cast.people[4]))
             let id = try propose(.recover(person: lost.id, key: key.publicKey()), by: nurse)
             try ledger.force(try cast.approvals(Act.approve(id), by: cast.people[second]))
-            _ = try propose(.revokeKey(person: lost.id, key: key.publicKey().id), by: lost)
+            let spare = try SigningKey.ed25519(.init()).publicKey()
+            _ = try propose(.addKey(person: lost.id, key: spare), by: lost)
             try ledger.force(try ledger.entry())
             try list.add(name, reason, on: ledger)
         }

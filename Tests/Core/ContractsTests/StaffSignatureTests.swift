@@ -32,14 +32,47 @@ struct StaffSignatureTests {
         return try stage.submit(stage.act(.people, command, by: first, second, version: version))
     }
 
-    @Test func cliniciansEnrolOnlyPatientsAndGuardians() throws {
+    @Test func twoCliniciansEnrolOnlyPatientsAndGuardians() throws {
         for roles in [[], ["nurse"], ["administrator", "patient"]] {
             #expect(try enrol(Person(150, roles: roles), by: home.nurse) == .policyNotMet)
         }
         let patient = try Person(150, roles: ["guardian", "patient"])
         #expect(try enrol(patient, by: enrolled(151, "auditor")) == .policyNotMet)
-        #expect(try enrol(patient, by: home.nurse, version: 4) == .policyNotMet)
-        #expect(try enrol(patient, by: home.nurse) == nil)
+        #expect(try enrol(patient, by: enrolled(152, "nurse", "practitioner")) == .policyNotMet)
+        let command = try PeopleCommands.enrol(home.description(patient))
+        for (version, reason) in [(UInt32(4), RefusalReason?.some(.policyNotMet)), (5, nil)] {
+            let both = try stage.act(
+                .people, command, by: home.nurse, home.doctor, version: version)
+            #expect(try stage.submit(both) == reason)
+        }
+    }
+
+    private func pass(days: UInt64) throws {
+        try stage.ledger.apply([], timeMs: stage.ledger.tip.timeMs + days * 86_400_000)
+    }
+
+    @Test func anAdministratorCannotMakeTheSecondSignerOnTheSpot() throws {
+        let promoted = try enrolled(150, "patient")
+        try pass(days: 4)
+        try stage.accept(
+            stage.people(PeopleCommands.grant("nurse", to: promoted.id), by: home.administrator))
+        let new = try Person(151, roles: ["nurse"])
+        try #require(try enrol(new, by: home.administrator, version: 1) == nil)
+        try pass(days: 2)
+        for second in [promoted, new] {
+            #expect(try restore(home.doctor, by: home.administrator, second) == .policyNotMet)
+        }
+        try pass(days: 2)
+        #expect(try restore(home.doctor, by: home.administrator, new) == nil)
+    }
+
+    @Test func theLostKeyEndsWithThePlanThatItSigned() throws {
+        let plan = PeopleCommands.plan(home.doctor.id, [home.nurse.id], threshold: 1, delayMs: 1)
+        try stage.accept(stage.act(.people, plan, by: home.doctor, version: 3))
+        #expect(try restore(home.doctor, by: home.administrator, home.nurse) == nil)
+        #expect(try stage.keyState(home.doctor.key)?.revoked == true)
+        let doctor = try stage.ledger.state(.person(home.doctor.id), as: WirePersonState.self)
+        #expect(doctor?.hasNextRecovery == false && doctor?.keys.count == 1)
     }
 
     @Test func noPairGainsARole() throws {
@@ -47,6 +80,7 @@ struct StaffSignatureTests {
         let (both, researcher) = try (
             enrolled(152, "auditor", "patient"), enrolled(153, "researcher")
         )
+        try pass(days: 4)
         for (person, first, second) in [
             (home.administrator, home.doctor, home.nurse), (home.doctor, home.nurse, auditor),
             (both, home.doctor, home.nurse), (patient, auditor, researcher),
@@ -94,7 +128,7 @@ struct StaffSignatureTests {
         let plan = PeopleCommands.plan(
             home.doctor.id, [try enrolled(150, "patient").id], threshold: 1, delayMs: 1)
         try stage.accept(stage.act(.people, plan, by: home.doctor, version: 3))
-        try stage.ledger.apply([], timeMs: stage.ledger.tip.timeMs + 4 * 86_400_000)
+        try pass(days: 4)
         #expect(try restore(home.doctor, by: home.administrator, home.nurse) == .policyNotMet)
     }
 }

@@ -30,6 +30,8 @@ struct Invitation: PatientRecordValue {
         let until: String
         let isReadOnly: Bool
         let hidesSensitive: Bool
+        /// The account that they have for another ward.
+        let account: Identifier?
 
         /// What the signer grants.
         var sentences: [String] {
@@ -61,6 +63,14 @@ struct Invitation: PatientRecordValue {
     var code: String?
     /// Who signed for the key.
     var signers: [Identifier] = []
+    /// For a further ward: whether a practitioner or nurse asked for it.
+    var isByClinician: Bool?
+
+    var addsWard: Bool { guardian?.account != nil }
+
+    mutating func activate(by signer: Identifier) {
+        (signers, progress) = (signers.filter { $0 != signer } + [signer], .activated)
+    }
 
     var filing: PatientFiling {
         PatientFiling(
@@ -79,6 +89,8 @@ struct Invitation: PatientRecordValue {
     func sentence(atMs nowMs: UInt64) -> String {
         switch state(atMs: nowMs) {
         case .sent: localized("The link has not been used yet.")
+        case .answered where addsWard: localized("A second member of staff must confirm this.")
+        case .activated where addsWard: localized("The chart was added to their account.")
         case .answered: localized("A passkey was created and waits for its code.")
         case .activated: localized("The passkey was activated.")
         case .withdrawn: localized("The invitation was withdrawn.")

@@ -34,6 +34,15 @@ struct PatientChart {
         json["birthDate"]?.string.flatMap { $0.count == "2000-01-01".count ? $0 : nil }
     }
 
+    func requireLiving() throws {
+        guard json["deceasedDateTime"] != nil || json["deceasedBoolean"]?.bool == true else {
+            return
+        }
+        throw NodeError(
+            .conflict, translatable("this patient is recorded as deceased"),
+            hint: translatable("check that this is the right chart"))
+    }
+
     /// The name and the date of birth.
     var title: String {
         let name = json["name"]?.humanName ?? row.reference
@@ -42,7 +51,8 @@ struct PatientChart {
 
     /// The transaction entry that opens the chart to an invited patient or guardian.
     func linking(_ invitation: Invitation) -> JSONObject {
-        let identifier = JSONObject.identifier(Records.personSystem, "\(invitation.person)")
+        let person = invitation.guardian?.account ?? invitation.person
+        let identifier = JSONObject.identifier(Records.personSystem, "\(person)")
         guard let guardian = invitation.guardian else {
             return identified(by: identifiers { $0 == nil } + [identifier])
         }

@@ -16,7 +16,17 @@ package final class Roster: Sendable {
         var formerRoles: [String]?
         /// Where their invitation went, for their Practitioner record.
         package var email: String?
+        package var invitation: Invitation?
         var request: KeyRequest?
+    }
+
+    /// Lets somebody who cannot log in ask one administrator for a key.
+    package struct Invitation: Codable, Equatable, Sendable {
+        /// The SHA-256 of the link's secret.
+        let digest: String
+        let untilMs: UInt64
+        /// The key with which it was answered.
+        var answer: String?
     }
 
     /// A public key that a person made in a browser, for an administrator to register.
@@ -63,7 +73,7 @@ package final class Roster: Sendable {
 
 extension Digest {
     /// The start of a key's id, for two people to compare aloud.
-    var code: String {
+    package var code: String {
         (0..<4).map { Hex.encode(bytes[2 * $0..<2 * $0 + 2]) }.joined(separator: " ")
     }
 }

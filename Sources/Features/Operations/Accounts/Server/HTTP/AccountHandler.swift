@@ -30,6 +30,11 @@ struct Account {
     var path: String { "/accounts/\(id)" }
     /// Whether they have ever had a key, so that a new one is a restoration.
     var hadKey: Bool { person.map { !$0.keys.isEmpty || $0.entry.hadKeys } ?? false }
+
+    /// A guardian outlives a ward, and may have others.
+    func requireLiving() throws {
+        if person?.knownRoles.contains(.patient) == true { try chart?.requireLiving() }
+    }
 }
 
 /// The staff's pages about accounts.
@@ -67,7 +72,8 @@ struct AccountHandler: RouteHandler {
         guard holds(AccountsFeature.desk) else { return nil }
         let own = try records.patients(ofPerson: id).first?.record
         let (guardian, ward) = own == nil ? try await guardianship(of: id) : (nil, nil)
-        let invited = invitation?.progress == .activated ? nil : invitation?.patient
+        let invited =
+            invitation?.progress == .activated && person != nil ? nil : invitation?.patient
         guard let record = invited ?? own ?? ward,
             let row = try records.index.current(record: record),
             try reader.referenced(type: "Patient", id: row.fhirID) != nil
@@ -83,13 +89,15 @@ struct AccountHandler: RouteHandler {
             invitation: invitation)
     }
 
-    /// A RelatedPerson of somebody that the caller may read, and its Patient's record id.
-    private func guardianship(of id: Identifier) async throws -> (JSONView?, Identifier?) {
+    /// An active RelatedPerson of somebody that the caller may read, and its Patient's record id.
+    func guardianship(of id: Identifier) async throws -> (JSONView?, Identifier?) {
         for row in try records.resources("RelatedPerson", ofPerson: id) {
             guard let subject = try reader.referenced(type: row.type, id: row.fhirID)?.data.subject
             else { continue }
+            let json = try await reader.read(type: row.type, id: row.fhirID).parsed()
+            if json["active"]?.bool == false { continue }
             return (
-                try await reader.read(type: row.type, id: row.fhirID).parsed(),
+                json,
                 try records.index.records(ofSubject: subject, type: "Patient").first?.record
             )
         }

@@ -81,7 +81,7 @@ extension AccountHandler {
         var items: [WorkItem] = []
         for invitation in try await store.open(recent).map(\.value)
         where invitation.state(atMs: nowMs) == .answered && maySign(invitation) {
-            guard try restoration(by: invitation)?.isAwaited != false,
+            guard try proposal(for: invitation)?.isAwaited != false,
                 let account = try await account(invitation.person)
             else { continue }
             let isLost = invitation.purpose == .restoration

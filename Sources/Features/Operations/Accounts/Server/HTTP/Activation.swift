@@ -22,6 +22,7 @@ extension AccountHandler {
     func accountPage() async throws -> Response {
         let account = try await account()
         if call.head.method == .post {
+            if account.invitation?.addsWard == true { return try await confirmWard(account) }
             return try await answer(form: codeForm(account.path)) {
                 try await prepareSignature(account, $0)
             }
@@ -30,7 +31,7 @@ extension AccountHandler {
             return .redirect("\(account.path)/invite")
         }
         let state = invitation.state(atMs: clock())
-        let proposal = try restoration(by: invitation)
+        let proposal = try proposal(for: invitation)
         let signers = try await names(of: proposal?.signers ?? invitation.signers)
         return await page(title: localized("Account of \(account.name)"), kind: "form") { html in
             html.element(
@@ -71,14 +72,19 @@ extension AccountHandler {
     }
 
     func writeNextStep(_ invitation: Invitation, _ html: inout HTML) {
-        guard !maySign(invitation) else { return codeForm(invitation.path).write(&html) }
-        html.element(
-            "p", localized("A practitioner or nurse activates the passkey from their home page."))
+        guard maySign(invitation) else {
+            return html.element("p", localized("Your colleagues find this on their home page."))
+        }
+        guard invitation.addsWard else { return codeForm(invitation.path).write(&html) }
+        for sentence in invitation.guardian?.sentences ?? [] { html.element("p", sentence) }
+        html.element("p", localized("You confirm that you have checked who they are."))
+        html.postButton(localized("Add to their account"), action: invitation.path, isPrimary: true)
     }
 
     func maySign(_ invitation: Invitation) -> Bool {
         switch invitation.purpose {
-        case .patient, .guardian: holds([.practitioner, .nurse])
+        case .guardian where invitation.addsWard: mayConfirmWard(invitation)
+        case .patient, .guardian: holds(AccountsFeature.desk)
         case .staff: holds([.administrator])
         case .restoration: invitation.person != call.caller?.person
         }
@@ -130,40 +136,36 @@ extension AccountHandler {
         // The signature may have reached the ledger without the request that follows it.
         guard let invitation = account.invitation, try node.engine.state.keyState(key.id) == nil
         else { return try await finish(account, values) }
-        let (sentence, command): (String, SignatureRequest.Command)
+        try account.requireLiving()
+        let sentence: String
         var details = [localized("You confirm that you have checked who they are.")]
         switch invitation.purpose {
         case .patient, .guardian:
             if let chart = account.chart { try requireInvitable(chart, as: invitation.purpose) }
             sentence = localized("Give online access to \(account.name).")
             details += invitation.guardian?.sentences ?? []
-            command = try people.command(
-                .enrol(
-                    person: account.id, member: node.identity.member, keys: [key],
-                    roles: [invitation.purpose.rawValue]))
         case .staff:
             guard !account.hadKey else {
                 throw FormError(
                     nil, localized("They have got another key since. Restore access instead."))
             }
             sentence = localized("Activate the passkey of \(account.name).")
-            command = try people.command(.addKey(person: account.id, key: key))
         case .restoration:
             sentence = localized("Restore the access of \(account.name) with a new passkey.")
             details.append(
                 localized(
                     "It takes two signatures. Both stay on the ledger, and the person is told."))
+            details.append(localized("All their earlier keys and sessions end."))
             if account.person?.entry.vouched.isEmpty == false {
                 details.append(
                     localized(
                         "Other members must vouch again for attributes that neither signer has."))
             }
-            command = try restorationCommand(invitation, key)
         }
         return try await signaturePage(
             SignatureRequest(
                 title: localized("Activate a passkey"), sentence: sentence,
-                detail: details.joined(separator: " "), commands: [command],
+                detail: details.joined(separator: " "), commands: [try command(invitation, key)],
                 followUp: .init(
                     "\(account.path)/finish", fields: [("code", invitation.code ?? "")]),
                 next: account.path))
@@ -180,13 +182,13 @@ extension AccountHandler {
 
     /// Opens the chart once the ledger has the key. The update excludes a concurrent withdrawal.
     private func finish(_ account: Account, _ values: FormValues) async throws -> Response {
-        try await store.update("\(account.id)") { stored in
+        let result = try await store.update("\(account.id)") { stored in
             let key = try confirmedKey(of: stored, values)
             guard var invitation = stored else { return nil }
             guard let person = try node.people.person(account.id),
                 person.keys.contains(where: { $0.id == key.id })
             else {
-                guard let proposal = try restoration(by: invitation) else {
+                guard let proposal = try proposal(for: invitation) else {
                     throw FormError(
                         nil, localized("The ledger does not have this passkey for this person."))
                 }
@@ -198,10 +200,11 @@ extension AccountHandler {
             } else if invitation.purpose != .restoration, let chart = account.chart {
                 try await link(person, to: chart, by: invitation)
             }
-            let signer = try caller.person
-            invitation.signers = invitation.signers.filter { $0 != signer } + [signer]
-            invitation.progress = .activated
+            invitation.activate(by: try caller.person)
             return invitation
+        }
+        if result?.progress == .activated, result?.purpose != .restoration {
+            try await tell(account.chart?.json.email, .given)
         }
         return .saved(next: account.path)
     }
@@ -224,13 +227,13 @@ extension AccountHandler {
     func withdrawInvitation() async throws -> Response {
         let account = try await account()
         try await withdraw(account.id)
-        guard let proposal = try account.invitation.flatMap(restoration), proposal.isOwn else {
+        guard let proposal = try account.invitation.flatMap(proposal), proposal.isOwn else {
             return .saved(next: account.path)
         }
         return try await signaturePage(
             SignatureRequest(
                 title: localized("Withdraw"),
-                sentence: localized("Stop restoring the access of \(account.name)."),
+                sentence: localized("Withdraw the invitation of \(account.name)."),
                 detail: localized(
                     "The link no longer works. This also cancels the first signature."),
                 commands: [.init("approvals", Act.refuse(proposal.id, reason: "withdrawn"))],

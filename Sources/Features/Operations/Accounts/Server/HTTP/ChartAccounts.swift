@@ -46,6 +46,10 @@ extension AccountHandler {
             if accounts.isEmpty { html.paragraph(localized("No account."), style: "quiet") }
             for (id, name) in accounts {
                 html.element("p", name)
+                html.element("p", [("class", "quiet")]) { html in
+                    html.text(localized("Account number") + " ")
+                    html.element("code", "\(id)")
+                }
                 html.element("div", [("class", "buttons")]) { html in
                     html.linkButton(localized("Restore access"), "/accounts/\(id)/invite")
                     html.postButton(
@@ -76,10 +80,10 @@ extension AccountHandler {
         let person = values["person"].flatMap { Identifier(hex: $0) }
         var entries = try accounts(in: chart.json).filter { $0.id == person }.prefix(1)
             .map { chart.unlinking($0.id) }
-        var name = chart.title
+        var (name, email) = (chart.title, chart.json.email)
         for (guardian, stored) in try await guardians(of: chart) where guardian == person {
             let json = try stored.parsed()
-            name = json["name"]?.humanName ?? localized("Guardian")
+            (name, email) = (json["name"]?.humanName ?? localized("Guardian"), json.email)
             entries.append(
                 .updating(
                     stored.row.reference, with: json.setting(["active": false]),
@@ -103,6 +107,7 @@ extension AccountHandler {
         if let page = await confirmation(of: [warning], form, values) { return page }
         try await save(entries, values)
         try await withdraw(person)
+        try await tell(email, .ended)
         return .saved(next: chart.path)
     }
 
@@ -140,6 +145,11 @@ extension AccountHandler {
                 "sensitive", localized("May see sensitive records, such as mental health"),
                 .checkbox),
             Field("decides", localized("May decide on consents and erasure"), .checkbox),
+            Field(
+                "account", localized("Account number"),
+                hint: localized(
+                    "If they have an account for another patient, copy it from Online access there."
+                )),
         ]
         return try await invite(
             localized("Invite a guardian"), name: localized("a guardian of \(chart.title)"),
@@ -153,8 +163,18 @@ extension AccountHandler {
             let guardian = Invitation.Guardian(
                 name: values["name"] ?? "", relationship: values["relationship"] ?? "",
                 until: until, isReadOnly: values["decides"] == nil,
-                hidesSensitive: values["sensitive"] == nil)
-            return Invitation(person: .random(), purpose: .guardian, guardian: guardian)
+                hidesSensitive: values["sensitive"] == nil,
+                account: try await existingGuardian(values, for: chart))
+            for earlier in try await invitations(to: chart)
+            where earlier.guardian?.name.lowercased() == guardian.name.lowercased() {
+                try await withdraw(earlier.person)
+            }
+            var invitation = Invitation(person: .random(), purpose: .guardian, guardian: guardian)
+            if invitation.addsWard {
+                (invitation.progress, invitation.signers) = (.answered, [try caller.person])
+                invitation.isByClinician = holds([.practitioner, .nurse])
+            }
+            return invitation
         }
     }
 
@@ -166,13 +186,8 @@ extension AccountHandler {
                 .conflict, translatable("this chart was merged into another"),
                 hint: translatable("invite from that chart"))
         }
-        guard purpose == .patient else { return }
-        guard json["deceasedDateTime"] == nil, json["deceasedBoolean"]?.bool != true else {
-            throw NodeError(
-                .conflict, translatable("this patient is recorded as deceased"),
-                hint: translatable("check that this is the right chart"))
-        }
-        guard try accounts(in: json).isEmpty else {
+        try chart.requireLiving()
+        guard try purpose != .patient || accounts(in: json).isEmpty else {
             throw NodeError(
                 .conflict, translatable("this patient already has an account"),
                 hint: translatable(
@@ -184,7 +199,7 @@ extension AccountHandler {
         try await store.all(withKey: "\(chart.row.record)").map(\.value)
     }
 
-    private func guardians(of chart: PatientChart) async throws -> [(Identifier, StoredVersion)] {
+    func guardians(of chart: PatientChart) async throws -> [(Identifier, StoredVersion)] {
         let query = try SearchQuery(
             type: "RelatedPerson",
             parameters: [

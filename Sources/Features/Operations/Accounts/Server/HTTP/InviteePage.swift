@@ -96,6 +96,16 @@ struct InviteeHandler: RouteHandler {
         let (digest, date) = (
             Digest.sha256(Array((values["invitation"] ?? "").utf8)), values["birth-date"]
         )
+        if let person = Identifier(hex: call.argument(0)),
+            try PeopleHandler(context: context)
+                .answerInvitation(of: person, secret: digest, with: offered)
+        {
+            let key = offered?.key?.id
+            let isActive = try key.flatMap(node.people.holder)?.person.id == person
+            return try .json(
+                encoding: InvitationStatus(
+                    code: key?.code, needsBirthDate: false, isActive: isActive))
+        }
         let stored = try await services[Invitations.self].store.update(call.argument(0)) { stored in
             guard var invitation = stored, invitation.digest == digest,
                 invitation.state(atMs: clock()) == .sent, date != nil || invitation.birthDate == nil

@@ -36,7 +36,11 @@ extension AccountHandler {
                 hint: translatable("the trustees give them a new key with cairn person recover"))
         }
         let isFirst = account.chart == nil && !account.hadKey
-        if !isFirst { try requireStaffSignatures() }
+        try account.requireLiving()
+        if !isFirst {
+            try requireStaffSignatures()
+            try requireSigners(for: account)
+        }
         return try await invite(
             isFirst ? localized("Invite a member of staff") : localized("Restore access"),
             name: account.name,
@@ -101,6 +105,7 @@ extension AccountHandler {
             (invitation.patient, invitation.birthDate) = (chart?.row.record, chart?.birthDate)
             invitation.email = address?.description
             let link = try await issue(&invitation)
+            if invitation.addsWard { return .saved(next: invitation.path) }
             guard let server, let address else { return await show(invitation, link) }
             do {
                 try await InvitationMail(link: link, sender: try node.memberName, sentMs: clock())
@@ -122,6 +127,9 @@ extension AccountHandler {
             + (invitation.purpose == .restoration
                 ? Invitation.restorationMs : Roster.waitingMs)
         try await store.put(invitation)
+        if invitation.patient == nil {
+            try services[Roster.self].change(invitation.person) { $0.invitation = nil }
+        }
         // Passkeys need a host name. Browsers send no server what follows the #.
         let origin = call.origin.replacing("//127.0.0.1:", with: "//localhost:")
         return "\(origin)/invitations/\(invitation.person)#invitation=\(secret)"

@@ -29,7 +29,7 @@ extension GovernanceFeature: EndpointProvider {
             ) { try await PeopleHandler($0).grantRole() },
             .post(
                 "/people/{id}/change", name: "changePerson", permission: administrators, traits: [],
-                summary: "Prepares a change to a person for signing."
+                summary: "Prepares a change to a person for signing, or creates an invitation."
             ) { try await PeopleHandler($0).changePerson() },
             .post(
                 "/introduction", name: "introduceOneself", permission: .roles(Permissions.authors),

@@ -44,8 +44,53 @@ extension PeopleHandler {
         let person = try caller.person
         let (request, key) = try keyRequest(try await FormValues(call))
         let isRegistered = try await registerFirstPasskey(key)
-        if !isRegistered { try roster.change(person) { $0.request = request } }
+        if !isRegistered {
+            try roster.change(person) { ($0.request, $0.invitation) = (request, nil) }
+        }
         return try .json(encoding: KeyCode(code: key.id.code, isRegistered: isRegistered))
+    }
+
+    /// A link for a key request, which needs no second member of staff.
+    func invite(_ listed: ListedPerson) async throws -> Response {
+        var random = SystemRandomNumberGenerator()
+        let secret = "\(Identifier(using: &random))\(Identifier(using: &random))"
+        let invitation = Roster.Invitation(
+            digest: "\(Digest.sha256(Array(secret.utf8)))", untilMs: clock() + Roster.waitingMs)
+        try roster.change(listed.person.id) { $0.invitation = invitation }
+        // Passkeys need a host name.
+        let origin = call.origin.replacing("//127.0.0.1:", with: "//localhost:")
+        return await page(title: "Invitation for \(listed.name)") { html in
+            html.element(
+                "p", [("class", "lead")],
+                "Send them this link. It works once, within seven days, and lets them create a "
+                    + "passkey. You then find their request on your home page.")
+            html.element("p") { html in
+                html.element(
+                    "code", [("id", "invitation")],
+                    "\(origin)/invitations/\(listed.person.id)#invitation=\(secret)")
+            }
+            html.element("p") { $0.linkButton("Done", listed.path) }
+        }
+    }
+
+    /// Whether a secret is that of such a link. The first key offered becomes the request.
+    package func answerInvitation(
+        of person: Identifier, secret digest: Digest, with offered: Roster.KeyRequest?
+    ) throws -> Bool {
+        guard try roster[person].invitation?.digest == "\(digest)" else { return false }
+        try roster.change(person) { entry in
+            guard let invitation = entry.invitation, invitation.digest == "\(digest)",
+                invitation.untilMs > clock(), [nil, offered?.text].contains(invitation.answer)
+            else {
+                throw NodeError(
+                    .forbidden, "this invitation was used already or has expired",
+                    hint: "ask your administrator for a new link")
+            }
+            guard invitation.answer == nil, let offered else { return }
+            entry.request = offered
+            entry.invitation?.answer = offered.text
+        }
+        return true
     }
 
     /// The public key in a form; throws if it is not valid.

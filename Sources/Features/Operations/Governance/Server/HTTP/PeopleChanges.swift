@@ -110,9 +110,9 @@ extension PeopleHandler {
                 detail: "What they wrote stays attributed to them. Reassign their open orders "
                     + "first, or nobody receives the results.")
         case "register": return try await registerKey(listed)
-        case "invite": return .saved(next: "/accounts/\(id)/invite")
+        case "invite": return try await invite(listed)
         case "dismiss":
-            try roster.change(id) { $0.request = nil }
+            try roster.change(id) { ($0.request, $0.invitation) = (nil, nil) }
             return .saved(next: listed.path)
         default:
             throw NodeError(

@@ -136,13 +136,19 @@ package struct PeopleHandler: RouteHandler {
                 $0.postButton("Revoke", action: action, values: ["revoke-key": "\(key.id)"])
             }
         }
-        // Patients and guardians are invited from the chart.
-        guard !listed.person.roles.isEmpty, !isPatient(listed.person) else { return }
-        html.element("div", [("class", "buttons")]) {
+        guard !listed.person.roles.isEmpty else { return }
+        html.element("div", [("class", "buttons")]) { html in
             let isNew = listed.person.keys.isEmpty && !listed.person.entry.hadKeys
-            $0.linkButton(
-                isNew ? "Invite" : "Restore access", "/accounts/\(listed.person.id)",
-                isPrimary: isNew)
+            // The access of patients and guardians is restored from the chart.
+            if !isPatient(listed.person) {
+                html.linkButton(
+                    isNew ? "Invite" : "Restore access", "/accounts/\(listed.person.id)",
+                    isPrimary: isNew)
+                if isNew { return }
+            }
+            html.postButton(
+                isNew ? "Invite" : "Add a key after a delay", action: action,
+                values: ["do": "invite"])
         }
     }
 

@@ -1,0 +1,62 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import FeatureKit
+import Governance
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+import Localization
+import NodeSupport
+
+/// Adds a ward to a guardian's account. There is no new key, so a colleague confirms without a
+/// signature.
+extension AccountHandler {
+    /// The account that the form names, if any. The name guards against pasting the wrong number.
+    func existingGuardian(_ values: FormValues, for chart: PatientChart) async throws -> Identifier?
+    {
+        guard let text = values["account"] else { return nil }
+        guard let id = Identifier(hex: text),
+            try node.people.person(id)?.knownRoles.contains(.guardian) == true,
+            let name = try await guardianship(of: id).0?["name"]?.humanName,
+            name.lowercased() == values["name"]?.lowercased()
+        else {
+            throw FormError(
+                "account", localized("No guardian has this account number and this name."))
+        }
+        guard try await !guardians(of: chart).contains(where: { $0.0 == id }) else {
+            throw FormError(
+                "account", localized("They are a guardian here already. End that access first."))
+        }
+        return id
+    }
+
+    /// Whether the caller completes those who could enrol a new guardian.
+    func mayConfirmWard(_ invitation: Invitation) -> Bool {
+        if holds([.administrator]) { return true }
+        guard let first = invitation.signers.first, first != call.caller?.person else {
+            return false
+        }
+        return invitation.isByClinician == true || holds([.practitioner, .nurse])
+    }
+
+    func confirmWard(_ account: Account) async throws -> Response {
+        try await store.update("\(account.id)") { stored in
+            guard var invitation = stored, invitation.state(atMs: clock()) == .answered,
+                let chart = account.chart, mayConfirmWard(invitation)
+            else {
+                throw NodeError(
+                    .conflict, translatable("this does not wait for your confirmation"),
+                    hint: translatable("reload the page"))
+            }
+            try requireInvitable(chart, as: .guardian)
+            try await save([chart.linking(invitation)], FormValues([:]))
+            invitation.activate(by: try caller.person)
+            return invitation
+        }
+        try await tell(account.chart?.json.email, .given)
+        return .saved(next: account.path)
+    }
+}
