@@ -95,7 +95,10 @@ class Crawl:
                 continue
             if headers.get("content-language", "en") != "en":
                 self.open(path)
-                paths += self.inspect()
+                links = self.inspect()
+                # The staff's list leads to other patients, whose data is unknown here.
+                if all_are_translated or path != "/prescriptions":
+                    paths += links
             elif all_are_translated or path in starts:
                 self.faults[f"only in English: {kind}"] = kind
 
