@@ -99,8 +99,7 @@ enum People {
             return try changeNode(command, &state)
         }
         switch command.command {
-        case .enrol(let enrol):
-            try Directory.enrol(enrol.person, state: &state)
+        case .enrol(let enrol): try Directory.enrol(enrol.person, state: &state)
         case .addKey(let add):
             try change(add.person, &state) { person, state in
                 guard let id = Identifier(add.person) else { throw Refusal(.malformed) }
@@ -151,8 +150,7 @@ enum People {
                     recover.key, of: [UInt8](recover.person), fromMs: fromMs, &person, &state)
             }
         case .authorities(let authorities): try Vouching.appoint(authorities, &state)
-        case nil:
-            throw Refusal(.malformed)
+        case nil: throw Refusal(.malformed)
         }
         try Recovery.noteChange(command, of: intent, by: authority, &state)
     }
