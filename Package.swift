@@ -258,7 +258,7 @@ let features = [
     Feature(.operations, "Replicas", uses: ["Erasure"]),
     Feature(.operations, "SampleLogin", [.assets], settings: unoptimised),
     Feature(
-        .operations, "Setup", uses: ["CTimex", "ChildProcess", "Erasure", "Terminology"],
+        .operations, "Setup", uses: ["Backup", "CTimex", "ChildProcess", "Erasure", "Terminology"],
         [.assets], settings: unoptimised),
 ]
 

@@ -53,10 +53,11 @@ struct ReadyLine: Service {
         }
     }
 
-    /// Whoever reads the link becomes the administrator, so it stays out of the logs of a node that
-    /// other machines can reach.
+    /// Whoever reads the link becomes the administrator, so it stays out of the journal, and out of
+    /// any log of a node that other machines can reach.
     private func offerChecklist(_ port: Int) {
-        guard let handlers, isatty(STDERR_FILENO) == 1 || address.isLoopback && publicURL == nil,
+        let isPrivate = address.isLoopback && publicURL == nil && !SetupFeature.logsToJournal
+        guard let handlers, isatty(STDERR_FILENO) == 1 || isPrivate,
             let path = FailureLog.attempt(
                 "making the setup link", { try SetupFeature.logInPath(handlers) })
         else { return }

@@ -65,6 +65,7 @@ extension AuthenticationTests {
                 head, at: try SocketAddress(ipAddress: address, port: 1))
         }
         #expect(try client("10.1.1.1, 10.2.2.2", at: "127.0.0.1") == "10.2.2.2")
+        #expect(try client("10.1.1.1, 127.0.0.1", at: "127.0.0.1") == "127.0.0.1")
         #expect(try client("fd00::5", at: "::ffff:127.0.0.1") == "fd00::5")
         #expect(try client(nil, at: "127.0.0.1") == "127.0.0.1")
         #expect(try client("<script>", at: "127.0.0.1") == "127.0.0.1")

@@ -1,8 +1,10 @@
+@testable import Backup
 import CairnClient
 import Contracts
 import Etcd
 import EtcdOrdering
 import Foundation
+import Gateway
 import Identity
 @testable import Setup
 import Testing
@@ -84,9 +86,32 @@ import Testing
         try await expect(.failed, "same disk")
         try await follow("backup", server, ["FOLDER": away.path, "KEYFILE": keys])
         try await expect(.passed, "was made on")
-        try FileManager.default.setAttributes(
-            [.modificationDate: Date.now - 37 * 3_600], ofItemAtPath: away.path + "/backup")
+
+        let backends = (1...9).map {
+            [
+                "name": "\($0)",
+                "directory": $0 <= 6 ? "providers/\($0)" : "\(folder.path)/disk\($0)",
+            ]
+        }
+        try JSONSerialization.data(withJSONObject: ["providers": backends])
+            .write(to: URL(filePath: server.data + "/providers.json"), options: .atomic)
+        try await Network.eventually("backends outside the backup are noticed") {
+            let finding = try await checks(server)["backup"]?.finding ?? ""
+            return (finding.contains("only 6 of 9 storage backends"), finding)
+        }
+
+        let target = BackupTarget(path: away.path)
+        var manifest = try #require(try target.read())
+        manifest.createdMs -= 37 * 3_600_000
+        try target.write(manifest)
         try await expect(.failed, "36 hours")
+        try FileManager.default.removeItem(atPath: away.path + "/objects")
+        try await expect(.failed, "are missing")
+        manifest.node = Data(manifest.node.map { ~$0 })
+        try target.write(manifest)
+        try await expect(.unknown, "no finished backup of itself")
+        try away.write(Data(), to: "backup")
+        try await expect(.unknown, "not a valid backup manifest")
         try FileManager.default.removeItem(atPath: away.path + "/backup")
         try await expect(.unknown, "no finished backup")
     }
@@ -97,6 +122,15 @@ import Testing
             data, arguments: ["--public-url", "https://localhost:8443"])
         #expect(try await checks(proxied)["tls"]?.status == .unknown)
         #expect(try await !proxied.stop().stderr.contains("#login="))
+
+        let journal = #"export JOURNAL_STREAM=$(stat -Lc %d:%i /dev/stderr); exec "$0" "$@""#
+        let unit = try ChildProcess(
+            "/bin/sh",
+            [
+                "-c", journal, try CairnBinary.path(), "serve", "--data", data,
+                "--listen=127.0.0.1:0",
+            ])
+        #expect(try await !RunningServer.ready(unit, data: data).stop().stderr.contains("#login="))
 
         let unused = try await RunningServer.start(data)
         #expect(try await unused.setupLink().hasPrefix("http://localhost:"))
@@ -131,6 +165,41 @@ import Testing
             ["verify", "--proof", proof, "--trust", network.hospitalData + "/genesis.cairn"])
         #expect(verified.exit == 0, "\(verified)")
         _ = try await clinic.stop()
+
+        let (copy, keys) = (folder.path + "/backup", ["--keys", folder.path + "/keys"])
+        for command in [
+            ["backup", "--data", server.data, "--to", copy],
+            ["restore", "--data", folder.path + "/restored", "--from", copy],
+        ] {
+            let result = try await CairnBinary.run(
+                command + keys, environment: ["CAIRN_PASSPHRASE": "for the backup"])
+            #expect(result.exit == 0, "\(result)")
+        }
+        _ = try await RunningServer.start(folder.path + "/restored").stop()
+        for result in try await network.stopAndVerify() { #expect(result.exit == 0, "\(result)") }
+    }
+
+    @Test func aCertificateNearItsEndFails() async throws {
+        let (chain, key) = (folder.path + "/chain.pem", folder.path + "/key.pem")
+        let request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a"
+        _ = try await ChildProcess(
+            "/bin/sh", ["-c", #"openssl \#(request) -days 90 -out "$0" -keyout "$1""#, chain, key]
+        ).result(timeoutSeconds: 60)
+        let statuses = try [1, 80, 91].map { (days: UInt64) in
+            let nowMs = UInt64(Date.now.timeIntervalSince1970) * 1_000 + days * 86_400_000
+            return Doctor.tls(of: try ServerCertificate(chain: chain, key: key) { nowMs }).status
+        }
+        #expect(statuses == [.passed, .failed, .failed])
+    }
+
+    @Test func onlyNetworkMountsAreOtherMachines() {
+        let mounts = """
+            25 1 8:1 / / rw shared:1 - ext4 /dev/sda1 rw
+            61 25 0:52 / /records rw shared:9 - nfs4 filer:/records rw
+            62 25 0:5 / /nfs rw - tmpfs nfs rw
+            """
+        let remote = ["8:1", "0:52", "0:5"].filter { Machine.isRemote(device: $0, in: mounts) }
+        #expect(remote == ["0:52"])
     }
 
     @Test func anEtcdThatDoesNotAnswerIsNotPassed() {

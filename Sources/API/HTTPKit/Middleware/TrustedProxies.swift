@@ -5,15 +5,18 @@ package import NIOCore
 package struct TrustedProxies: Sendable {
     private static let header = HTTPField.Name.own("X-Forwarded-For")
 
-    /// Those on the node's own machine.
-    package static let loopback = TrustedProxies {
+    /// One on the node's own machine. What reaches that from loopback may be a tunnel's client.
+    package static let loopback = TrustedProxies(hopsMax: 1) {
         $0 == "::1" || $0.hasPrefix("127.") || $0.hasPrefix("::ffff:127.")
     }
 
     private let contains: @Sendable (String) -> Bool
+    private let hopsMax: Int
 
     /// - Parameter contains: whether an IP address is a trusted proxy's.
-    package init(_ contains: @escaping @Sendable (String) -> Bool) { self.contains = contains }
+    package init(hopsMax: Int = .max, _ contains: @escaping @Sendable (String) -> Bool) {
+        (self.hopsMax, self.contains) = (hopsMax, contains)
+    }
 
     /// The client's IP address: the nearest hop that is not a trusted proxy. Entries to its left
     /// are the client's own claims.
@@ -23,7 +26,7 @@ package struct TrustedProxies: Sendable {
         if case .v4(let address) = remote { client = address.host }
         if client.isEmpty { client = remote?.ipAddress ?? "" }
         guard let hops = head.headerFields.value(Self.header) else { return client }
-        for hop in hops.split(separator: ",").reversed() {
+        for hop in hops.split(separator: ",").reversed().prefix(hopsMax) {
             guard contains(client), let address = Self.address(hop) else { break }
             client = address
         }

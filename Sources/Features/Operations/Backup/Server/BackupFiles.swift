@@ -96,7 +96,7 @@ package struct BackupTarget {
     }
 
     /// Whether an object is there, with that length.
-    func holds(_ digest: Digest, bytes: UInt64) -> Bool {
+    package func holds(_ digest: Digest, bytes: UInt64) -> Bool {
         var status = stat()
         return stat(object(digest), &status) == 0 && UInt64(clamping: status.st_size) == bytes
     }

@@ -1,8 +1,10 @@
+import Backup
 import CivilTime
 import Erasure
 import FHIR
 import FeatureKit
 import HTTPKit
+import LedgerCore
 import NodeSupport
 import RecordStore
 import Vault
@@ -12,11 +14,29 @@ extension Doctor {
     /// A daily backup, with time to run.
     private static let backupAgeMax = Duration.hours(36)
 
-    /// Passes if any backup is recent and on another disk.
-    func backup() throws -> Check {
-        // The most recently added first.
-        let checks = try BackupPlaces(directory).paths.reversed().map(backup(at:))
-        return checks.first { $0.status == .passed } ?? checks.first
+    /// How many of a backup's files are looked for. It may have millions, on a network mount.
+    private static let filesMax = 2_000
+
+    private var backends: [ProviderStanding] {
+        let drained = node.upkeep.report.drained
+        return records.committer.vault.providers.filter { !drained.contains($0.name) }
+    }
+
+    /// How many backends a pack can lose.
+    private var spare: Int {
+        let code = records.committer.vault.code
+        return code.count - code.dataShards
+    }
+
+    /// Passes if any backup is recent, whole and on another disk.
+    func backup() async throws -> Check {
+        var latest: Check?
+        for path in try BackupPlaces(directory).paths.reversed() {
+            let check = await Check.run("backup") { try backup(at: path) }
+            if check.status == .passed { return try strandedFragments() ?? check }
+            latest = latest ?? check
+        }
+        return latest
             ?? Check(
                 .failed, "This node has never been backed up.",
                 remedy: "Back up daily to a folder on another disk, and keep the key file in a "
@@ -24,15 +44,29 @@ extension Doctor {
     }
 
     private func backup(at path: String) throws -> Check {
-        // It is written last, so a backup that was interrupted does not count.
-        let manifest = path + "/backup"
-        guard FileSystem.exists(manifest) else {
+        guard !Machine.isForbidden(path + "/backup") else {
             return Check(
-                .unknown, "The node sees no finished backup in \(path).",
+                .unknown, "The node's user may not read the backup in \(path).",
+                remedy: "Make that user its owner, and back up as that user from now on.")
+        }
+        let target = BackupTarget(path: path)
+        guard let manifest = try target.read(), Identifier(manifest.node) == node.identity.node
+        else {
+            return Check(
+                .unknown, "The node sees no finished backup of itself in \(path).",
                 remedy: "Mount its disk where the node can read it, or back up again.",
                 command: backupCommand(to: path))
         }
-        let madeMs = try Machine.modifiedMs(manifest)
+        let isWhole = manifest.files.shuffled().prefix(Self.filesMax).allSatisfy { file in
+            Digest(file.digest).map { target.holds($0, bytes: file.bytes) } ?? false
+        }
+        guard isWhole else {
+            return Check(
+                .failed, "Files of the backup in \(path) are missing or cut short.",
+                remedy: "Back up again, and let nothing delete old files there.",
+                command: backupCommand(to: path))
+        }
+        let madeMs = Int64(clamping: manifest.createdMs)
         let made = "The backup in \(path) was made on \(FHIRTime.minute(madeMs))"
         guard abs(Int64(clamping: clock()) - madeMs) <= Self.backupAgeMax.signedMs else {
             return Check(
@@ -44,7 +78,23 @@ extension Doctor {
                 .failed, "\(made), but is on the same disk as the data.",
                 remedy: "Back up to another disk.", command: backupCommand(to: "FOLDER"))
         }
-        return Check(.passed, made + ".")
+        return Check(.passed, made + ". Its key file was not checked.")
+    }
+
+    /// A backup copies only the backends in `DIR/providers`. Fragments there and on other machines
+    /// do not add up, because packs are rewritten after the backup.
+    private func strandedFragments() throws -> Check? {
+        let copied = try ProvidersFile.folders(directory).count { !$0.isDraining }
+        let (backends, needed) = (backends, backends.count - spare)
+        guard copied < needed,
+            try backends.count(where: { try !$0.isNear || Machine.isRemote($0.place) }) < needed
+        else { return nil }
+        return Check(
+            .failed,
+            "Records would be lost with this machine: the backup has only \(copied) of "
+                + "\(backends.count) storage backends.",
+            remedy: "Keep \(needed) in the data directory's providers folder, where you can mount "
+                + "other disks, or \(needed) on other machines. See docs/operations/backup.md.")
     }
 
     private func backupCommand(to folder: String) -> String {
@@ -52,9 +102,6 @@ extension Doctor {
     }
 
     func storage() throws -> Check {
-        let vault = records.committer.vault
-        let drained = node.upkeep.report.drained
-        let backends = vault.providers.filter { !drained.contains($0.name) }
         for backend in backends {
             guard let problem = backend.problem else { continue }
             return Check(
@@ -64,14 +111,14 @@ extension Doctor {
         let disks = try Dictionary(grouping: backends.filter(\.isNear)) {
             try Machine.disk(of: $0.place)
         }
-        let spare = vault.code.count - vault.code.dataShards
         guard let crowded = disks.values.max(by: { $0.count < $1.count }), crowded.count > spare
         else { return Check(.passed, "No disk holds more than \(spare) storage backends.") }
         let names = crowded.map(\.name).joined(separator: ", ")
         return Check(
             .failed,
             "Storage backends \(names) are on one disk. Records survive the loss of only \(spare).",
-            remedy: "Add backends on other disks, then empty all but \(spare) of these with "
+            remedy: "Add backends on other disks, mounted in the data directory's providers folder "
+                + "so that backups include them. Then empty all but \(spare) of these with "
                 + "`cairn vault provider drain`.",
             command: commands.local("vault provider add NAME --directory FOLDER"))
     }

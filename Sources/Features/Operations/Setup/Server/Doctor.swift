@@ -33,14 +33,7 @@ struct Doctor: RouteHandler {
 
     func tls() -> Check {
         if let certificate = services.all((any TLSStatusSource).self).first {
-            let warnings = certificate.healthWarnings.map(ConsolePage.sentence)
-            guard warnings.isEmpty else {
-                return Check(
-                    .failed, warnings.joined(separator: " "),
-                    remedy: "Replace the certificate and key files. The node reloads them.")
-            }
-            let day = FHIRTime.day(Int64(clamping: certificate.expiresMs))
-            return Check(.passed, "The node serves HTTPS. Its certificate expires on \(day).")
+            return Self.tls(of: certificate)
         }
         guard let url = handlers.configuration.publicURL, url.hasPrefix("https:") else {
             return Check(
@@ -59,6 +52,17 @@ struct Doctor: RouteHandler {
         return Check(.passed, "This request came through a TLS proxy. Monitor its certificate.")
     }
 
+    static func tls(of certificate: any TLSStatusSource) -> Check {
+        let warnings = certificate.healthWarnings.map(ConsolePage.sentence)
+        guard warnings.isEmpty else {
+            return Check(
+                .failed, warnings.joined(separator: " "),
+                remedy: "Replace the certificate and key files. The node reloads them.")
+        }
+        let day = FHIRTime.day(Int64(clamping: certificate.expiresMs))
+        return Check(.passed, "The node serves HTTPS. Its certificate expires on \(day).")
+    }
+
     func keys() throws -> Check {
         switch try directory.keysFile.protection() {
         case .passphrase: Check(.passed, "The node's keys are encrypted with a passphrase.")
@@ -67,7 +71,7 @@ struct Doctor: RouteHandler {
             Check(
                 .failed, "Anyone with a copy of the data directory can decrypt the records.",
                 remedy: "Set a passphrase. The node needs it at every start, and only a backup "
-                    + "helps if you lose it.",
+                    + "helps if you lose it. For a service, see docs/operations/node-keys.md.",
                 command: commands.local("secrets protect --passphrase"))
         }
     }

@@ -1,4 +1,6 @@
+import CLIKit
 import FeatureKit
+import Glibc
 package import HTTPKit
 import Identity
 import LedgerCore
@@ -6,6 +8,13 @@ import LedgerRuntime
 import NodeSupport
 
 extension SetupFeature {
+    /// Whether stderr is systemd's journal. Children inherit the variable, so it is compared.
+    package static var logsToJournal: Bool {
+        var status = stat()
+        return fstat(STDERR_FILENO, &status) == 0
+            && Environment.value("JOURNAL_STREAM") == "\(status.st_dev):\(status.st_ino)"
+    }
+
     /// The path of a single-use link that logs the first administrator in at the checklist.
     ///
     /// - Returns: `nil` if their wallet was moved or has a passphrase, which a link would bypass.
