@@ -1,5 +1,6 @@
 import AccessPolicy
 import ConsoleKit
+import Contracts
 import FHIR
 import FHIRAPI
 import FeatureKit
@@ -65,7 +66,17 @@ extension ConsoleHandler {
             }
             return number
         }
-        try await reader.requireProvable(row.record, isOpened: true, version: version)
+        do {
+            try await reader.requireProvable(row.record, isOpened: true, version: version)
+        } catch let error as NodeError where error.code == .notFound {
+            guard let found = try records.index.found(record: row.record),
+                try reader.judge(found, .read).decision.isPermitted,
+                try !reader.judge(found, .export).decision.isPermitted
+            else { throw error }
+            throw NodeError(
+                .notFound, "a proof is an export, and you may only read this record",
+                hint: "the patient's consent must allow exports")
+        }
         let bytes = try await node.proofs.proof(of: row.record, version: version, opening: true)
         return Response.guarded(Response.bytes(bytes, mediaType: Response.octets))
     }

@@ -31,13 +31,20 @@ package struct DecimalText: Sendable, JSONWritable {
     package static func ambiguity(_ typed: String) -> String? {
         guard isAmbiguous(typed) else { return nil }
         let whole = typed.filter { $0 != "." && $0 != "," }
-        let decimal = dose(typed.replacing(",", with: "."))
+        let decimal = editable(typed.replacing(",", with: "."))
         return localized("This number can be read in two ways. Enter \(whole) or \(decimal).")
     }
 
-    /// A dose or a quantity as it is shown and can be typed again. Where a point may separate
-    /// thousands, 1.500 becomes 1.5, and 3.125 becomes 3.1250.
-    package static func dose(_ digits: String) -> String {
+    /// A dose or a quantity with its unit, to be read. It never gains a zero, which is a cause of
+    /// overdoses: where 3.125 could be thousands, words say that it is not.
+    static func shown(_ digits: String, withUnit: (String) -> String) -> String {
+        guard isAmbiguous(digits), !digits.hasSuffix("0") else { return withUnit(editable(digits)) }
+        return localized("\(withUnit(digits)) (the point is decimal)")
+    }
+
+    /// A number as a field accepts it. Where a point may separate thousands, 1.500 becomes 1.5,
+    /// and 3.125 becomes 3.1250.
+    package static func editable(_ digits: String) -> String {
         guard isAmbiguous(digits) else { return digits }
         return digits.hasSuffix("0") ? digits.replacing(/\.?0+$/, with: "") : digits + "0"
     }

@@ -68,7 +68,7 @@ package struct Dosage: Sendable {
         return [
             Field(
                 "dose", localized("Dose"), .number(amounts),
-                initial: DecimalText.dose(old?.amount?.text ?? "")),
+                initial: DecimalText.editable(old?.amount?.text ?? "")),
             choice(
                 "doseUnit", localized("Dose unit"),
                 units.map { ($0.name, translatedTerm($0.name)) }, old?.unit?.name),

@@ -5,16 +5,15 @@ import Localization
 extension DosageText {
     /// "2 tablets", "2 mg".
     static func count(_ number: String, _ unit: String) -> String {
-        let shown = DecimalText.dose(number)
-        return counted(shown, unit) ?? "\(shown) \(unit)"
+        DecimalText.shown(number) { counted($0, unit) ?? "\($0) \(unit)" }
     }
 
     /// The quantity of a supply, whose unit is free text.
     package static func quantity(_ number: String, _ unit: String?) -> String {
-        guard let unit else { return DecimalText.dose(number) }
+        guard let unit else { return DecimalText.shown(number) { $0 } }
         guard Language.current != .english else { return "\(number) \(unit)" }
         let singular = unit.replacing(/s$/, with: "")
-        return counted(DecimalText.dose(number), singular) ?? count(number, unit)
+        return DecimalText.shown(number) { counted($0, singular) ?? "\($0) \(unit)" }
     }
 
     private static func counted(_ n: String, _ unit: String) -> String? {

@@ -83,10 +83,14 @@ extension PatientHomeFeature: PageContributor, HomeLayout {
     package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
         async throws -> PageSection?
     {
-        guard !Conversations.clinicians.isDisjoint(with: call.caller?.roles ?? []) else {
+        guard let caller = call.caller, caller.member == handlers.node.identity.member else {
             return nil
         }
         let handler = HomeHandler(context: RouteContext(handlers, call))
+        guard !Conversations.clinicians.isDisjoint(with: caller.roles) else {
+            guard case .home = slot, caller.holds(.administrator) else { return nil }
+            return try await handler.overdueAtHome()
+        }
         return switch slot {
         case .home: try await handler.queueAtHome()
         case .patient(let patient): try await handler.conversations(inChartOf: patient)

@@ -1,9 +1,11 @@
 import Contracts
 import FHIR
+import FeatureKit
 import LedgerCore
 import Testing
 
 @testable import NodeTestSupport
+@testable import PatientHome
 
 @Suite struct PatientHomeTests {
     @Test func aPatientReadsAndWritesAndAGuardianSeesLess() async throws {
@@ -14,6 +16,8 @@ import Testing
             try await stage.converse()
             try await stage.requestRefill()
             try await stage.limitGuardians()
+            try await stage.leaveUnanswered()
+            try await stage.compareUnlikeValues()
             try await stage.blockTheStaff()
         }
     }
@@ -155,6 +159,9 @@ private struct HomeStage {
         #expect(try await doctor.get(path).shows("/prescribe/ada?renew=Ramipril"))
         try await doctor.save(path + "?seen=1", ["text": "After your blood test"])
         #expect(try await !ada.page(path).contains("new prescription"))
+        #expect(try await ada.get(path).shows("no renewal"))
+        #expect(try await ada.save(refill("Ramipril")) == path)
+        #expect(try await doctor.get("/home").shows("Waiting for an answer: 1"))
         try await prescribe(
             "Renewed", "active", #","priorPrescription":{"reference":"MedicationRequest/Ramipril"}"#
         )
@@ -164,6 +171,14 @@ private struct HomeStage {
             subject + #","status":"active","medicationCodeableConcept":{"text":"ramipril"}"#)
         #expect(try await ada.get("/patients/ada/medicines").shows("more than once"))
         #expect(!list.shows("more than once"))
+        try await prescribe("Digoxin")
+        let late = try await ada.save(refill("Digoxin"))
+        try await prescribe("Digoxin", "stopped")
+        for person in [ada, doctor] {
+            let page = try await person.get(late)
+            #expect(page.shows("was stopped") && !page.shows("1 daily") && !page.shows("?renew="))
+        }
+        #expect(try await ada.post(refill("Digoxin")).status == 409)
     }
 
     private func appoint(
@@ -207,6 +222,15 @@ private struct HomeStage {
         for path in [messages, "/patients/ada/summary"] {
             #expect(try await !mother.page(path).contains(/Lithium|Private|6\.9 mmol/), "\(path)")
         }
+        let colleague = try await hospital.enrol(.nurse, .pharmacist)
+        #expect(try await colleague.get(secrets[1]).shows("Private"))
+        let log = "/patients/ada/access-log"
+        #expect(try await ada.get(log).shows("requests, messages"))
+        for (limit, code) in [("acts", "read"), ("except", "psy")] {
+            try await appoint(mother, limit, code)
+            let text = try await mother.page(log).lowercased()
+            #expect(text.contains("pharmacist") && !text.contains("requests, messages"))
+        }
         let own = try await mother.save(messages, ["text": "She coughs"])
         #expect(try await doctor.get(own).shows("A guardian will read"))
         try await appoint(mother, "acts", "read")
@@ -214,6 +238,50 @@ private struct HomeStage {
         try await appoint(mother, "acts", "read", isActive: false)
         #expect(try await mother.get(own).status == 404)
         #expect(try await doctor.get(own).shows("can no longer read"))
+    }
+
+    func leaveUnanswered() async throws {
+        let admin = hospital.administrator
+        let path = try await ben.save("/patients/ben/messages", ["text": "Is it serious?"])
+        func warnings() async throws -> [Bool] {
+            try await [
+                ben.get("/home").shows("Nobody has answered"),
+                ben.get(path).shows("Nobody has answered"),
+                nurse.get("/home").shows("Overdue"),
+                admin.get("/home").shows("Overdue messages: 1."),
+            ]
+        }
+        #expect(try await !warnings().contains(true))
+        let store = hospital.node.services[Conversations.self].store
+        try await store.update(String(path.trimmingPrefix(Conversation.path("")))) { known in
+            var aged = try #require(known)
+            aged.messages = aged.messages.map {
+                .init(
+                    person: $0.person, text: $0.text, atMs: $0.atMs - Conversation.overdueMs,
+                    key: $0.key)
+            }
+            return aged
+        }
+        try await ben.save(path, ["text": "A reminder"])
+        #expect(try await !warnings().contains(false))
+        try await nurse.save(path + "?seen=2", ["text": "No"])
+        #expect(try await !warnings().contains(true))
+    }
+
+    func compareUnlikeValues() async throws {
+        let values = [
+            #"9,"unit":"ng/L""#, #"0.1,"comparator":"<","unit":"ug/L""#, #"0.2,"unit":"ug/L""#,
+            #"0.3,"unit":"ug/L""#,
+        ]
+        for (year, value) in zip(2020..., values) {
+            try await hospital.put(
+                "Observation", "t\(year)",
+                subject + #","status":"final","code":{"text":"Troponin"},"#
+                    + #""effectiveDateTime":"\#(year)","valueQuantity":{"value":\#(value)}"#)
+        }
+        #expect(
+            try await ada.get(results + "/Observation/t2023").shows(
+                "&lt;0.1 ", "9 ng/L", "different units", "graph leaves out"))
     }
 
     func blockTheStaff() async throws {

@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import FeatureKit
 import LedgerCore
@@ -16,6 +17,8 @@ struct Conversation: PatientRecordValue {
 
     static let kind = "care-conversation"
     static let waitingKey = "waiting"
+    /// A weekend and a working day.
+    static let overdueMs = Duration.days(3).signedMs
 
     let id: String
     /// The ledger id of the Patient.
@@ -44,6 +47,10 @@ struct Conversation: PatientRecordValue {
     /// Of the first unanswered message: a reminder does not send it to the end of the queue.
     var waitingSinceMs: Int64 {
         messages.reversed().prefix { $0.person == author }.last?.atMs ?? lastMs
+    }
+
+    func isOverdue(atMs nowMs: Int64) -> Bool {
+        isWaiting && nowMs - waitingSinceMs >= Self.overdueMs
     }
 
     var filing: PatientFiling {

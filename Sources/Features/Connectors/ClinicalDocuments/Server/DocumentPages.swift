@@ -20,7 +20,7 @@ extension ClinicalDocumentsFeature: EndpointProvider {
             permission: .rolesOrOwnRecord(Permissions.authors),
             traits: [.onRecords, .inEmergencies],
             summary: "Shows the sections of a C-CDA document or a patient summary.", problems: [404]
-        ) { try await DocumentPage($0).response() }
+        ) { try await DocumentPage($0).response() }.translated
     ]
 }
 
@@ -80,7 +80,7 @@ extension ClinicalDocumentsFeature: PageContributor {
                 WorkItem(
                     reading.title,
                     path: "/patients/\(patient.fhirID)/documents/\(found.row.fhirID)",
-                    detail: facts.compactMap { $0 }.joined(separator: " · ")))
+                    detail: Local.joined(facts.compactMap { $0 }, separator: " · ")))
         }
         return items
     }
@@ -117,24 +117,33 @@ private struct DocumentPage: RouteHandler {
         return await page(title: document.title, kind: "document") { html in
             html.styleSheet("documents.css")
             html.element("p", [("class", "quiet")]) { html in
-                html.element("a", [("href", path)], person["name"]?.humanName ?? "No name")
+                html.element(
+                    "a", [("href", path)], person["name"]?.humanName ?? localized("No name"))
                 let facts = [
-                    person["birthDate"]?.string.map { "born \(Local.date($0))" },
-                    document.date.map { "written \(Local.date($0))" },
+                    person["birthDate"]?.string.map { localized("born \(Local.date($0))") },
+                    document.date.map { localized("written \(Local.date($0))") },
                     document.authors.isEmpty ? nil : document.authors.joined(separator: ", "),
                     document.custodian,
                 ]
-                html.text(facts.compactMap { $0 }.map { " · \($0)" }.joined())
+                html.text(facts.compactMap { $0 }.map { " · \(Local.isolated($0))" }.joined())
             }
             if let status = reference["status"]?.string, status != "current" {
-                let words = status == "superseded" ? "has been replaced" : "was entered in error"
-                html.paragraph("This document \(words).", style: "alert")
+                let words =
+                    status == "superseded"
+                    ? localized("This document has been replaced.")
+                    : localized("This document was entered in error.")
+                html.paragraph(words, style: "alert")
             }
-            html.buttonRow("Download original", "\(path)/records/\(row.reference)/files/0")
+            html.buttonRow(
+                localized("Download original"), "\(path)/records/\(row.reference)/files/0")
             if missingCount > 0 {
                 html.paragraph(
-                    "The record lacks \(missingCount) of this document's entries. It was stored "
-                        + "only as a file, or its header does not match the patient.",
+                    localized(
+                        """
+                        The record lacks \(missingCount) of this document's entries. It was \
+                        stored only as a file, or its header does not match the patient.
+                        """
+                    ),
                     style: "alert")
             }
             html.omissions(of: document)
@@ -147,7 +156,7 @@ private struct DocumentPage: RouteHandler {
     {
         if let bytes = attachment?["data"]?.string.flatMap(Base64.decode) { return bytes }
         guard let kept = attachment?["url"]?.filled.flatMap(Attachments.file(at:)) else {
-            throw NodeError(.notFound, "the document is not stored on this node")
+            throw NodeError(.notFound, translatable("the document is not stored on this node"))
         }
         let file = try await reader.file(id: kept.id, version: kept.version)
         guard file.sizeBytes <= documentBytesMax else { throw unreadable("it is too large") }
@@ -177,14 +186,16 @@ extension HTML {
     fileprivate mutating func omissions(of document: ClinicalDocument) {
         let entries = document.omissions.map { ($0.name.map { "\($0) · " } ?? "") + $0.sentence }
         for (title, count, items) in [
-            ("Entries that are not imported", document.omittedCount, entries),
-            ("Notes on imported entries", document.remarks.count, document.remarks),
+            (localized("Entries that are not imported"), document.omittedCount, entries),
+            (localized("Notes on imported entries"), document.remarks.count, document.remarks),
         ] where count > 0 {
             element("details", [("class", "notes")]) { html in
                 html.element("summary", "\(title) (\(count))")
                 html.element("ul") { html in
                     for item in items { html.element("li", item) }
-                    if count > items.count { html.element("li", "\(count - items.count) more") }
+                    if count > items.count {
+                        html.element("li", localized("\(count - items.count) more"))
+                    }
                 }
             }
         }
@@ -194,8 +205,9 @@ extension HTML {
         if document.sections.count > Self.sectionsUnlistedMax {
             let listed = document.sections.enumerated().filter { $0.element.depth == 0 }
             element("details", [("class", "notes")]) { html in
-                html.element("summary", "Contents")
-                html.element("nav", [("class", "contents"), ("aria-label", "Sections")]) { html in
+                html.element("summary", localized("Contents"))
+                html.element("nav", [("class", "contents"), ("aria-label", localized("Sections"))])
+                { html in
                     for (number, section) in listed {
                         html.element("a", [("href", "#section-\(number)")], section.title)
                     }
@@ -203,7 +215,9 @@ extension HTML {
             }
         }
         for (number, section) in document.sections.enumerated() {
-            element("section", [("id", "section-\(number)"), ("class", "narrative")]) { html in
+            element(
+                "section", [("id", "section-\(number)"), ("class", "narrative"), ("dir", "auto")]
+            ) { html in
                 html.element(section.depth == 0 ? "h2" : "h3", section.title)
                 html.narrative(section.narrative)
             }

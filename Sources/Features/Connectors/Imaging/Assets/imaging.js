@@ -1,6 +1,7 @@
 // The image viewer: moves through a series, and applies window, level and zoom in the browser.
 
 import { framesOf, get, load, reportLines, value, windowed } from "./dicom.js";
+import { localized } from "./localized.js";
 
 const root = document.getElementById("viewer");
 const control = (name) => root.querySelector(`[name=${name}]`);
@@ -9,6 +10,10 @@ const source = document.createElement("canvas");
 
 /** Level and width in Hounsfield units. */
 const presets = { "Soft tissue": [40, 400], Lung: [-600, 1500], Bone: [400, 1800], Brain: [40, 80] };
+const labels = {
+  Default: localized("Default"), "Full range": localized("Full range"), Custom: localized("Custom"),
+  "Soft tissue": localized("Soft tissue"), Lung: localized("Lung"), Bone: localized("Bone"), Brain: localized("Brain"),
+};
 /** Pictures that stay in memory, and how many ahead of the shown one are fetched. */
 const [keptMax, ahead] = [200, 3];
 
@@ -39,7 +44,7 @@ function draw() {
     if (document.activeElement !== control(name)) control(name).value = window ? Math.round(window[name]) : "";
   }
   for (const name of ["center", "width", "preset"]) control(name).disabled = !window;
-  const count = frames.length ? `${position() + 1} of ${frames.length}` : "";
+  const count = frames.length ? localized("{0} of {1}", position() + 1, frames.length) : "";
   caption.textContent = picture ? `${count} · ${Math.round(view.zoom * 100)}%` : count;
   if (!picture) return;
   if (window) {
@@ -63,9 +68,9 @@ async function show() {
     let [next, words] = [null, ""];
     try {
       if (frame.number) next = await fetched(frame);
-      else words = reportLines(frame.set).join("\n") || "This instance is not an image.";
+      else words = reportLines(frame.set).join("\n") || localized("This instance is not an image.");
     } catch (error) {
-      words = `This image cannot be shown: ${error.message}.`;
+      words = localized("This image cannot be shown: {0}.", error.message);
     }
     if (frame !== frames[position()]) continue;
     [picture, message.textContent] = [next, words];
@@ -78,19 +83,19 @@ async function show() {
 async function openSeries() {
   const series = control("series").value;
   const path = `/dicomweb/studies/${root.dataset.study}/series/${series}`;
-  [frames, pictures, picture, message.textContent] = [[], new Map(), null, "Loading…"];
+  [frames, pictures, picture, message.textContent] = [[], new Map(), null, localized("Loading…")];
   reset();
   try {
     const instances = await (await get(`${path}/metadata`, "application/dicom+json")).json();
     if (series !== control("series").value) return;
     frames = framesOf(path, instances);
     const names = value(instances[0], "00080060") === "CT" ? Object.keys(presets) : [];
-    control("preset").replaceChildren(...["Default", ...names, "Full range", "Custom"].map((name) => new Option(name)));
+    control("preset").replaceChildren(...["Default", ...names, "Full range", "Custom"].map((name) => new Option(labels[name], name)));
     control("slice").max = frames.length - 1;
     control("slice").value = frames[0].set["00280008"] ? 0 : Math.floor((frames.length - 1) / 2);
     await show();
   } catch (error) {
-    message.textContent = `This series cannot be shown: ${error.message}.`;
+    message.textContent = localized("This series cannot be shown: {0}.", error.message);
   }
 }
 

@@ -70,6 +70,7 @@ extension HomeHandler {
             }
             menus.append(Self.menu(account, ward: name, isFirst: menus.isEmpty))
         }
+        try await attempt { items += try await unanswered() }
         try await attempt { items += try await notices() }
         let attention = Self.attention(alerts, items, isStaff ? [] : others)
         return (isStaff ? others : []) + [attention] + menus
@@ -144,6 +145,17 @@ extension HomeHandler {
                 detail: line(Local.minute(startMs), json["description"]?.filled))
         }
         return (items, unread)
+    }
+
+    private func unanswered() async throws -> [WorkItem] {
+        try await conversations.all("\(caller.person)", reader).map(\.value).filter {
+            $0.isOverdue(atMs: nowMs) && nowMs - $0.lastMs < Conversation.overdueMs + Self.newsMs
+        }
+        .map {
+            WorkItem(
+                line($0.title, Local.day($0.waitingSinceMs)), path: $0.path,
+                detail: Self.overdueWarning, isUrgent: true)
+        }
     }
 
     private func notices() async throws -> [WorkItem] {

@@ -29,6 +29,12 @@ extension HomeHandler {
         )
     }
 
+    static var overdueWarning: String {
+        localized(
+            "Nobody has answered, and your message may not have been read. Telephone your provider."
+        )
+    }
+
     private static var readOnly: String {
         localized(
             "You may read this record, but not write to the care team. Telephone your provider.")
@@ -150,6 +156,9 @@ extension HomeHandler {
             guard try conversations.reachesStaff(conversation) else {
                 return [Conversations.unreachable]
             }
+            if conversation.isOverdue(atMs: nowMs) {
+                return [Self.overdueWarning, Self.urgentWarning]
+            }
             let isRefill = conversation.prescription != nil && conversation.isWaiting
             return (isRefill ? [Self.refillWarning] : []) + [Self.urgentWarning]
         }
@@ -227,6 +236,12 @@ extension HomeHandler {
         }
         let isDoctor = try caller.holds(.practitioner)
         return { html in
+            guard renewal != nil || entry.state.isCurrent else {
+                // Its directions would read as an instruction to go on.
+                html.element("h2") { $0.element("bdi", entry.title) }
+                return html.paragraph(
+                    localized("This prescription has ended or was stopped."), style: "alert")
+            }
             (renewal ?? entry).write(&html)
             if let renewal {
                 html.element("p", localized("This new prescription replaces the earlier one."))
@@ -235,7 +250,9 @@ extension HomeHandler {
                         localized("Open the prescription"),
                         "/prescriptions/\(renewal.stored.row.fhirID)")
                 }
-            } else if isDoctor, !isOwn, entry.isRefillable {
+            } else if isOwn {
+                html.element("p", localized("The record shows no renewal of this prescription."))
+            } else if isDoctor, entry.isRefillable {
                 html.buttonRow(
                     localized("Renew"), "/prescribe/\(patient.fhirID)?renew=\(row.fhirID)")
             }
@@ -252,7 +269,8 @@ extension HomeHandler {
             items.append(
                 WorkItem(
                     try await reader.nameOfPatient(row), path: one.path,
-                    detail: line(one.title, Local.minute(one.waitingSinceMs))))
+                    detail: line(one.title, Local.minute(one.waitingSinceMs)), badge: badge(one),
+                    isUrgent: one.isOverdue(atMs: nowMs)))
         }
         return await page(title: localized("Patients' messages")) { html in
             html.paragraph(localized("Waiting for an answer: \(waiting.count)"), style: "lead")
@@ -266,9 +284,29 @@ extension HomeHandler {
         guard let oldest = waiting.first?.value else { return nil }
         let item = WorkItem(
             localized("Waiting for an answer: \(waiting.count)"), path: "/patient-messages",
-            detail: localized("The oldest since \(Local.minute(oldest.waitingSinceMs))"))
+            detail: localized("The oldest since \(Local.minute(oldest.waitingSinceMs))"),
+            badge: badge(oldest), isUrgent: oldest.isOverdue(atMs: nowMs))
         return {
             $0.section(localized("Patients' messages"), id: "patient-messages", listing: [item])
+        }
+    }
+
+    private func badge(_ conversation: Conversation) -> String? {
+        conversation.isOverdue(atMs: nowMs) ? localized("Overdue", context: "message") : nil
+    }
+
+    /// Tells an administrator, who may read none of them, that the queue is not being worked.
+    func overdueAtHome() async throws -> PageSection? {
+        let count = try await conversations.store.all(withKey: Conversation.waitingKey).count {
+            try $0.value.isOverdue(atMs: nowMs) && conversations.reachesStaff($0.value)
+        }
+        guard count > 0 else { return nil }
+        return { html in
+            html.section(localized("Patients' messages"), id: "patient-messages") {
+                $0.paragraph(
+                    localized("Overdue messages: \(count). Ask a doctor or nurse to answer them."),
+                    style: "alert")
+            }
         }
     }
 

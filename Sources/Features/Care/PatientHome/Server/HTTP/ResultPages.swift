@@ -66,6 +66,15 @@ extension HomeHandler {
                 guard series.contains(where: { $0.path != result.path }) else { continue }
                 html.section(localized("Trend"), id: "trend-\(place)") { html in
                     Self.plot(series, &html)
+                    if Set(series.map(\.measurement?.unit)).count > 1 {
+                        html.paragraph(
+                            localized(
+                                """
+                                These values have different units. Compare only those with the \
+                                same unit.
+                                """
+                            ), style: "alert")
+                    }
                     html.worklist(series.map(\.historyItem), empty: "")
                 }
             }
@@ -112,6 +121,10 @@ extension HomeHandler {
                     String((result.measurement?.time ?? "").prefix("2000-01".count)))
                 chart.xLabel(Local.isolated(month), at: Double(result.timeMs), anchor: anchor)
             }
+        }
+        if run.count < series.count {
+            html.paragraph(
+                localized("The graph leaves out some of the values below."), style: "quiet")
         }
     }
 }
@@ -160,8 +173,8 @@ extension TestResult {
         case .critical:
             localized(
                 """
-                This may need urgent care. Unless your care team has spoken to you about it, call \
-                them or the emergency number now.
+                This may need urgent care, and a clinician may not have seen it yet. Unless your \
+                care team has spoken to you about it, call them or the emergency number now.
                 """
             )
         case .abnormal:

@@ -94,7 +94,7 @@ extension ImagingFeature: EndpointProvider {
         "/patients/{id}/imaging/{study}", name: "imageViewer",
         permission: .rolesOrOwnRecord(Permissions.authors), traits: [.onRecords, .inEmergencies],
         summary: "Shows the images of a study beside its report.", problems: [404]
-    ) { try await ViewerPage($0).response() }
+    ) { try await ViewerPage($0).response() }.translated
 
     private static func dicom(
         _ summary: String, _ types: [String], _ schema: JSONSchema,

@@ -60,10 +60,11 @@ extension Study {
     fileprivate var summary: String {
         let modalities = json.items("modality").compactMap { $0["code"]?.string }
         let count = instances.count
-        return [
+        let facts: [String?] = [
             json["started"]?.string.map(Local.date), modalities.joined(separator: ", "),
             localized("\(count) image", plural: "\(count) images", count: count),
-        ].compactMap { $0 }.joined(separator: " · ")
+        ]
+        return Local.joined(facts.compactMap { $0 }, separator: " · ")
     }
 
     fileprivate func viewerPath(patient: String) -> String { "/patients/\(patient)/imaging/\(uid)" }
@@ -86,8 +87,11 @@ struct ViewerPage: RouteHandler {
         return await page(title: study.title, kind: "viewer") { html in
             html.styleSheet("imaging.css")
             html.element("p", [("class", "quiet")]) { html in
-                html.element("a", [("href", patientPath)], person["name"]?.humanName ?? "No name")
-                let birth = person["birthDate"]?.string.map { ", born \(Local.date($0))" }
+                html.element(
+                    "a", [("href", patientPath)], person["name"]?.humanName ?? localized("No name"))
+                let birth = person["birthDate"]?.string.map {
+                    ", " + localized("born \(Local.date($0))")
+                }
                 html.text("\(birth ?? "") · \(study.summary)")
             }
             for note in study.json.items("note").compactMap({ $0["text"]?.filled }) {
@@ -95,12 +99,12 @@ struct ViewerPage: RouteHandler {
             }
             html.element("div", [("class", "reading")]) { html in
                 html.viewer(study)
-                html.section("Report", id: "report") { html in
+                html.section(localized("Report", context: "document"), id: "report") { html in
                     for (row, report) in reports {
                         html.report(report, path: "\(patientPath)#\(row.reference)")
                     }
                     guard reports.isEmpty else { return }
-                    html.paragraph("This study has no report yet.", style: "quiet")
+                    html.paragraph(localized("This study has no report yet."), style: "quiet")
                 }
             }
             html.script("imaging.js")
@@ -141,37 +145,67 @@ extension HTML {
         let series = study.series.map { series in
             let name =
                 series.json["description"]?.filled ?? series.json["modality"]?["code"]?.filled
-            return (series.uid, "\(name ?? "Series") (\(series.instances.count))")
+            return (series.uid, "\(name ?? localized("Series")) (\(series.instances.count))")
         }
         element("div", [("id", "viewer"), ("data-study", study.uid)]) { html in
             html.element("div", [("class", "controls")]) { html in
-                html.select("Series", "series", series)
-                html.raw(
-                    """
-                    <label>Window<select name="preset"></select></label>\
-                    <label>Level<input name="center" type="number" step="any"></label>\
-                    <label>Width<input name="width" type="number" step="any" min="1"></label>\
-                    <span><button class="plain" name="out" aria-label="Zoom out">−</button> \
-                    <button class="plain" name="in" aria-label="Zoom in">+</button> \
-                    <button class="plain" name="reset">Reset</button></span>
-                    """)
+                html.select(localized("Series"), "series", series)
+                html.viewerControls()
             }
-            html.raw(
-                """
-                <div class="stage"><canvas tabindex="0" role="img" aria-label="Image"></canvas>\
-                <output></output><p class="message" role="status">Loading…</p></div>\
-                <input name="slice" type="range" min="0" max="0" aria-label="Image number">\
-                <p class="quiet hint">Scroll or use ↑ ↓ to move through the series. Drag to change \
-                window and level, and Shift-drag or use two fingers to pan. Ctrl-scroll or \
-                + − zooms. Not for primary diagnosis.</p>
-                """)
+            html.element("div", [("class", "stage")]) { html in
+                html.element(
+                    "canvas",
+                    [("tabindex", "0"), ("role", "img"), ("aria-label", localized("Image"))], "")
+                html.element("output", "")
+                html.element(
+                    "p", [("class", "message"), ("role", "status")], localized("Loading…"))
+            }
+            html.void(
+                "input",
+                [
+                    ("name", "slice"), ("type", "range"), ("min", "0"), ("max", "0"),
+                    ("aria-label", localized("Image number")),
+                ])
+            html.paragraph(
+                localized(
+                    """
+                    Scroll or use ↑ ↓ to move through the series. Drag to change window and \
+                    level, and Shift-drag or use two fingers to pan. Ctrl-scroll or + − zooms. \
+                    Not for primary diagnosis.
+                    """
+                ), style: "quiet hint")
+        }
+    }
+
+    private mutating func viewerControls() {
+        select(localized("Window", context: "image"), "preset", [])
+        let number: [Attribute] = [("type", "number"), ("step", "any"), ("dir", "ltr")]
+        element("label") { html in
+            html.text(localized("Level", context: "image"))
+            html.void("input", [("name", "center")] + number)
+        }
+        element("label") { html in
+            html.text(localized("Width", context: "image"))
+            html.void("input", [("name", "width"), ("min", "1")] + number)
+        }
+        element("span") { html in
+            for (name, sign, label) in [
+                ("out", "−", localized("Zoom out")), ("in", "+", localized("Zoom in")),
+            ] {
+                html.element(
+                    "button", [("class", "plain"), ("name", name), ("aria-label", label)], sign)
+                html.text(" ")
+            }
+            html.element("button", [("class", "plain"), ("name", "reset")], localized("Reset"))
         }
     }
 
     fileprivate mutating func report(_ report: JSONView, path: String) {
         let author = (report.items("resultsInterpreter") + report.items("performer")).first
         let facts = [
-            report["status"]?.filled.map { $0.prefix(1).uppercased() + $0.dropFirst() },
+            report["status"]?.filled.map(translatedTerm).map {
+                $0.prefix(1).uppercased() + $0.dropFirst()
+            },
             author?["display"]?.filled, report["issued"]?.string.map(Local.date),
         ]
         let texts = report.items("presentedForm").compactMap { form -> String? in
@@ -182,9 +216,11 @@ extension HTML {
         }
         element("article") { html in
             html.element("h3") {
-                $0.element("a", [("href", path)], report["code"]?.concept ?? "Report")
+                $0.element(
+                    "a", [("href", path)],
+                    report["code"]?.concept ?? localized("Report", context: "document"))
             }
-            html.paragraph(facts.compactMap { $0 }.joined(separator: " · "), style: "quiet")
+            html.paragraph(Local.joined(facts.compactMap { $0 }, separator: " · "), style: "quiet")
             for text in texts { html.element("p", text) }
             if let conclusion = report["conclusion"]?.filled {
                 html.element("p") { $0.element("strong", conclusion) }

@@ -152,7 +152,8 @@ extension PrescriptionHandler {
             Field(
                 "quantity", localized("Quantity"), isRequired: true,
                 hint: localized("At most \(view.shown(view.entry.available)) now."),
-                initial: values["quantity"] ?? Amount(view.entry.available).shown()),
+                initial: values["quantity"]
+                    ?? DecimalText.editable(Amount(view.entry.available).description)),
             Field(
                 "pack", localized("Pack code"),
                 hint: localized("Scan the DataMatrix code, if the pack has one."),

@@ -45,7 +45,7 @@ extension PrescriptionHandler {
         fields += [
             Field(
                 "quantity", localized("Quantity of one supply"), isRequired: true,
-                initial: DecimalText.dose(order?.quantity?.digits ?? "")),
+                initial: DecimalText.editable(order?.quantity?.digits ?? "")),
             Field(
                 "unit", localized("Unit"),
                 initial: unit == Self.usualUnit ? translatedTerm(unit) : unit),

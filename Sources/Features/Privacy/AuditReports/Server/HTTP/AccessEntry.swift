@@ -70,6 +70,10 @@ extension AccessEntry {
             return try isOthers && !isHandOver && !trace.withholds(receipt)
         }
         let home = try node.engine.state.member(node.identity.member)?.description_p.name ?? ""
+        // Withholding the whole event instead would tell a guardian that there is a secret.
+        let isPatient = try records.patients(ofPerson: request.caller.person).contains {
+            try records.index.subject(of: $0.record) == trace.subject
+        }
         var entries: [AccessGroup: AccessEntry] = [:]
         for receipt in found.receipts {
             let atMs = Int64(clamping: receipt.readMs)
@@ -96,7 +100,7 @@ extension AccessEntry {
             entry.kinds.insert(receipt.use)
             for record in receipt.records where entry.types.count <= AccessEntry.typesMax {
                 let row = try Identifier(record).flatMap { try records.index.current(record: $0) }
-                if let row { entry.types.insert(row.type) }
+                if let row, isPatient || !row.isPrivate { entry.types.insert(row.type) }
             }
             entries[group] = entry
         }
