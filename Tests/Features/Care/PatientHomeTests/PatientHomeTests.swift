@@ -94,7 +94,7 @@ private struct HomeStage {
         #expect(try await ada.get(results + "/Observation/old").shows("a newer result"))
         #expect(
             try await ada.get("/patients/ada/summary").shows(
-                "Ada Quill", "7.2 mmol/L", "does not mean that there are none"))
+                "Ada Quill", "7.2 mmol/L", "Critical high", "does not mean that there are none"))
         #expect(
             try await ada.get(page, headers: ["accept-language": "es"]).shows(
                 "atención urgente", "7.2 mmol/L"))
@@ -171,6 +171,7 @@ private struct HomeStage {
             subject + #","status":"active","medicationCodeableConcept":{"text":"ramipril"}"#)
         #expect(try await ada.get("/patients/ada/medicines").shows("more than once"))
         #expect(!list.shows("more than once"))
+        #expect(try await ada.get("/patients/ada/summary").shows("more than once"))
         try await prescribe("Digoxin")
         let late = try await ada.save(refill("Digoxin"))
         try await prescribe("Digoxin", "stopped")

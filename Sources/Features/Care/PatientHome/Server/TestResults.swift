@@ -142,7 +142,7 @@ struct TestResults {
             when: Self.day(reading.time.start), measurement: nil)
     }
 
-    private static func day(_ time: String?) -> String {
+    static func day(_ time: String?) -> String {
         time.map { Local.date(String($0.prefix("2000-01-01".count))) } ?? localized("undated")
     }
 }

@@ -41,12 +41,7 @@ extension HomeHandler {
                     entry.write(&html)
                     if medicines.count(where: entry.isSameMedicine) > 1 {
                         html.paragraph(
-                            localized(
-                                """
-                                This medicine is listed more than once. Do not add the doses \
-                                together without asking your doctor or pharmacist.
-                                """
-                            ), style: "alert")
+                            Self.duplicateWarning, style: "alert")
                     }
                     if let keeper {
                         html.paragraph(
@@ -106,6 +101,15 @@ extension HomeHandler {
         return try await frame(account).answer(form: form) { try await send($0, in: request) }
     }
 
+    static var duplicateWarning: String {
+        localized(
+            """
+            This medicine is listed more than once. Do not add the doses together without asking \
+            your doctor or pharmacist.
+            """
+        )
+    }
+
     static var refillWarning: String {
         localized(
             """
@@ -123,7 +127,7 @@ extension MedicationEntry {
             && caveat == nil
     }
 
-    fileprivate func isSameMedicine(as other: MedicationEntry) -> Bool {
+    func isSameMedicine(as other: MedicationEntry) -> Bool {
         name != nil && name?.lowercased() == other.name?.lowercased()
             || concepts.compactMap(\.code).contains(
                 where: other.concepts.compactMap(\.code).contains)

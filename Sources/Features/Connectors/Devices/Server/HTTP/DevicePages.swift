@@ -92,6 +92,16 @@ extension DeviceHandler {
                         + "Set the policy again to take over.", style: "alert")
             }
             for alert in alerts { html.deviceAlert(alert, mayAcknowledge: treats) }
+            if !alerts.isEmpty, !treats {
+                html.element(
+                    "p",
+                    localized(
+                        """
+                        A clinician may not have seen this alert. If you feel unwell, call your \
+                        care team or the emergency number.
+                        """
+                    ))
+            }
             let ids = alerts.map(\.row.fhirID).joined(separator: " ")
             html.element(
                 "div", [("id", "device-chart"), ("data-device", device.id), ("data-alerts", ids)]

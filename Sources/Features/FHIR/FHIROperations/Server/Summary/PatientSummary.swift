@@ -158,7 +158,7 @@ extension Record {
 extension FHIROperationsFeature {
     /// The tables of `$summary` for the Patient in a call's path. A row begins with a name.
     package static func summaryText(_ context: RouteContext) async throws -> [(
-        title: String, rows: [[String]]
+        title: String, rows: [SummaryRow]
     )] {
         try await OperationHandler(context).summaryDocument().tables
     }

@@ -1,7 +1,10 @@
-import FHIR
+package import FHIR
 import FHIRAPI
 import LedgerCore
 import RecordStore
+
+/// An entry's name, details, status, date and source, and its resource.
+package typealias SummaryRow = (cells: [String], resource: JSONView)
 
 /// Composes the document Bundle of an International Patient Summary (HL7 FHIR IPS 1.1).
 struct SummaryDocument {
@@ -20,7 +23,7 @@ struct SummaryDocument {
     var sources: [Identifier?: String] = [:]
     private var sections: [JSONObject] = []
     /// The cells of each section's narrative.
-    private(set) var tables: [(title: String, rows: [[String]])] = []
+    private(set) var tables: [(title: String, rows: [SummaryRow])] = []
     /// Entries that exist in this document alone.
     private var composed: [JSONObject] = []
 
@@ -54,7 +57,7 @@ struct SummaryDocument {
             entries = [compose(statement(of: absence, gap: gap))]
             text = SummaryNarrative.paragraph(gap ?? absence.display)
         }
-        tables.append((section.title, cells))
+        tables.append((section.title, zip(cells, items).map { ($0, $1.resource) }))
         sections.append(
             JSONObject([
                 "title": section.title, "code": Self.concept("http://loinc.org", section.loinc),
