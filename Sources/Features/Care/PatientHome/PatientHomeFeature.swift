@@ -87,14 +87,14 @@ extension PatientHomeFeature: PageContributor, HomeLayout {
             return nil
         }
         let handler = HomeHandler(context: RouteContext(handlers, call))
-        guard !Conversations.clinicians.isDisjoint(with: caller.roles) else {
-            guard case .home = slot, caller.holds(.administrator) else { return nil }
-            return try await handler.overdueAtHome()
-        }
-        return switch slot {
-        case .home: try await handler.queueAtHome()
-        case .patient(let patient): try await handler.conversations(inChartOf: patient)
-        case .patientActions, .record: nil
+        let isClinician = !Conversations.clinicians.isDisjoint(with: caller.roles)
+        switch slot {
+        case .home:
+            if isClinician, let queue = try await handler.queueAtHome() { return queue }
+            return caller.holds(.administrator) ? try await handler.overdueAtHome() : nil
+        case .patient(let patient) where isClinician:
+            return try await handler.conversations(inChartOf: patient)
+        default: return nil
         }
     }
 

@@ -2,6 +2,7 @@ import Contracts
 import FHIR
 import FeatureKit
 import LedgerCore
+import NodeSupport
 import Testing
 
 @testable import NodeTestSupport
@@ -242,7 +243,7 @@ private struct HomeStage {
     }
 
     func leaveUnanswered() async throws {
-        let admin = hospital.administrator
+        let admin = try await hospital.enrol(.administrator)
         let path = try await ben.save("/patients/ben/messages", ["text": "Is it serious?"])
         func warnings() async throws -> [Bool] {
             try await [
@@ -285,19 +286,31 @@ private struct HomeStage {
                 "&lt;0.1 ", "9 ng/L", "different units", "graph leaves out"))
     }
 
-    func blockTheStaff() async throws {
-        let path = try await ben.save("/patients/ben/messages", ["text": "Hello"])
+    private func object(_ more: String = "") async throws {
         let prepared = try await ben.post(
             "/api/v1/consents",
             json: """
                 {"resourceType":"Consent","patient":{"reference":"Patient/ben"},
-                "provision":{"type":"deny"}}
+                "provision":{"type":"deny"\(more)}}
                 """)
         var command = WireBasisCommand()
         command.open = try Wire.decode(
             WireOpenBasis.self, from: try #require(prepared.json.at("command").flatMap(Hex.decode)),
             what: "command", limitBytes: WireLimit.intentBytes)
         try await ben.stamp("basis", Wire.encode(command))
+    }
+
+    func blockTheStaff() async throws {
+        let path = try await ben.save("/patients/ben/messages", ["text": "Hello"])
+        let proof = "/patients/ben/records/Patient/ben/proof"
+        try await object(
+            """
+            ,"action":[{"coding":[{"code":"disclose",
+            "system":"http://terminology.hl7.org/CodeSystem/consentaction"}]}]
+            """)
+        #expect(try await doctor.get(proof).text.contains("may only read"))
+        try await object()
+        #expect(try await !doctor.get(proof).text.contains("may only read"))
         #expect(try await doctor.get(path).status == 404)
         #expect(try await ben.get(path).shows("No clinician here may read"))
         let refused = try await ben.post("/patients/ben/messages", form: ["text": "Anyone?"])

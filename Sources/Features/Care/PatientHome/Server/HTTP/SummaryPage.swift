@@ -6,6 +6,7 @@ import FeatureKit
 import HTTPKit
 import Hummingbird
 import Localization
+import NodeSupport
 import Portal
 import RecordStore
 
