@@ -31,6 +31,8 @@ class Crawl:
         self.vocabulary = Vocabulary(ROOT)
         self.faults: dict[str, str] = {}
         self.pages = 0
+        # The record whose panel is inspected. The newest one would depend on when the monitor last wrote.
+        self.record = ""
 
     def start(self, locale: str) -> None:
         self.browser.devtools("Network.clearBrowserCookies", {})
@@ -60,7 +62,8 @@ class Crawl:
     def inspect(self) -> list[str]:
         """Notes the faults of the open page, and returns its links."""
         if self.browser.run("return document.body.dataset.page") == "patient":
-            self.click("#list a")
+            self.browser.wait("document.querySelector('#list a')")
+            self.browser.run(f"location.hash = {self.record!r}")
             self.click("[data-act=verify]")
             self.browser.wait("document.querySelector('.panel .not')")
         if self.browser.run("return Boolean(document.querySelector('#signal, #device-chart'))"):
@@ -114,6 +117,9 @@ class Crawl:
         self.log_in("patient", "ar-XA")
         everything = f"/fhir/Patient/{patient}/$everything?_count=1000"
         self.vocabulary.add_records(self.browser.run(f"return fetch({everything!r}).then((one) => one.text())"))
+        thyrotropin = f"/fhir/Observation?patient={patient}&status=corrected"
+        found = self.browser.run(f"return fetch({thyrotropin!r}).then((one) => one.json())")
+        self.record = "Observation/" + found["entry"][0]["resource"]["id"]
         self.follow(["/home", "/keys"], all_are_translated=True)
 
         self.log_in("doctor", "es-XA")
