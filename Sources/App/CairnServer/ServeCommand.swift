@@ -111,9 +111,7 @@ package struct ServeCommand: AsyncParsableCommand {
     package func run() async throws {
         let (command, settings) = try configured()
         do {
-            try await EtcdAccount.$current.withValue(try command.etcd.account()) {
-                try await command.run(settings)
-            }
+            try await command.run(settings)
         } catch  where command.output.json && !output.json {
             // The caller knows only the command line's --json.
             let failure = CommandFailure(error)

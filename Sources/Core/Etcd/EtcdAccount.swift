@@ -2,10 +2,7 @@ import FoundationEssentials
 import Ordering
 
 /// A user of an etcd cluster with `auth enable`.
-package struct EtcdAccount: Sendable {
-    /// The account of every client that is created in this task or its children.
-    @TaskLocal package static var current: EtcdAccount?
-
+package struct EtcdAccount: Sendable, Equatable {
     let user: String
     private let passwordFile: String
     /// Those that the operator named, as opposed to the ledger's or a proposal's.

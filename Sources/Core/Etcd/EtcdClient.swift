@@ -15,7 +15,7 @@ package final class EtcdClient: Sendable {
     package let endpoints: [String]
     private let http: HTTPClient
     private let shared = Mutex(Shared())
-    private let session = EtcdAccount.current.map(EtcdSession.init)
+    private let session: EtcdSession?
 
     private struct Shared {
         var current = 0
@@ -35,7 +35,8 @@ package final class EtcdClient: Sendable {
     /// - Throws: `EtcdError.settings` if a file cannot be used.
     package init(_ settings: EtcdSettings) throws(EtcdError) {
         guard !settings.endpoints.isEmpty else { throw .settings("no etcd endpoint is named") }
-        try EtcdAccount.current?.requireTrusted(settings)
+        try settings.account?.requireTrusted(settings)
+        session = settings.account.map(EtcdSession.init)
         endpoints = settings.endpoints
         var configuration = HTTPClient.Configuration(
             tlsConfiguration: try settings.tls(), redirectConfiguration: .disallow,

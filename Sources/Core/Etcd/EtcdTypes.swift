@@ -1,4 +1,4 @@
-/// Where an etcd cluster is, and the PEM files with which it is reached.
+/// Where an etcd cluster is, and the PEM files and account with which it is reached.
 package struct EtcdSettings: Sendable, Equatable {
     /// URLs without a path.
     package var endpoints: [String]
@@ -7,6 +7,8 @@ package struct EtcdSettings: Sendable, Equatable {
     /// The client certificate and its private key.
     package var certificate: String?
     package var key: String?
+    /// For a cluster with authentication enabled.
+    package var account: EtcdAccount?
 
     package init(
         endpoints: [String] = [], authority: String? = nil, certificate: String? = nil,

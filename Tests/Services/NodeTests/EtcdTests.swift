@@ -75,11 +75,10 @@ struct EtcdTests {
         try await withEtcd { settings, folder in
             try FileSystem.write(Array("secret".utf8), to: folder + "/password", mode: 0o600)
             func probe(_ settings: EtcdSettings, named: [String] = []) async throws {
-                let account = try EtcdAccount(
+                var settings = settings
+                settings.account = try EtcdAccount(
                     user: "clinic", passwordFile: folder + "/password", endpoints: named)
-                try await EtcdAccount.$current.withValue(account) {
-                    try await EtcdClient.probe(settings)
-                }
+                try await EtcdClient.probe(settings)
             }
             try await probe(settings)
             var (anyAuthority, plain) = (settings, settings)

@@ -49,14 +49,13 @@ package struct EtcdOptions: ParsableArguments {
     }
 
     /// - Throws: `CommandFailure` with status 2.
-    func account() throws -> EtcdAccount? {
+    private func account(at endpoints: [String]) throws -> EtcdAccount? {
         guard etcdUser != nil || etcdPassword != nil else { return nil }
         // Do not echo the path, which may be the password itself.
         let hint = "give --etcd-user NAME and --etcd-password FILE, a file with the password"
         guard let etcdUser, let etcdPassword else {
             throw CommandFailure.usage("etcd's user and password must be set together", hint: hint)
         }
-        let endpoints = try EtcdEndpoints.parse(urls)
         guard !endpoints.isEmpty || etcdCA != nil else {
             throw CommandFailure.usage(
                 "--etcd-password needs --etcd-ca or --etcd",
@@ -73,10 +72,11 @@ package struct EtcdOptions: ParsableArguments {
     ///
     /// - Parameter isFounding: whether etcd must answer, too: a network is founded on it for good.
     func settings(isFounding: Bool) async throws -> EtcdSettings {
-        let settings = EtcdSettings(
+        var settings = EtcdSettings(
             endpoints: try EtcdEndpoints.parse(urls),
             authority: etcdCA,
             certificate: etcdCert, key: etcdKey)
+        settings.account = try account(at: settings.endpoints)
         do {
             try settings.checkFiles()
         } catch {
