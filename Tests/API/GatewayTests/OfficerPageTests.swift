@@ -125,7 +125,13 @@ import Testing
             let result = try await server.submit(item, as: .wallet(officer.key))
             try #require(result.error + result.receipt.refused == "")
             let erasure = Intent.id(of: [UInt8](item.intent))
-            try #require(await officer.get("/api/v1/erasures/\(erasure)/certificate").status == 200)
+            // Each request waits a while, and gets 503 if the erasure is still running.
+            var status = 503
+            for _ in 0..<10 where status == 503 {
+                status = try await Int(
+                    officer.get("/api/v1/erasures/\(erasure)/certificate").status)
+            }
+            try #require(status == 200)
             let erased = try await officer.get(path)
             #expect(erased.status == 200 && !erased.text.contains("&lt;i&gt;"))
         }

@@ -147,7 +147,7 @@ struct SnapshotTests {
         _ = try await EscrowStage.give("erasure", hold.bytes, version: 1, at: node.node)
         var version = WireContractVersion()
         version.contract = "people"
-        version.version = 4
+        version.version = 5
         version.oldest = 2
         var command = WireMembersCommand()
         command.activate.versions = [version]

@@ -43,11 +43,19 @@ extension AccountsFeature: EndpointProvider {
                 "/accounts/{id}/withdraw", name: "withdrawInvitation", permission: .roles(staff),
                 summary: "Withdraws an invitation."
             ) { try await AccountHandler($0).withdrawInvitation() },
+            Endpoint(
+                .get, "/accounts/{id}", name: "accountPage", permission: .roles(staff),
+                traits: [.onRecords, .page],
+                documentation: APIOperation(
+                    summary: "Shows an invitation, or leads to the form for a new one.",
+                    answers: [(200, [("text/html", APISchema.string)]), (303, [])],
+                    problems: [404, 409, 410, 422], form: .page)
+            ) { try await AccountHandler($0).accountPage() },
+            Endpoint.post(
+                "/accounts/{id}", name: "accountPageSubmit", permission: .roles(staff),
+                summary: "Prepares an invitation's passkey for signing."
+            ) { try await AccountHandler($0).accountPage() },
         ]
-        + Endpoint.form(
-            "/accounts/{id}", name: "accountPage", permission: .roles(staff),
-            summary: "Shows an invitation, and prepares its passkey for signing."
-        ) { try await AccountHandler($0).accountPage() }
         + Endpoint.form(
             "/accounts/{id}/invite", name: "inviteAccount",
             permission: .roles(desk.union([.administrator])),
