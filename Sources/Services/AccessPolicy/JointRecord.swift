@@ -1,7 +1,9 @@
+import AccessAudit
 package import Contracts
 import FHIR
 import FHIRSearch
 package import LedgerCore
+import NodeSupport
 package import RecordStore
 import SearchIndex
 
@@ -26,9 +28,25 @@ enum JointRecord {
     }
 }
 
+extension RecordReader {
+    /// Audits an access to a record. A joint record's other patients count as listed, unless the
+    /// reader is a fellow patient, of whom they must not learn. For a copy, the custodian does it.
+    func audit(_ note: AccessNote, of found: FoundRecord) throws {
+        trail.add(note, record: found.row.record)
+        guard JointRecord.parameters[found.row.type] != nil, note.kind != .refusal,
+            found.data.share == nil, note.step != .own, !isPatientOrGuardian
+        else { return }
+        for other in try access.otherPatients(of: found.data) {
+            var listing = AccessNote(.listing, of: other.subject, nil)
+            listing.step = note.step
+            trail.add(listing, record: found.row.record)
+        }
+    }
+}
+
 extension AccessControl {
     /// The Patients of a joint record, except the one under whom it is filed.
-    func otherPatients(of data: AccessedData) throws -> [AccessedData] {
+    package func otherPatients(of data: AccessedData) throws -> [AccessedData] {
         guard let parameter = JointRecord.parameters[data.type] else { return [] }
         let entries = try data.entries ?? records.index.ask { try $0.entries(data.record) }
         return try entries.compactMap { entry in
@@ -38,15 +56,34 @@ extension AccessControl {
         }.filter { $0.subject != data.subject }
     }
 
-    /// What other patients forbid another member of a patient's joint records.
+    /// What other patients forbid another member of a patient's joint records. Every version
+    /// counts, since the member may hold one that names a patient who was removed later.
     package func jointObjections(
         beside subject: Identifier, to member: Identifier, for purposes: Choice<PurposeOfUse>
-    ) throws -> [AccessRule] {
+    ) async throws -> [AccessRule] {
         guard rules.mayForbid else { return [] }
-        return try JointRecord.parameters.keys.sorted()
+        let joint = try JointRecord.parameters.keys.sorted()
             .flatMap { try records.index.records(ofSubject: subject, type: $0) }
             .compactMap { try records.index.found(record: $0.record) }
-            .flatMap { try jointObjections(about: $0.data, to: member, for: purposes) }
+        var objections = [AccessRule]()
+        for found in joint {
+            objections += try jointObjections(about: found.data, to: member, for: purposes)
+            guard found.row.version > 1 else { continue }
+            for row in try records.index.history(record: found.row.record).dropFirst()
+            where !row.deleted {
+                do {
+                    objections += try await jointObjections(
+                        about: found.data, in: records.open(row), to: member, for: purposes)
+                } catch {
+                    // It may name an objector. Throwing would hold back the other objections.
+                    FailureLog.note("reading a joint record's history", error)
+                    var rule = AccessRule(.objection, source: .zero, .init(.staff(of: member)))
+                    rule.records = [row.record]
+                    objections.append(rule)
+                }
+            }
+        }
+        return objections
     }
 
     /// The same for one record, or an earlier version of it. Each rule names that record instead of

@@ -37,7 +37,7 @@ extension RecordReader {
             let shown = try withoutDuplicates(
                 all.filter { notes[$0.row.record] != nil }, of: person)
             for found in shown {
-                if let note = notes[found.row.record] { trail.add(note, record: found.row.record) }
+                if let note = notes[found.row.record] { try audit(note, of: found) }
             }
             return shown.map(\.row)
         }

@@ -17,7 +17,7 @@ extension RecordReader {
         }
         var note = AccessNote(decision.isPermitted ? kind : .refusal, of: subject, decision)
         note.custodian = custodian(of: found)
-        trail.add(note, record: found.row.record)
+        try audit(note, of: found)
         return decision.isPermitted
     }
 

@@ -196,7 +196,7 @@ package struct RecordReader: Sendable {
         }
         // It may state a diagnosis that was removed since, or have another author or participant.
         if stored.row.version < found.row.version,
-            isLimitedByRole || mayHide && JointRecord.parameters[data.type] != nil
+            isLimitedByRole || JointRecord.parameters[data.type] != nil
         {
             data.entries = try RoleMark.entries(of: stored) + JointRecord.entries(of: stored)
         }

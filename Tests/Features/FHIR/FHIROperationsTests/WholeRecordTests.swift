@@ -1,3 +1,4 @@
+import AccessAudit
 import AccessPolicy
 import Contracts
 import FHIR
@@ -217,6 +218,11 @@ struct WholeRecordTests {
                 #","patient":{"reference":"Patient/a"},"asserter":{"reference":"Patient/b"}"#)
             let hidden = ["Appointment/joint", "Appointment/left/_history/1", "Group/g"]
             for path in hidden { #expect(try await nurse.get("/fhir/" + path).status == 200) }
+            let second = try member.node.records.index.found(type: "Patient", fhirID: "b")
+            let events = try member.node.access.log.receipts(
+                of: try #require(second?.data.subject), newest: 10
+            ).receipts.filter { Identifier($0.person) == nurse.id }
+            #expect(events.map(\.kind) == hidden.map { _ in "listing" })
 
             try member.object(to: nurse, patient: "b")
             for path in hidden { #expect(try await nurse.get("/fhir/" + path).status == 404) }

@@ -1,3 +1,5 @@
+import AccessAudit
+import AccessPolicy
 import CairnClient
 import Consent
 import Contracts
@@ -96,14 +98,22 @@ struct ForbiddenPartTests {
             return "Appointment/\(id)"
         }
         let joint = try await book("42", "41")
+        let left = try await book("42", "41")
+        try await hospital.put(
+            "Appointment", String(left.trimmingPrefix("Appointment/")),
+            #","status":"proposed","participant":["#
+                + #"{"actor":{"reference":"Patient/42"},"status":"accepted"}]"#)
         _ = try await hospital.share("42", with: clinic.member)
         let doctor = Viewer(clinic.node, [.practitioner])
-        try await LaterConsentTests.wait("he reads it", for: [doctor], [joint], areRead: true)
+        try await LaterConsentTests.wait(
+            "he reads it", for: [doctor], [joint, left], areRead: true)
+        try await Self.aReadIsLogged(of: joint, at: clinic, for: "41", at: hospital)
 
         var objection = ConsentDraft()
         (objection.forbids, objection.grantee) = (true, clinic.member)
         let id = try await LaterConsentTests.give(objection, ada)
-        try await LaterConsentTests.wait("it is hidden", for: [doctor], [joint], areRead: false)
+        try await LaterConsentTests.wait(
+            "it is hidden", for: [doctor], [joint, left], areRead: false)
         let (later, alone) = try await (book("42", "41"), book("42"))
         try await LaterConsentTests.wait("the rest comes", for: [doctor], [alone], areRead: true)
         let name = String(later.trimmingPrefix("Appointment/"))
@@ -112,6 +122,23 @@ struct ForbiddenPartTests {
         _ = try await ada.give(.end(id, reason: "withdrawn"))
         try await LaterConsentTests.wait("both come", for: [doctor], [joint, later], areRead: true)
         #expect(try await nodes.stopAndVerify() == [])
+    }
+
+    private static func aReadIsLogged(
+        of appointment: String, at clinic: SharingParty, for id: String, at hospital: SharingParty
+    ) async throws {
+        let request = AccessRequest(clinic.caller, purpose: .treat, workstation: "test")
+        let trail = clinic.node.access.trail()
+        _ = try await clinic.node.access.reader(request, trail, clinic.records)
+            .read(type: "Appointment", id: String(appointment.trimmingPrefix("Appointment/")))
+        try await trail.settle(request)
+        let patient = try hospital.records.index.found(type: "Patient", fhirID: id)
+        let subject = try required(patient?.data.subject)
+        try await TwoNodes.eventually("the second patient's log has it") {
+            try hospital.node.access.log.receipts(of: subject, newest: 10).receipts.contains {
+                Identifier($0.member) == clinic.member && $0.basis.isEmpty && !$0.hasTold
+            }
+        }
     }
 
     /// A loss of power may take from a node that it need not hold anything back any more.

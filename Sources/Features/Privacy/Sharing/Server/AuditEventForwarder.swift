@@ -178,9 +178,34 @@ final class AuditEventForwarder: Sendable {
             receipts.append(try receipt(signed, read, of: peer.member))
             last = read.place
         }
-        try await log.keep(told: receipts)
+        try await log.keep(told: receipts + receipts.flatMap(listings))
         known.withLock { [last] in $0[peer.id] = last }
         for receipt in receipts { try noteEmergency(receipt) }
+    }
+
+    /// The events for the other patients of the joint records that staff read.
+    private func listings(_ receipt: WireAccessReceipt) throws -> [WireAccessReceipt] {
+        let patients = [Role.patient, .guardian].map(\.rawValue)
+        guard receipt.kind != AccessNote.Kind.refusal.rawValue,
+            receipt.rule != AccessStep.own.rawValue,
+            receipt.roles.isEmpty || !receipt.roles.allSatisfy(patients.contains)
+        else { return [] }
+        let read = try receipt.records.compactMap { Identifier($0) }
+            .compactMap { try access.records.index.found(record: $0)?.data }
+        return try read.flatMap { data in
+            try access.otherPatients(of: data).compactMap(\.subject).map { subject in
+                var listing = receipt
+                listing.kind = AccessNote.Kind.listing.rawValue
+                (listing.subject, listing.records) = (
+                    subject.bytes.field, [data.record.bytes.field]
+                )
+                listing.salt = WireAccessReceipt.freshSalt()
+                // These name the first patient's consent and other records.
+                listing.basis = [UInt8]().field
+                listing.clearTold()
+                return listing
+            }
+        }
     }
 
     /// Has a patient told whose emergency set was read, where this node handed nothing over: it may

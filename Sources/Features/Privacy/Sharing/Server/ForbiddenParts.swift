@@ -91,12 +91,12 @@ extension ShareSender.Given {
 
 extension ShareSender {
     /// The objections to a share's grantee, including those that are not in force yet.
-    func objections(_ given: Given) throws -> [AccessRule] {
+    func objections(_ given: Given) async throws -> [AccessRule] {
         guard given.yieldsToObjections, let patient = given.patient,
             let subject = try records.subject(ofPatient: patient), let member = given.grantee
         else { return [] }
         let purposes = given.rule.provision.purposes
-        return try rules.objections(of: subject, to: member, for: purposes)
+        return try await rules.objections(of: subject, to: member, for: purposes)
             + access.jointObjections(beside: subject, to: member, for: purposes)
             .filter { given.records.isEmpty || $0.records.allSatisfy(given.records.contains) }
     }

@@ -41,7 +41,7 @@ extension ShareSender {
         if let wanted = progress.files.first {
             return try await file(wanted, given, progress, through: height)
         }
-        if case .nothing = next { try note(given, progress, sequence) }
+        if case .nothing = next { try await note(given, progress, sequence) }
         return nil
     }
 

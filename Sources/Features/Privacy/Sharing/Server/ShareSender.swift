@@ -126,7 +126,7 @@ package final class ShareSender: Sendable {
         let key: SealingRecipient? =
             takesX25519 && !progress.sealingKey.isEmpty
             ? .x25519([UInt8](progress.sealingKey)) : nil
-        if let batch = try objection(among: progress.shares, of: peer.member) { return batch }
+        if let batch = try await objection(among: progress.shares, of: peer.member) { return batch }
         // Where somebody here needs what that member keeps, it is its turn to give.
         let isAwaited = emergencies.awaitedMembers.contains(peer.member)
         for one in progress.shares {
@@ -138,7 +138,7 @@ package final class ShareSender: Sendable {
                 given.rule.fromMs <= clock()
             else { continue }
             do {
-                let forbidden = try forbidden(given)
+                let forbidden = try await forbidden(given)
                 // What was lost may be the objection by which this rests there.
                 if !table.lost.isEmpty, forbidden.isLess(than: one) { continue }
                 guard forbidden.isAll == one.withheld, forbidden.parts == one.forbidden else {
@@ -166,7 +166,7 @@ package final class ShareSender: Sendable {
     /// where much is shared, that is on its way for hours.
     private func objection(
         among shares: [WireShareProgress], of member: Identifier
-    ) throws -> WireShareBatch? {
+    ) async throws -> WireShareBatch? {
         let known = unopposed.withLock { $0 }
         for one in shares where !one.withheld {
             let moment = rules.changes
@@ -176,8 +176,8 @@ package final class ShareSender: Sendable {
                 let given = try Given(id, share, state.basis(id)?.opened, vault.keystore)
             else { continue }
             // What cannot be read at the moment is told of below.
-            guard let all = FailureLog.attempt("reading objections", { try objections(given) })
-            else { continue }
+            let all = await FailureLog.attempt("reading objections") { try await objections(given) }
+            guard let all else { continue }
             let forbidden = try forbidden(all, of: given)
             guard forbidden.isMore(than: one) else {
                 // One that begins later is looked at again, and so is what has changed meanwhile.
@@ -192,8 +192,8 @@ package final class ShareSender: Sendable {
 
     /// To what the patient objects: the grantee does not get it, and nobody there reads what it has
     /// of that, whoever opened it; but for what the decision lets pass before an objection.
-    private func forbidden(_ given: Given) throws -> ForbiddenParts {
-        try isDisowned(given) ? .all : forbidden(objections(given), of: given)
+    private func forbidden(_ given: Given) async throws -> ForbiddenParts {
+        try await isDisowned(given) ? .all : forbidden(objections(given), of: given)
     }
 
     private func forbidden(_ all: [AccessRule], of given: Given) throws -> ForbiddenParts {
@@ -240,14 +240,14 @@ package final class ShareSender: Sendable {
     /// Takes note that nothing is new of a share.
     func note(
         _ given: Given, _ progress: WireShareProgress, _ sequence: UInt64
-    ) throws {
+    ) async throws {
         guard let patient = try subject(of: given) else { return }
         let moment = rules.changes
         // An objection may have come since this was asked, or ended.
-        let forbidden = try forbidden(given)
+        let forbidden = try await forbidden(given)
         guard !forbidden.isAll, forbidden.parts == progress.forbidden else { return }
         let now = clock()
-        let later = try objections(given).flatMap { [$0.fromMs, $0.untilMs] }
+        let later = try await objections(given).flatMap { [$0.fromMs, $0.untilMs] }
             .filter { $0 > now }.min()
         let known = Quiet(
             patient: patient, height: progress.height, locator: progress.locator,
