@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import attributes
 import chains
+import deferrals
 import keys
 import known_keys
 import people
@@ -31,7 +32,7 @@ class Ledger:
         self.parameters = embedded(genesis.body, "parameters")
         self.members, self.nodes, self.people, self.keys = {}, {}, {}, {}
         self.enrolled_ms, self.staff_ms = {}, {}
-        self.authorities = {}
+        self.authorities, self.releasers = {}, {}
         self.accepted, self.height = set(), 1
         self.approvals = Approvals(self)
         self.versions = Versions(genesis.body.contracts)
@@ -165,7 +166,8 @@ class Ledger:
         if not self.is_first(intent):
             self.versions.demand_active(intent)
         demand(intent.network == self.network and intent.channel == self.channel.name, "ledger")
-        demand(intent.not_before_ms <= self.clock <= intent.not_after_ms, "window")
+        time = deferrals.window_time(self, transaction)
+        demand(intent.not_before_ms <= time <= intent.not_after_ms, "window")
         length = intent.not_after_ms - intent.not_before_ms
         demand(length <= self.parameters.window_max_ms, "window")
         demand(transaction.id not in self.accepted, "duplicate")
@@ -221,9 +223,14 @@ class Ledger:
         demand(self.takes_part(person.member), "member")
         hands_over = intent.contract == "records" and intent.contract_version > 1
         found, authored = [], False
+        releaser = self.releasers[transaction.id] = deferrals.releaser(self, transaction)
         for stamp in transaction.stamps:
             key, _ = self.keys[stamp.key]
-            demand(not key.revoked and key.from_ms <= intent.not_before_ms, "key")
+            if transaction.deferral is not None and stamp.purpose == keys.APPROVE:
+                demand(key.person and not key.revoked and key.from_ms <= self.clock, "key")
+                found += [self.signer(releaser)] if key.person == releaser else []
+                continue
+            demand((releaser or not key.revoked) and key.from_ms <= intent.not_before_ms, "key")
             if stamp.purpose == keys.AUTHOR:
                 demand(key.person == intent.author, "not the author's key")
                 signer, authored = intent.author, True

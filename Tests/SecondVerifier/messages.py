@@ -48,7 +48,9 @@ SCHEMAS = {
     "Person": "1 id bytes, 2 member bytes, 3 keys repeated PublicKey, 4 roles repeated text",
     "PublicKey": "1 scheme enum, 2 bytes bytes, 3 relying_party RelyingParty",
     "RelyingParty": "1 id text, 2 origins repeated text",
-    "Transaction": "1 intent bytes, 2 stamps repeated Stamp, 3 attachment bytes",
+    "Transaction": "1 intent bytes, 2 stamps repeated Stamp, 3 attachment bytes,"
+    "4 deferral Deferral",
+    "Deferral": "1 counter u64, 2 previous bytes, 3 claimed_ms u64",
     "Intent": "1 network bytes, 2 channel text, 3 author bytes, 4 not_before_ms u64,"
     "5 not_after_ms u64, 6 nonce bytes, 7 contract text, 8 contract_version u32,"
     "9 command bytes",

@@ -83,9 +83,12 @@ def parse_transaction(data):
     if attachment.on_behalf is not None:
         demand(attachment.on_behalf.tier <= 2, "tier", Malformed)
         sized(attachment.on_behalf.evidence, 32)
+    if wire.deferral is not None:
+        demand(wire.deferral.counter > 0, "deferral", Malformed)
+        sized(wire.deferral.previous, 32)
     return SimpleNamespace(
         intent=intent, stamps=wire.stamps, attachment=attachment, id=tagged("intent", wire.intent),
-        digest=tagged("transaction", data))  # fmt: skip
+        digest=tagged("transaction", data), deferral=wire.deferral)  # fmt: skip
 
 
 def parse_writes(transaction):

@@ -306,6 +306,10 @@ def report(proof, header, found, ledger):
         fits = fits and elements.opens(write.commitment, opening.content, opening.secret)
         require(fits, "opening-mismatch")
     chain = chains.hops(transaction.stamps) if transaction.intent.contract_version > 1 else []
+    deferred = {}
+    if transaction.deferral is not None:
+        deferred["claimed_ms"] = transaction.deferral.claimed_ms
+        deferred["released_by"] = (ledger.releasers[transaction.id] or b"").hex()
     return {
         "transaction": transaction.id.hex(),
         "record": (satisfied or write.record).hex(),
@@ -315,6 +319,7 @@ def report(proof, header, found, ledger):
         "hand_overs": ", ".join(f"{giver.hex()} to {taker.hex()}" for giver, taker in chain),
         "height": header.height,
         "time_ms": header.time_ms,
+        **deferred,
         "content_bytes": None if proof.opening is None else len(proof.opening.content),
     }
 

@@ -42,7 +42,8 @@ enum ProofChecking {
             "timeMs": report.timeMs, "checkpointSize": report.checkpointSize,
             "checkpointTimeMs": Int(clamping: CosignedTime.milliseconds(report.checkpointSeconds)),
             "state": report.state.map(json(state:)), "signers": report.signers.map(json(signer:)),
-            "handOvers": handOvers, "steps": steps,
+            "handOvers": handOvers, "steps": steps, "claimedMs": report.claimedMs,
+            "releasedBy": report.releasedBy,
         ]).bytes
     }
 

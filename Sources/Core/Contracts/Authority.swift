@@ -49,12 +49,16 @@ package struct Authority {
         let takesHandOvers = contract == .records && transaction.intent.contractVersion > 1
         var signers = [SignaturePolicy.Signer]()
         var authorSigned = false
+        let releaser = try Deferrals.releaser(of: transaction, state)
         for stamp in transaction.stamps {
             guard let key = try state.value(.key(stamp.key), as: WireKeyState.self) else {
                 throw Refusal(.stampInvalid)
             }
-            guard !key.revoked else { throw Refusal(.keyRevoked) }
-            keysFromMs = max(keysFromMs, key.fromMs)
+            let approvesDeferred = stamp.purpose == .approve && transaction.deferral != nil
+            guard !key.revoked || releaser != nil && !approvesDeferred else {
+                throw Refusal(.keyRevoked)
+            }
+            if !approvesDeferred { keysFromMs = max(keysFromMs, key.fromMs) }
             let signer: Identifier
             switch stamp.purpose {
             case .author:
@@ -71,6 +75,8 @@ package struct Authority {
                 authorSigned = true
             case .approve:
                 guard let approver = Identifier(key.person) else { throw Refusal(.stampInvalid) }
+                // Only a release makes up for a role that a deferred write's author has lost.
+                if approvesDeferred, approver != releaser { continue }
                 signer = approver
             case .handOver, .accept:
                 // Only people sign hand-overs and acceptances, and these are not approvals.

@@ -100,12 +100,16 @@ package enum Contracts {
         isDuplicate: (Digest) throws -> Bool
     ) throws {
         let intent = transaction.intent
-        try checkWindow(intent, of: name, context, state)
-        // Emergencies can arrive at any time, and a node started from a snapshot cannot verify old
-        // ids, so detect their duplicates by state entry.
+        let deferral = transaction.deferral
+        if let deferral { try Deferrals.check(transaction, deferral, context, state) }
+        try checkWindow(
+            intent, of: name, atMs: deferral?.claimedMs ?? context.timeMs, context, state)
+        // A node started from a snapshot cannot verify ids whose windows have ended. Repeats of
+        // what may arrive later are refused by the state entries that the original wrote.
         let isKnown =
             name == .emergency
-            ? try state.value(.emergency(transaction.id)) != nil : try isDuplicate(transaction.id)
+            ? try state.value(.emergency(transaction.id)) != nil
+            : try context.timeMs <= intent.notAfterMs && isDuplicate(transaction.id)
         if isKnown { throw Refusal(.duplicate) }
         if name.isProposable, try state.value(.proposal(transaction.id)) != nil {
             throw Refusal(.duplicate)
@@ -169,14 +173,17 @@ package enum Contracts {
     }
 
     private static func checkWindow(
-        _ intent: Intent, of name: Name, _ context: BlockContext, _ state: StateOverlay
+        _ intent: Intent, of name: Name, atMs timeMs: UInt64, _ context: BlockContext,
+        _ state: StateOverlay
     ) throws {
         guard intent.network == context.network else { throw Refusal(.wrongNetwork) }
         guard intent.channel == context.channel else { throw Refusal(.wrongChannel) }
-        guard intent.notBeforeMs <= context.timeMs else { throw Refusal(.outsideWindow) }
+        guard intent.notBeforeMs <= timeMs else { throw Refusal(.outsideWindow) }
         // Accept late break-glass events, since a node may have been offline for days.
         if name == .emergency { return }
-        guard context.timeMs <= intent.notAfterMs else { throw Refusal(.outsideWindow) }
+        guard try timeMs <= intent.notAfterMs || Deferrals.isWithdrawal(intent, state) else {
+            throw Refusal(.outsideWindow)
+        }
         guard try intent.notAfterMs - intent.notBeforeMs <= state.memo.windowMaxMs(state) else {
             throw Refusal(.windowTooLong)
         }

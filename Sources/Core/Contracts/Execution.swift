@@ -306,6 +306,7 @@ private struct Run {
         state: inout StateOverlay
     ) throws -> RefusalReason? {
         do {
+            try Deferrals.advance(past: transaction, of: node, context, state: &state)
             let checked: VerifiedTransaction
             if let known = verified[transaction.digest] {
                 // Preverification may have used keys that the ledger lacks. Refuse those exactly as

@@ -31,7 +31,8 @@ package enum JointCommit {
     {
         let all = submission.transactions
         guard place + 1 < all.count, isPair(all[place], all[place + 1]),
-            all[place + 1].intent.author == submission.node, try isActive(state)
+            all[place + 1].intent.author == submission.node, all[place + 1].deferral == nil,
+            try isActive(state)
         else { return nil }
         return all[place + 1]
     }

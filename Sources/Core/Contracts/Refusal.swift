@@ -29,6 +29,8 @@ package struct RefusalReason: Hashable, Sendable, CustomStringConvertible {
     package static let versionConflict = RefusalReason("version-conflict")
     package static let notCustodian = RefusalReason("not-custodian")
     package static let claimHeld = RefusalReason("claim-held")
+    package static let outboxMismatch = RefusalReason("outbox-mismatch")
+    package static let deferralEarly = RefusalReason("deferral-early")
     package static let alreadyExists = RefusalReason("already-exists")
     package static let unknownSubject = RefusalReason("unknown-subject")
     package static let unknownRole = RefusalReason("unknown-role")

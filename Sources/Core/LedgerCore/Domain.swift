@@ -20,6 +20,8 @@ package struct Domain: Sendable {
     package static let stampBatch = Domain("stamp-batch")
     package static let stampLink = Domain("stamp-link")
     package static let submission = Domain("submission")
+    package static let outboxLink = Domain("outbox-link")
+    package static let outboxRecord = Domain("outbox-record")
     package static let receipt = Domain("receipt")
     package static let erasureReceipt = Domain("erasure-receipt")
     package static let erasureAnswer = Domain("erasure-answer")

@@ -11,6 +11,7 @@ package struct UnverifiedTransaction: Sendable {
         let attachment: Attachment
         let id: Digest
         let digest: Digest
+        let deferral: Deferral?
 
         convenience init(bytes: [UInt8]) throws(MalformedBytes) {
             let wire = try Wire.decode(
@@ -18,13 +19,14 @@ package struct UnverifiedTransaction: Sendable {
                 limitBytes: WireLimit.transactionBytes)
             try self.init(
                 bytes: bytes, intent: try ReceivedIntent(bytes: [UInt8](wire.intent)),
-                stamps: wire.stamps, attachment: try Attachment(bytes: [UInt8](wire.attachment)))
+                stamps: wire.stamps, attachment: try Attachment(bytes: [UInt8](wire.attachment)),
+                deferral: wire.hasDeferral ? wire.deferral : nil)
         }
 
         /// `bytes` is the encoding of the other arguments.
         init(
             bytes: [UInt8], intent: ReceivedIntent, stamps wires: [WireStamp],
-            attachment: Attachment
+            attachment: Attachment, deferral: WireDeferral?
         ) throws(MalformedBytes) {
             guard (1...WireLimit.stampsPerTransaction).contains(wires.count) else {
                 throw MalformedBytes("transaction", .tooMany)
@@ -32,6 +34,7 @@ package struct UnverifiedTransaction: Sendable {
             var stamps = [EStamp]()
             stamps.reserveCapacity(wires.count)
             for stamp in wires { stamps.append(try EStamp(stamp)) }
+            self.deferral = if let deferral { try Deferral(deferral) } else { nil }
             self.bytes = bytes
             intentBytes = intent.bytes
             self.intent = intent.intent
@@ -49,6 +52,8 @@ package struct UnverifiedTransaction: Sendable {
     package var intent: Intent { parts.intent }
     package var stamps: [EStamp] { parts.stamps }
     package var attachment: Attachment { parts.attachment }
+    /// Present if the node accepted the write while offline.
+    package var deferral: Deferral? { parts.deferral }
     /// Digest of the intent's bytes.
     package var id: Digest { parts.id }
     /// Digest of the transaction's bytes: the leaf of the log.
@@ -69,18 +74,25 @@ package struct UnverifiedTransaction: Sendable {
     package init(
         _ intent: ReceivedIntent, stamps: [EStamp], attachment: Attachment
     ) throws(MalformedBytes) {
+        try self.init(intent, stamps: stamps, attachment: attachment, deferral: nil)
+    }
+
+    init(
+        _ intent: ReceivedIntent, stamps: [EStamp], attachment: Attachment, deferral: Deferral?
+    ) throws(MalformedBytes) {
         var wire = WireTransaction()
         wire.intent = intent.bytes.field
         wire.stamps = stamps.map(\.wire)
         let attached = attachment.wire
         wire.attachment = Wire.encode(attached).field
+        if let deferral { wire.deferral = deferral.wire }
         let bytes = Wire.encode(wire)
         guard bytes.count <= WireLimit.transactionBytes else {
             throw MalformedBytes("transaction", .oversize)
         }
         parts = try Parts(
             bytes: bytes, intent: intent, stamps: wire.stamps,
-            attachment: try Attachment(attached))
+            attachment: try Attachment(attached), deferral: deferral?.wire)
     }
 
     /// Verifies every stamp; `key` looks up a public key by id.

@@ -63,6 +63,8 @@ struct SecondVerifierTests {
 
     @Test func handOversAreJudgedAlike() throws { try agree(try HandOverVectors.all()) }
 
+    @Test func deferralsAreJudgedAlike() throws { try agree(try DeferralVectors.all()) }
+
     @Test func everySchemeIsJudgedAlike() throws { try agree(try SchemeVectors.all()) }
 
     @Test func certificatesAreJudgedAlike() throws { try agree(try CertificateVectors.all()) }

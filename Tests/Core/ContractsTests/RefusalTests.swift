@@ -22,7 +22,7 @@ struct RefusedCase: Sendable, CustomTestStringConvertible {
 
     static let all =
         envelope + stamps + keys + recordCases + directory + approvals + versions + handOvers
-        + passkeys + erasures + shares + knownKeys + access + consensus
+        + passkeys + erasures + shares + knownKeys + access + consensus + deferrals
 
     /// Submits a record write whose intent was changed.
     private static func changed(

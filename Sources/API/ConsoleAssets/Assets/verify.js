@@ -122,7 +122,7 @@ function provenTransaction(wire) {
   const intentBytes = transaction.bytes(1);
   return {
     wire, bytes, intentBytes, intent: new Message(intentBytes), stamps: transaction.messages(2),
-    leaf: wire.big(7), path: wire.all(8),
+    leaf: wire.big(7), path: wire.all(8), deferral: transaction.has(4) ? transaction.message(4) : null,
   };
 }
 
@@ -296,11 +296,14 @@ async function checkStamps(c) {
   require(c.subject.stamps.length > 0, localized("the transaction has no signature"));
   const said = [];
   let open = false;
+  // Roles are not followed here, so any approval of a deferred write may be its release.
+  const isRelease = (stamp) => c.subject.deferral !== null && stamp.number(2) === 5;
+  const hasRelease = c.subject.stamps.some(isRelease);
   for (const stamp of c.subject.stamps) {
     const scheme = stamp.number(1);
     const key = await findKey(c, stamp.bytes(3));
     require(key && key.scheme === scheme, localized("the proof names no owner of the key {0}", short(stamp.bytes(3))));
-    require(!c.revoked.has(key.id) && !c.ended.has(hex(key.bytes)),
+    require((hasRelease && !isRelease(stamp)) || (!c.revoked.has(key.id) && !c.ended.has(hex(key.bytes))),
       localized("the key {0}… had already been revoked", key.id.slice(0, 16)));
     // Who else approves or accepts is the ledger's question.
     const owner = { 1: c.subject.intent.bytes(3), 2: c.subject.wire.bytes(2) }[stamp.number(2)];
@@ -311,7 +314,9 @@ async function checkStamps(c) {
     said.push(`${purposes[stamp.number(2)] ?? localized("additional signature")}, ${schemes[scheme]}`
       + ` ${key.id.slice(0, 16)}…`);
   }
-  return open ? { open: localized("this browser cannot check: {0}", said.join("; ")) } : said.join("; ");
+  const words = said.join("; ");
+  if (open) return { open: localized("this browser cannot check: {0}", words) };
+  return hasRelease ? { open: localized("{0}; use cairn verify to check that a privacy officer released it", words) } : words;
 }
 
 /** The bytes that a stamp signs. */
@@ -368,7 +373,14 @@ async function checkBlock(c) {
   require(header.big(11) === leaf && c.subject.leaf < leaf
     && c.subject.leaf >= leaf - BigInt(header.number(8)), localized("the block does not contain this record"));
   c.time = header.number(5);
-  return localized("block {0}, {1}, hash {2}", header.big(4), new Date(c.time).toLocaleString(locale, { dateStyle: "medium", timeStyle: "medium" }), short(hash));
+  const shown = (ms) => new Date(ms).toLocaleString(locale, { dateStyle: "medium", timeStyle: "medium" });
+  const words = localized("block {0}, {1}, hash {2}", header.big(4), shown(c.time), short(hash));
+  const { deferral, intent } = c.subject;
+  if (!deferral) return words;
+  const claimed = deferral.big(3);
+  require(intent.big(4) <= claimed && claimed <= intent.big(5) && claimed <= header.big(5),
+    localized("the time that the node claims does not fit the signature or the block"));
+  return localized("{0}; written offline, according to the node on {1}", words, shown(Number(claimed)));
 }
 
 async function checkMembership(c) {

@@ -169,7 +169,7 @@ struct MembershipReplay {
         try apply(stamped, what: what, refusal: .subjectRefused)
         return subject.written(
             at: member, signers: transaction.stamps.map { holder($0.key) },
-            hops: hops(of: transaction))
+            hops: hops(of: transaction), releaser: try? Deferrals.releaser(of: transaction, state))
     }
 
     /// The member of the subject's author. Throws if another person's key signed as author.

@@ -33,6 +33,10 @@ package struct ProofReport: Hashable, Sendable {
     package var checkpointSeconds: UInt64 = 0
     /// Leaves of the checkpoint's log.
     package var checkpointSize: UInt64 = 0
+    /// For a deferred write, when its node claims to have accepted it, in ms since 1970.
+    package var claimedMs: UInt64?
+    /// The privacy officer who released a deferred write.
+    package var releasedBy: String?
 
     /// A member of the network, past or present.
     package struct Member: Hashable, Sendable {

@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import FHIR
 import LedgerCore
@@ -11,6 +12,7 @@ struct ProvenSubject {
     private var member: Identifier?
     private var signers: [ProofReport.Holder] = []
     private var hops: [ProofReport.Hop] = []
+    private var releaser: Identifier?
     /// Records that must have been there already, and their versions then.
     let earlier: [(Identifier, UInt32)]
 
@@ -45,12 +47,14 @@ struct ProvenSubject {
 
     /// - Parameter signers: the owner of each signature's key, in order.
     func written(
-        at member: Identifier, signers: [ProofReport.Holder], hops: [ProofReport.Hop]
+        at member: Identifier, signers: [ProofReport.Holder], hops: [ProofReport.Hop],
+        releaser: Identifier?
     ) -> ProvenSubject {
         var subject = self
         subject.member = member
         subject.signers = signers
         subject.hops = hops
+        subject.releaser = releaser
         return subject
     }
 
@@ -78,6 +82,19 @@ struct ProvenSubject {
         for hop in hops {
             report.add("hand-over", "from \(hop.from.words), to \(hop.to.words): accepted")
         }
+        guard let deferral = transaction.deferral else { return }
+        report.claimedMs = deferral.claimedMs
+        report.add(
+            "deferred",
+            "the node claims \(Self.text(deferral.claimedMs)); "
+                + "the ledger accepted it at \(Self.text(header.timeMs))")
+        report.releasedBy = releaser?.description
+        if let releaser { report.add("release", "by privacy officer \(releaser)") }
+    }
+
+    private static func text(_ timeMs: UInt64) -> String {
+        let time = CivilDateTime(ms: Int64(min(timeMs, Genesis.timeMsMax)))
+        return "\(time.date)T\(time.clock)Z"
     }
 
     /// Whether the content that the proof brings is what was committed to.

@@ -435,6 +435,7 @@ package nonisolated struct WireErasedVersion: Sendable {
   package init() {}
 }
 
+/// With no fragments and left_ms 0: the backend cannot promise deletion, as on IPFS.
 package nonisolated struct WireErasedFragments: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for

@@ -389,6 +389,42 @@ package nonisolated struct WireAttachment: Sendable {
   fileprivate var _onBehalf: WireOnBehalf? = nil
 }
 
+/// Marks a write that its node accepted while offline.
+package nonisolated struct WireDeferral: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// the entry's number in the node's outbox, from 1
+  package var counter: UInt64 = 0
+
+  /// 32 bytes: the link of the entry before; zeros for the first
+  package var previous: Data = Data()
+
+  /// when the node claims to have accepted it
+  package var claimedMs: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// The last entry of a node's outbox that the ledger has decided.
+package nonisolated struct WireOutboxState: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var counter: UInt64 = 0
+
+  /// 32 bytes
+  package var link: Data = Data()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 package nonisolated struct WireTransaction: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -400,9 +436,20 @@ package nonisolated struct WireTransaction: Sendable {
 
   package var attachment: Data = Data()
 
+  package var deferral: WireDeferral {
+    get {_deferral ?? WireDeferral()}
+    set {_deferral = newValue}
+  }
+  /// Returns true if `deferral` has been explicitly set.
+  package var hasDeferral: Bool {self._deferral != nil}
+  /// Clears the value of `deferral`. Subsequent reads from it will return its default value.
+  package mutating func clearDeferral() {self._deferral = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _deferral: WireDeferral? = nil
 }
 
 /// What a node hands in: one signature over the root of its transactions' digests.
@@ -823,9 +870,84 @@ nonisolated extension WireAttachment: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
+nonisolated extension WireDeferral: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".Deferral"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}counter\0\u{1}previous\0\u{3}claimed_ms\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.counter) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.previous) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.claimedMs) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.counter != 0 {
+      try visitor.visitSingularUInt64Field(value: self.counter, fieldNumber: 1)
+    }
+    if !self.previous.isEmpty {
+      try visitor.visitSingularBytesField(value: self.previous, fieldNumber: 2)
+    }
+    if self.claimedMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.claimedMs, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireDeferral, rhs: WireDeferral) -> Bool {
+    if lhs.counter != rhs.counter {return false}
+    if lhs.previous != rhs.previous {return false}
+    if lhs.claimedMs != rhs.claimedMs {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireOutboxState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".OutboxState"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}counter\0\u{1}link\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.counter) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.link) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.counter != 0 {
+      try visitor.visitSingularUInt64Field(value: self.counter, fieldNumber: 1)
+    }
+    if !self.link.isEmpty {
+      try visitor.visitSingularBytesField(value: self.link, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireOutboxState, rhs: WireOutboxState) -> Bool {
+    if lhs.counter != rhs.counter {return false}
+    if lhs.link != rhs.link {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension WireTransaction: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Transaction"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}intent\0\u{1}stamps\0\u{1}attachment\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}intent\0\u{1}stamps\0\u{1}attachment\0\u{1}deferral\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -836,12 +958,17 @@ nonisolated extension WireTransaction: SwiftProtobuf.Message, SwiftProtobuf._Mes
       case 1: try { try decoder.decodeSingularBytesField(value: &self.intent) }()
       case 2: try { try decoder.decodeRepeatedMessageField(value: &self.stamps) }()
       case 3: try { try decoder.decodeSingularBytesField(value: &self.attachment) }()
+      case 4: try { try decoder.decodeSingularMessageField(value: &self._deferral) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if !self.intent.isEmpty {
       try visitor.visitSingularBytesField(value: self.intent, fieldNumber: 1)
     }
@@ -851,6 +978,9 @@ nonisolated extension WireTransaction: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if !self.attachment.isEmpty {
       try visitor.visitSingularBytesField(value: self.attachment, fieldNumber: 3)
     }
+    try { if let v = self._deferral {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -858,6 +988,7 @@ nonisolated extension WireTransaction: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if lhs.intent != rhs.intent {return false}
     if lhs.stamps != rhs.stamps {return false}
     if lhs.attachment != rhs.attachment {return false}
+    if lhs._deferral != rhs._deferral {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
