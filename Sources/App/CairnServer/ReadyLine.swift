@@ -53,21 +53,25 @@ struct ReadyLine: Service {
         }
     }
 
-    /// Whoever reads the link becomes the administrator, so it stays out of the journal, and out of
-    /// any log of a node that other machines can reach.
+    /// Whoever reads the link becomes the administrator, so only a terminal gets it.
     private func offerChecklist(_ port: Int) {
-        let isPrivate = address.isLoopback && publicURL == nil && !SetupFeature.logsToJournal
-        guard let handlers, isatty(STDERR_FILENO) == 1 || isPrivate,
+        // Browsers create no passkey for an IP address.
+        let host = ["127.0.0.1", "::1"].contains(address.host) ? "localhost" : address.localHost
+        let server = publicURL ?? "\(scheme)://\(host):\(port)"
+        guard isatty(STDERR_FILENO) == 1 else {
+            let command = SetupFeature.linkCommand(server, node.configuration.directory)
+            return Output.error(
+                "To set up your organisation, run this for a login link:\n\n  \(command)\n\n")
+        }
+        guard let handlers,
             let path = FailureLog.attempt(
                 "making the setup link", { try SetupFeature.logInPath(handlers) })
         else { return }
-        // Browsers create no passkey for an IP address.
-        let host = ["127.0.0.1", "::1"].contains(address.host) ? "localhost" : address.localHost
         Output.error(
             """
             To set up your organisation, open this link within ten minutes:
 
-            \(publicURL ?? "\(scheme)://\(host):\(port)")\(path)
+            \(server)\(path)
 
 
             """)

@@ -116,28 +116,24 @@ import Testing
         try await expect(.unknown, "no finished backup")
     }
 
-    @Test func onlyAnUnusedLocalNodeWritesALinkToItsLog() async throws {
+    @Test func aLogGetsACommandInPlaceOfTheLink() async throws {
         let data = folder.path + "/data"
         let proxied = try await RunningServer.start(
             data, arguments: ["--public-url", "https://localhost:8443"])
         #expect(try await checks(proxied)["tls"]?.status == .unknown)
         #expect(try await !proxied.stop().stderr.contains("#login="))
 
-        let journal = #"export JOURNAL_STREAM=$(stat -Lc %d:%i /dev/stderr); exec "$0" "$@""#
-        let unit = try ChildProcess(
-            "/bin/sh",
-            [
-                "-c", journal, try CairnBinary.path(), "serve", "--data", data,
-                "--listen=127.0.0.1:0",
-            ])
-        #expect(try await !RunningServer.ready(unit, data: data).stop().stderr.contains("#login="))
-
         let unused = try await RunningServer.start(data)
-        #expect(try await unused.setupLink().hasPrefix("http://localhost:"))
+        try await Network.eventually("the command is printed") {
+            (unused.stderr.contains("administrator.wallet\n"), unused.stderr)
+        }
+        let command = try #require(unused.stderr.firstMatch(of: /cairn (link .*)/)).1
+        let link = try await CairnBinary.run(command.split(separator: " ").map(String.init))
+        #expect(link.stdout.contains(/http:..localhost:\d+.#login=/), "\(link)")
         _ = try await unused.client().send(
             "POST", "/fhir/Patient", Data(#"{"resourceType":"Patient"}"#.utf8))
-        _ = try await unused.stop()
-        #expect(try await !RunningServer.start(data).stop().stderr.contains("#login="))
+        #expect(try await !unused.stop().stderr.contains("#login="))
+        #expect(try await !RunningServer.start(data).stop().stderr.contains("To set up"))
     }
 
     @Test func aRenamedMemberAdmitsOthersAndProvesItsRecords() async throws {

@@ -7,7 +7,7 @@ import Testing
 
     @Test func aPatientReadsHerResultInSpanish() async throws {
         let folder = try TempFolder("first-run")
-        let server = try await RunningServer.start(folder.path + "/data")
+        let server = try await RunningServer.startInTerminal(folder.path + "/data")
         defer { withExtendedLifetime((folder, server)) {} }
         let link = try await server.setupLink()
         let url = link.components(separatedBy: "/setup")[0]

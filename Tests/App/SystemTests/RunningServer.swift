@@ -30,6 +30,17 @@ final class RunningServer: Sendable {
         return try await ready(child, data: data, timeoutSeconds: timeoutSeconds)
     }
 
+    /// Starts it with a pseudo-terminal as its stderr. Signals and `pid` are then those of
+    /// `script`, with which the server dies.
+    static func startInTerminal(_ data: String) async throws -> RunningServer {
+        let serve = #"setpriv --pdeathsig KILL "$PROGRAM" serve --data "$DATA""#
+        let child = try ChildProcess(
+            "/bin/sh",
+            ["-c", "exec script -qec 'exec \(serve) --listen 127.0.0.1:0 >&3' /dev/null 3>&1 >&2"],
+            environment: ["PROGRAM": try CairnBinary.path(), "DATA": data, "SHELL": "/bin/sh"])
+        return try await ready(child, data: data)
+    }
+
     /// Waits for the line `ready URL` of a process that was started.
     static func ready(
         _ child: ChildProcess, data: String, timeoutSeconds: Double = 60
@@ -85,11 +96,11 @@ final class RunningServer: Sendable {
         return all
     }
 
-    /// The link to the checklist, which a new node prints just after it is ready.
+    /// The link to the checklist, which a new node prints to a terminal just after it is ready.
     func setupLink() async throws -> String {
         let end = Deadline(seconds: 60)
         while !end.isOver {
-            if let line = stderr.firstMatch(of: /(http\S+#login=\S+)\n/) { return String(line.1) }
+            if let line = stderr.firstMatch(of: /(http\S+#login=\S+)\s/) { return String(line.1) }
             try await Task.sleep(for: .milliseconds(10))
         }
         throw NotReady(description: "no link: \(stderr)")

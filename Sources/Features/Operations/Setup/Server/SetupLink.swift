@@ -1,18 +1,14 @@
-import CLIKit
 import FeatureKit
-import Glibc
 package import HTTPKit
 import Identity
 import LedgerCore
 import LedgerRuntime
-import NodeSupport
+package import NodeSupport
 
 extension SetupFeature {
-    /// Whether stderr is systemd's journal. Children inherit the variable, so it is compared.
-    package static var logsToJournal: Bool {
-        var status = stat()
-        return fstat(STDERR_FILENO, &status) == 0
-            && Environment.value("JOURNAL_STREAM") == "\(status.st_dev):\(status.st_ino)"
+    /// The command that prints a login link for the first administrator.
+    package static func linkCommand(_ server: String, _ directory: DataDirectory) -> String {
+        ShellCommands.signed("link", server: server, directory)
     }
 
     /// The path of a single-use link that logs the first administrator in at the checklist.

@@ -17,12 +17,17 @@ struct ShellCommands: RouteHandler {
 
     /// A command that calls the node as an administrator.
     func signed(_ words: String, server: String? = nil) -> String {
-        let wallet = directory.administratorWallet
-        return "cairn \(words) --server \(quoted(server ?? call.origin)) --wallet "
-            + (FileSystem.exists(wallet) ? quoted(wallet) : "WALLET")
+        Self.signed(words, server: server ?? call.origin, directory)
     }
 
-    func quoted(_ word: String) -> String {
+    static func signed(_ words: String, server: String, _ directory: DataDirectory) -> String {
+        let wallet = Machine.resolved(directory.administratorWallet) ?? "WALLET"
+        return "cairn \(words) --server \(quoted(server)) --wallet \(quoted(wallet))"
+    }
+
+    func quoted(_ word: String) -> String { Self.quoted(word) }
+
+    private static func quoted(_ word: String) -> String {
         word.allSatisfy { $0.isLetter || $0.isNumber || "/.:_-".contains($0) }
             ? word : "'\(word.replacing("'", with: #"'\''"#))'"
     }
