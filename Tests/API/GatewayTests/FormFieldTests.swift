@@ -1,3 +1,4 @@
+import Localization
 import Testing
 
 @testable import ConsoleKit
@@ -10,6 +11,21 @@ import Testing
     ])
     func aDecimalKeepsItsPrecisionOrIsRefused(typed: String, json: String?) {
         #expect(DecimalText(typed: typed)?.text == json)
+    }
+
+    @Test func aSpanishDoseGainsNoZeroAndIsNeverGuessed() {
+        Language.$current.withValue(.spanish) {
+            let field = Field("dose", "", .number(0...10_000))
+            let prefilled = DecimalText.editable("3.125")
+            #expect(prefilled == "3.125 (decimal)")
+            for typed in [prefilled, "3,125 Decimal"] {
+                #expect(field.problem(with: [typed]) == nil)
+                #expect(DecimalText(typed: typed)?.text == "3.125")
+            }
+            for typed in ["3.125", "3,125", "1.000 (decimal)", "1,250 decimal", "decimal"] {
+                #expect(field.problem(with: [typed]) != nil, "\(typed)")
+            }
+        }
     }
 
     @Test(arguments: [

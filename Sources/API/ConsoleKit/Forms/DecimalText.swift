@@ -8,15 +8,27 @@ package struct DecimalText: Sendable, JSONWritable {
     package let text: String
     package let value: Double
 
-    /// Reads "36.6" or "36,6". Refuses "1,250", which may mean two numbers a thousand times apart.
+    /// Follows a number whose separator could be taken for thousands. The word is Spanish as well.
+    private static let decimalNote = " (decimal)"
+
+    /// Reads "36.6", "36,6" or "3.125 (decimal)". Refuses "1,250", which may mean two numbers a
+    /// thousand times apart.
     package init?(typed: String) {
-        guard let parts = typed.wholeMatch(of: /(-?)0*([0-9]{0,12})(?:([.,])([0-9]{1,12}))?/),
-            typed.contains(where: \.isNumber),
-            parts.3 != "," || parts.4?.count != 3 || parts.2.isEmpty
+        let (digits, isDecimal) = Self.withoutNote(typed)
+        guard let parts = digits.wholeMatch(of: /(-?)0*([0-9]{0,12})(?:([.,])([0-9]{1,12}))?/),
+            digits.contains(where: \.isNumber),
+            isDecimal || parts.3 != "," || parts.4?.count != 3 || parts.2.isEmpty
         else { return nil }
         text = "\(parts.1)\(parts.2.isEmpty ? "0" : parts.2)" + (parts.4.map { ".\($0)" } ?? "")
         guard let value = Double(text) else { return nil }
         self.value = value
+    }
+
+    /// The note does not count after a zero: 1.000 needs none as a decimal, so it may be a thousand
+    /// that was typed over a prefilled number.
+    private static func withoutNote(_ typed: String) -> (digits: String, isDecimal: Bool) {
+        let digits = typed.replacing(/(?i) *\(?decimal\)?$/, with: "")
+        return (digits, digits != typed && !digits.hasSuffix("0"))
     }
 
     /// Whether this reader may take it for thousands or for a decimal. Spanish uses both the point
@@ -29,9 +41,10 @@ package struct DecimalText: Sendable, JSONWritable {
     /// Why a form must refuse "1.250" in this language; `nil` for a number with one meaning.
     /// `init` does not ask, because it also reads stored values.
     package static func ambiguity(_ typed: String) -> String? {
-        guard isAmbiguous(typed) else { return nil }
-        let whole = typed.filter { $0 != "." && $0 != "," }
-        let decimal = editable(typed.replacing(",", with: "."))
+        let (digits, isDecimal) = withoutNote(typed)
+        guard isAmbiguous(digits), !isDecimal else { return nil }
+        let whole = digits.filter { $0 != "." && $0 != "," }
+        let decimal = editable(digits.replacing(",", with: "."))
         return localized("This number can be read in two ways. Enter \(whole) or \(decimal).")
     }
 
@@ -43,10 +56,10 @@ package struct DecimalText: Sendable, JSONWritable {
     }
 
     /// A number as a field accepts it. Where a point may separate thousands, 1.500 becomes 1.5,
-    /// and 3.125 becomes 3.1250.
+    /// and 3.125 becomes "3.125 (decimal)".
     package static func editable(_ digits: String) -> String {
         guard isAmbiguous(digits) else { return digits }
-        return digits.hasSuffix("0") ? digits.replacing(/\.?0+$/, with: "") : digits + "0"
+        return digits.hasSuffix("0") ? digits.replacing(/\.?0+$/, with: "") : digits + decimalNote
     }
 
     package var isEmptyJSON: Bool { false }

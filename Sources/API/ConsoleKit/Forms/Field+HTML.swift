@@ -71,8 +71,10 @@ extension Field {
                 }
             }
         case .number(_, let unit), .integer(_, let unit):
+            // A phone's number pad cannot type the word that resolves an ambiguous number.
+            let mode = DecimalText.ambiguity(value) == nil ? "decimal" : "text"
             html.element("span", [("class", "measure")]) { html in
-                html.void("input", common + [("inputmode", "decimal"), ("value", value)])
+                html.void("input", common + [("inputmode", mode), ("value", value)])
                 html.text(Local.isolated(unit))
             }
         case .date: html.void("input", common + [("type", "date"), ("value", value)])

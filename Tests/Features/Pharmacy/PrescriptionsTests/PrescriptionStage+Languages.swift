@@ -89,8 +89,10 @@ extension PrescriptionStage {
         ]
         #expect(form["unit"] == "comprimidos")
         for (field, typed, answer) in [
-            ("dose", "1.000", "Escriba 1000 o 1."), ("dose", "3,125", "Escriba 3125 o 3.1250."),
-            ("dose", "3.1250", "3.125 comprimidos (el punto es decimal)"),
+            ("dose", "1.000", "Escriba 1000 o 1."),
+            ("dose", "3,125", "Escriba 3125 o 3.125 (decimal)."),
+            ("quantity", "3.125 (decimal)", "3.125 comprimidos (el punto es decimal)"),
+            ("dose", "3.125 (decimal)", "3.125 comprimidos (el punto es decimal)"),
             ("dose", "0,125", "0.125 comprimidos"),
             ("quantity", "1.500", "Escriba 1500 o 1.5."), ("dose", "20", "supera el límite"),
         ] {

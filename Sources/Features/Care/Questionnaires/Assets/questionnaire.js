@@ -10,7 +10,7 @@ const answers = (names) => names.flatMap((name) => [...document.getElementsByNam
 function holds({ fields, comparison, value, isNumeric }) {
   const given = answers(fields);
   if (comparison === "exists") return given.length > 0 === (value === "true");
-  const read = (text) => (isNumeric ? Number(text.replace(",", ".")) : text);
+  const read = (text) => (isNumeric ? parseFloat(text.replace(",", ".")) : text);
   const any = (sign) => given.some((text) => comparisons[sign](read(text), read(value)));
   return comparison === "!=" ? !any("=") : any(comparison);
 }
