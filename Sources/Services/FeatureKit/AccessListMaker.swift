@@ -62,10 +62,11 @@ extension CairnNode {
     ///   - isTheirs: whether it is for the patient or their guardian, who see some events late.
     ///   - classes: sensitivity classes hidden from a guardian.
     ///   - showsReaders: whether it says who read.
+    ///   - isHidden: for a guardian, further events to withhold.
     /// - Throws: `NodeError.unavailable` if no root covering the events reaches the ledger in time.
     package func accessList(
         of subject: Identifier, isTheirs: Bool = false, hiding classes: Choice<Sensitivity> = .none,
-        showsReaders: Bool = true
+        showsReaders: Bool = true, isHidden: (WireAccessReceipt) throws -> Bool = { _ in false }
     ) async throws -> [UInt8] {
         let receipts = try await access.log.commit()
         let key = StateKey.accessRoot(of: identity.node).bytes
@@ -76,7 +77,10 @@ extension CairnNode {
             let file = try await withTaskExecutorPreference(CairnNode.lists) {
                 try access.log.list(
                     of: subject, proof: proof, covering: receipts, showsReaders: showsReaders,
-                    withheld: { isTheirs ? try access.withheld($0, hiding: classes) : nil }
+                    withheld: {
+                        if try isHidden($0) { return Role.guardian.rawValue }
+                        return isTheirs ? try access.withheld($0, hiding: classes) : nil
+                    }
                 ).map { AccessListFile.bytes($0) }
             }
             if let file { return file }

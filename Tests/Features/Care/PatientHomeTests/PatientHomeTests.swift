@@ -1,10 +1,17 @@
+import AccessAudit
+import AccessPolicy
+import CairnClient
 import Contracts
 import FHIR
 import FeatureKit
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
+import Notifications
+import RecordStore
 import Testing
 
+@testable import Inbox
 @testable import NodeTestSupport
 @testable import PatientHome
 
@@ -230,8 +237,7 @@ private struct HomeStage {
         #expect(try await ada.get(log).shows("requests, messages"))
         for (limit, code) in [("acts", "read"), ("except", "psy")] {
             try await appoint(mother, limit, code)
-            let text = try await mother.page(log).lowercased()
-            #expect(text.contains("pharmacist") && !text.contains("requests, messages"))
+            try await compareLogs(of: mother, around: colleague)
         }
         let own = try await mother.save(messages, ["text": "She coughs"])
         #expect(try await doctor.get(own).shows("A guardian will read"))
@@ -240,6 +246,45 @@ private struct HomeStage {
         try await appoint(mother, "acts", "read", isActive: false)
         #expect(try await mother.get(own).status == 404)
         #expect(try await doctor.get(own).shows("can no longer read"))
+    }
+
+    private func compareLogs(
+        of guardian: TestPerson, around reader: TestPerson
+    ) async throws {
+        let (events, log) = ("/fhir/AuditEvent?patient=ada", "/patients/ada/access")
+        func total() async throws -> Int {
+            let bundle = try await guardian.page(events + "&_count=1")
+            let (id, cursor) = (/"read-(\d+)/, /_cursor=(\d+)/)
+            #expect(try #require(bundle.firstMatch(of: id)).1 == bundle.firstMatch(of: cursor)?.1)
+            return try #require(bundle.firstMatch(of: /"total":(\d+)/).flatMap { Int($0.1) })
+        }
+        let before = try await total()
+        let conversations = try await hospital.node.services[Conversations.self].store
+            .all(withKey: "\(ada.id)")
+        var note = AccessNote(.export, of: try hospital.node.subject(ofPatient: "ada"), nil)
+        note.records = conversations.map(\.row.record)
+        let access = hospital.node.access
+        let listener = try #require(try access.listener(guardian.id, .patrqt))
+        let notices = try await access.notices(for: listener.request, sinceMs: nil).count
+        try await access.log.keep(
+            try #require(try access.listener(reader.id, .treat)).request, [note])
+        #expect(try await access.notices(for: listener.request, sinceMs: nil).count == notices)
+        // Each look at the log adds one event.
+        #expect(try await total() == before + 1)
+        #expect(try await guardian.get(log).shows("\(before + 2) accesses"))
+        for path in [log, log + "-log"] {
+            #expect(try await !guardian.page(path).contains(/requests, messages|hidden from/))
+        }
+        let start = NoticePlace(height: 0, receipts: 0, seenMs: 0)
+        let stream = try await access.news(after: start, for: listener).news.map(\.notice.about)
+        #expect(!stream.isEmpty && !note.records.contains { stream.contains("\($0)") })
+        let verifier = AccessListVerifier(trust: .genesis(hospital.node.identity.genesis.bytes))
+        for (person, isShown) in [(ada, true), (guardian, false)] {
+            let list = try await person.get(log + "/list").bytes
+            _ = try verifier.verify(list)
+            #expect(note.records.contains { list.contains($0.bytes) } == isShown)
+            #expect(list.contains(try #require(conversations.first).value.patient.bytes))
+        }
     }
 
     func leaveUnanswered() async throws {

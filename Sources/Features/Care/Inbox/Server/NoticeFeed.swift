@@ -89,7 +89,8 @@ extension AccessControl {
         switch one.what {
         case .written(let record):
             guard !request.own.isEmpty || request.caller.holds(.patient),
-                let found = try records.index.found(record: record), found.data.share == nil
+                let found = try records.index.found(record: record), found.data.share == nil,
+                !found.row.isPrivate
             else { return nil }
             let news = try own(.written, one, "\(record)", found.data.subject, request)
             if let news { return news }

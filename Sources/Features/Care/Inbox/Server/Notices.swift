@@ -123,7 +123,9 @@ extension AccessControl {
             return Notice(
                 kind: .emergency, atMs: receipt.atMs, about: Hex.encode(receipt.basis))
         }
-        guard try withheld(receipt, hiding: classes) == nil else { return nil }
+        guard try withheld(receipt, hiding: classes) == nil,
+            try !isOfPrivateRecords(receipt) || isPatient(person, Identifier(receipt.subject))
+        else { return nil }
         let kind: Notice.Kind =
             switch AccessNote.Kind(rawValue: receipt.kind) {
             case .refusal: .refused
@@ -131,6 +133,14 @@ extension AccessControl {
             default: .read
             }
         return Notice(kind: kind, atMs: try seenMs(receipt), about: String(receipt.number))
+    }
+
+    /// Whether an event names only private records, of which guardians are not notified.
+    private func isOfPrivateRecords(_ event: WireAccessReceipt) throws -> Bool {
+        try !event.records.isEmpty
+            && event.records.allSatisfy {
+                try Identifier($0).flatMap(records.index.current(record:))?.isPrivate == true
+            }
     }
 
     private func isPatient(_ person: Identifier, _ subject: Identifier?) throws -> Bool {

@@ -18,6 +18,7 @@ struct AccessTrace {
     /// Classes of data that a guardian does not see.
     let unseen: Choice<Sensitivity>
     let readers: Readers
+    let guardian: GuardianFilter?
     /// Of the caller's `RecipientSource`s, by record.
     var recipients: [Identifier: String] = [:]
     private let node: CairnNode
@@ -30,6 +31,7 @@ struct AccessTrace {
         self.node = node
         subject = try node.subject(ofPatient: patient)
         isOwn = request.own.contains(subject)
+        guardian = try GuardianFilter(request, of: subject, node)
         if !isOwn { request.purpose = .hoperat }
         var note = AccessNote(kind, of: subject, nil)
         note.step = isOwn ? .own : nil
@@ -49,13 +51,40 @@ struct AccessTrace {
         }
     }
 
+    /// A page of events. What is hidden from a guardian changes neither their total nor their
+    /// cursor, which is therefore an event's number.
+    func events(
+        newest count: Int, before: UInt64? = nil,
+        where isWanted: ((WireAccessReceipt) throws -> Bool)? = nil
+    ) async throws -> AccessLog.Page {
+        guard let guardian else {
+            guard let isWanted else {
+                return try node.access.log.receipts(of: subject, newest: count, before: before)
+            }
+            return try await node.searchReceipts(
+                of: subject, newest: count, before: before, where: isWanted)
+        }
+        var (shown, total) = ([WireAccessReceipt](), UInt64(0))
+        var page = try await node.searchReceipts(of: subject, newest: .max, before: nil) {
+            guard let event = try guardian.redacted($0), try !withholds($0) else { return false }
+            total += 1
+            if shown.count <= count, event.number < before ?? .max, try isWanted?(event) ?? true {
+                shown.append(event)
+            }
+            return false
+        }
+        (page.receipts, page.total) = (Array(shown.prefix(count)), total)
+        page.nextBefore = shown.count > count ? page.receipts.last?.number : nil
+        return page
+    }
+
     /// To whom the patient gave a record themselves, where only they may know that.
     func recipient(of receipt: WireAccessReceipt) -> String? {
         guard receipt.kind == AccessNote.Kind.export.rawValue else { return nil }
         return receipt.records.first.flatMap { Identifier($0) }.flatMap { recipients[$0] }
     }
 
-    /// Whether a read counts, and is not shown, or not yet.
+    /// Whether a read is not shown, or not yet.
     func withholds(_ receipt: WireAccessReceipt) throws -> Bool {
         try isOwn && node.access.withheld(receipt, hiding: unseen) != nil
     }

@@ -55,27 +55,21 @@ extension AccessEntry {
     package static func all(
         of patient: String, for request: AccessRequest, alias: Identifier?, connection: Digest?,
         _ handlers: Handlers
-    ) async throws -> [AccessEntry] {
+    ) async throws -> (entries: [AccessEntry], hasOlder: Bool) {
         let (node, records) = (handlers.node, handlers.node.records)
         var seen = try await AccessTrace(request, of: patient, .listing, node)
         // The home member must not learn them.
         if connection != nil { seen.recipients = [:] }
         let trace = seen
         let selves = [request.caller.person, alias].compactMap { $0?.bytes.field }
-        let found = try await node.searchReceipts(
-            of: trace.subject, newest: eventsSummarised, before: nil
-        ) { receipt in
+        let found = try await trace.events(newest: eventsSummarised + 1) { receipt in
             let isHandOver = !receipt.hasTold && receipt.basis == connection?.bytes.field
             let isOthers = !selves.contains(receipt.person) || trace.recipient(of: receipt) != nil
             return try isOthers && !isHandOver && !trace.withholds(receipt)
         }
         let home = try node.engine.state.member(node.identity.member)?.description_p.name ?? ""
-        // Withholding the whole event instead would tell a guardian that there is a secret.
-        let isPatient = try records.patients(ofPerson: request.caller.person).contains {
-            try records.index.subject(of: $0.record) == trace.subject
-        }
         var entries: [AccessGroup: AccessEntry] = [:]
-        for receipt in found.receipts {
+        for receipt in found.receipts.prefix(eventsSummarised) {
             let atMs = Int64(clamping: receipt.readMs)
             let recipient = trace.recipient(of: receipt)
             let roles = try trace.unit(of: receipt).map { [$0] } ?? receipt.roles
@@ -100,11 +94,12 @@ extension AccessEntry {
             entry.kinds.insert(receipt.use)
             for record in receipt.records where entry.types.count <= AccessEntry.typesMax {
                 let row = try Identifier(record).flatMap { try records.index.current(record: $0) }
-                if let row, isPatient || !row.isPrivate { entry.types.insert(row.type) }
+                if let row { entry.types.insert(row.type) }
             }
             entries[group] = entry
         }
-        return entries.values.sorted { $0.lastMs > $1.lastMs }
+        let hasOlder = found.receipts.count > eventsSummarised
+        return (entries.values.sorted { $0.lastMs > $1.lastMs }, hasOlder)
     }
 }
 

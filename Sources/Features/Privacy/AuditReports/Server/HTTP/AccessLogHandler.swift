@@ -67,11 +67,10 @@ struct AccessLogHandler: RouteHandler {
         let newest = count.map { Int($0) } ?? Self.countUsual
         let page: AccessLog.Page
         if times.criteria.isEmpty {
-            page = try node.access.log.receipts(of: trace.subject, newest: newest, before: before)
+            page = try await trace.events(newest: newest, before: before)
         } else {
             // One that shows later would tell by the link to the next page when it was.
-            page = try await node.searchReceipts(of: trace.subject, newest: newest, before: before)
-            {
+            page = try await trace.events(newest: newest, before: before) {
                 try times.finds(dateMs: $0.atMs) && !trace.withholds($0)
             }
         }
@@ -119,7 +118,8 @@ struct AccessLogHandler: RouteHandler {
         return Response.bytes(
             try await node.accessList(
                 of: trace.subject, isTheirs: trace.isOwn, hiding: trace.unseen,
-                showsReaders: trace.readers == .name),
+                showsReaders: trace.readers == .name,
+                isHidden: { try trace.guardian?.hidesInList($0) ?? false }),
             mediaType: Response.octets)
     }
 

@@ -20,8 +20,7 @@ extension AccessLogHandler {
         try requireNoQuery()
         let patient = try call.resourceID(0)
         let trace = try await trace(of: patient, .listing)
-        let found = try node.access.log.receipts(
-            of: trace.subject, newest: Self.receiptsShown)
+        let found = try await trace.events(newest: Self.receiptsShown)
         var lookers = [Looker]()
         var later = 0
         for receipt in found.receipts {
@@ -60,10 +59,7 @@ extension AccessLogHandler {
             if later > 0 {
                 html.element(
                     "p",
-                    trace.unseen.isEmpty
-                        ? localized(
-                            "\(later) of them were required by law and are shown later or never.")
-                        : localized("\(later) of them are hidden from guardians, or not shown yet.")
+                    localized("\(later) of them were required by law and are shown later or never.")
                 )
             }
             html.element("p") { html in

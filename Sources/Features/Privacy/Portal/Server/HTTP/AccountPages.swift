@@ -111,18 +111,12 @@ extension PortalHandler {
 }
 
 extension PortalCall.Accesses {
-    /// As many audit events as `AccessEntry.all` summarises.
-    private static let eventsShown = 1_000
-
     init(
         of account: Account, for request: AccessRequest, alias: Identifier? = nil,
         connection: Digest? = nil, _ handlers: Handlers
     ) async throws {
-        entries = try await AccessEntry.all(
+        let found = try await AccessEntry.all(
             of: account.row.fhirID, for: request, alias: alias, connection: connection, handlers)
-        let others = try await handlers.node.searchReceipts(
-            of: account.subject, newest: Self.eventsShown + 1, before: nil
-        ) { ![account.person, alias ?? account.person].contains(Identifier($0.person)) }
-        hasOlder = others.receipts.count > Self.eventsShown
+        (entries, hasOlder) = (found.entries, found.hasOlder)
     }
 }
