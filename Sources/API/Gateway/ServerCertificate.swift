@@ -77,15 +77,15 @@ package final class ServerCertificate: TLSStatusSource {
     /// Reloads until it is cancelled.
     func follow(_ logger: Logger) async throws {
         for line in healthWarnings { logger.warning("\(line)") }
-        var told: String?
+        var loggedError: String?
         while true {
             try await Task.sleep(for: Self.pollPause)
             do {
                 if try poll() { logger.notice("reloaded the TLS certificate") }
-                told = nil
+                loggedError = nil
             } catch let error as NodeError {
-                guard told != error.message else { continue }
-                told = error.message
+                guard loggedError != error.message else { continue }
+                loggedError = error.message
                 logger.warning(
                     "keeping the old TLS certificate", metadata: ["why": "\(error.message)"])
             }

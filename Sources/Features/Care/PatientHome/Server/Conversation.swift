@@ -3,8 +3,9 @@ import Contracts
 import FeatureKit
 import LedgerCore
 import NodeSupport
+import RecordStore
 
-/// The messages between one patient or guardian and the care team about one matter.
+/// The messages between one patient or guardian and the care team about one topic.
 struct Conversation: PatientRecordValue {
     struct Message: Codable, Sendable {
         let person: Identifier
@@ -32,9 +33,9 @@ struct Conversation: PatientRecordValue {
     var sensitivity: [String] = []
     var messages: [Message] = []
 
-    /// - Parameter matter: tells it from the author's other conversations about this patient.
-    init(about matter: String, patient: Identifier, author: Identifier, isByGuardian: Bool) {
-        let digest = Digest.sha256(author.bytes + patient.bytes + matter.utf8)
+    /// - Parameter topic: distinguishes it from the author's other conversations about this patient.
+    init(about topic: String, patient: Identifier, author: Identifier, isByGuardian: Bool) {
+        let digest = Digest.sha256(author.bytes + patient.bytes + topic.utf8)
         id = Hex.encode(digest.bytes.prefix(Identifier.size))
         (self.patient, self.author, self.isByGuardian) = (patient, author, isByGuardian)
     }
@@ -54,12 +55,10 @@ struct Conversation: PatientRecordValue {
     }
 
     var filing: PatientFiling {
-        var classes = Choice<Sensitivity>.none
-        for one in sensitivity.compactMap(Sensitivity.init(rawValue:)) { classes.bits |= one.bit }
-        return PatientFiling(
+        PatientFiling(
             name: id, patient: patient, sources: [prescription].compactMap(\.self),
             keys: ["\(author)", "\(patient)"] + (isWaiting ? [Self.waitingKey] : []),
-            sensitivity: classes)
+            sensitivity: Choice(names: Set(sensitivity)))
     }
 }
 

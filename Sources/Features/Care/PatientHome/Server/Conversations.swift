@@ -27,7 +27,7 @@ final class Conversations: Sendable {
     let store: PatientRecordStore<Conversation>
     private let access: AccessControl
     /// By author, while their conversations are counted.
-    private let turns = KeyedMutex()
+    private let authorLocks = KeyedMutex()
 
     init(_ context: NodeContext) { (store, access) = (PatientRecordStore(context), context.access) }
 
@@ -113,7 +113,7 @@ final class Conversations: Sendable {
         guard message.text.unicodeScalars.count <= Self.charactersMax else {
             throw FormError("text", localized("Use at most \(Self.charactersMax) characters."))
         }
-        let turn = await turns.take(["\(draft.author)"])
+        let turn = await authorLocks.take(["\(draft.author)"])
         defer { turn.end() }
         try await store.update(draft.id) { known in
             var conversation = known ?? draft

@@ -17,8 +17,8 @@ import RecordStore
 
 /// GET /home for patients and guardians: what needs attention, then each account's tasks.
 extension HomeHandler {
-    /// How long a result, an answer or an emergency access is news.
-    private static let newsMs = Duration.days(14).signedMs
+    /// How long a result, an answer or an emergency access stays on the home page.
+    private static let recentMs = Duration.days(14).signedMs
     /// An older result that arrives now is imported history, unless it is a correction.
     private static let resultAgeMaxMs = Duration.days(90).signedMs
     /// A panel has dozens of values. Critical and changed ones are always listed.
@@ -61,9 +61,9 @@ extension HomeHandler {
                 guard !covered.contains(account.subject) else { return }
                 covered.formUnion(try reader.combined(account.row.record).subjects)
                 let results = try await TestResults(
-                    of: account, patient, self, storedSinceMs: nowMs - Self.newsMs)
+                    of: account, patient, self, storedSinceMs: nowMs - Self.recentMs)
                 let (visits, unread) = try await appointments(account, name)
-                items += news(results, account, name) + visits
+                items += newResults(results, account, name) + visits
                 alerts += try await gaps(account, hasUnread: results.hasUnread || unread > 0).map {
                     line(name, $0)
                 }
@@ -98,7 +98,9 @@ extension HomeHandler {
         }
     }
 
-    private func news(_ results: TestResults, _ account: Account, _ ward: String?) -> [WorkItem] {
+    private func newResults(_ results: TestResults, _ account: Account, _ ward: String?)
+        -> [WorkItem]
+    {
         let new = results.current.filter {
             $0.isChanged || $0.timeMs >= nowMs - Self.resultAgeMaxMs
         }
@@ -149,7 +151,7 @@ extension HomeHandler {
 
     private func unanswered() async throws -> [WorkItem] {
         try await conversations.all("\(caller.person)", reader).map(\.value).filter {
-            $0.isOverdue(atMs: nowMs) && nowMs - $0.lastMs < Conversation.overdueMs + Self.newsMs
+            $0.isOverdue(atMs: nowMs) && nowMs - $0.lastMs < Conversation.overdueMs + Self.recentMs
         }
         .map {
             WorkItem(
@@ -160,7 +162,8 @@ extension HomeHandler {
 
     private func notices() async throws -> [WorkItem] {
         var seen = Set<String>()
-        return try await reader.notices(sinceMs: UInt64(clamping: nowMs - Self.newsMs)).compactMap {
+        return try await reader.notices(sinceMs: UInt64(clamping: nowMs - Self.recentMs)).compactMap
+        {
             notice in
             let path =
                 notice.kind == .messageAnswered
@@ -175,24 +178,16 @@ extension HomeHandler {
     private static func menu(_ account: Account, ward: String?, isFirst: Bool) -> PageSection {
         let path = account.path
         let tasks = [
-            WorkItem(
-                localized("Medicines"), path: path + "/medicines",
-                detail: localized("Request a refill")),
-            WorkItem(
-                localized("Test results"), path: path + "/test-results",
-                detail: localized("Values and trends")),
-            WorkItem(
-                localized("Messages"), path: path + "/messages",
-                detail: localized("Write to the care team")),
-            WorkItem(
-                localized("Bills"), path: "/insurance", detail: localized("What the insurer pays")),
-            WorkItem(
-                localized("Health summary"), path: path + "/summary",
-                detail: localized("To print or save")),
-            WorkItem(
-                localized("Download the whole record"), path: path + "/download",
-                detail: localized("One FHIR file (JSON)")),
-        ]
+            (localized("Medicines"), "\(path)/medicines", localized("Request a refill")),
+            (localized("Test results"), "\(path)/test-results", localized("Values and trends")),
+            (localized("Messages"), "\(path)/messages", localized("Write to the care team")),
+            (localized("Bills"), "/insurance", localized("What the insurer pays")),
+            (localized("Health summary"), "\(path)/summary", localized("To print or save")),
+            (
+                localized("Download the whole record"), "\(path)/download",
+                localized("One FHIR file (JSON)")
+            ),
+        ].map { WorkItem($0, path: $1, detail: $2) }
         let links = [
             (localized("Open the record"), path), (localized("Sharing"), path + "/sharing"),
             (localized("Access log"), path + "/access-log"),

@@ -325,9 +325,9 @@ extension HomeHandler {
 }
 
 extension Conversation {
-    init(about matter: String, _ account: Account) {
+    init(about topic: String, _ account: Account) {
         self.init(
-            about: matter, patient: account.row.record, author: account.person,
+            about: topic, patient: account.row.record, author: account.person,
             isByGuardian: account.isWard)
     }
 

@@ -16,7 +16,7 @@ extension AccountHandler {
     }
 
     /// Does nothing without a mail server or an address. Staff see a failure, and can call instead.
-    func tell(_ email: String?, _ change: AccessChange) async throws {
+    func notify(_ email: String?, _ change: AccessChange) async throws {
         guard let server = services[Invitations.self].mailServer.withLock({ $0 }),
             let address = email.flatMap({ MailAddress($0) })
         else { return }

@@ -58,7 +58,7 @@ struct AccountHandler: RouteHandler {
         return account
     }
 
-    /// `nil` unless the caller reads its chart or, for staff, is an administrator or a witness.
+    /// `nil` unless the caller reads its chart or, for staff, is an administrator or a cosigner.
     func account(_ id: Identifier) async throws -> Account? {
         let (invitation, person) = (try await store.get("\(id)")?.value, try node.people.person(id))
         if let person, person.member != node.identity.member { return nil }
@@ -69,7 +69,7 @@ struct AccountHandler: RouteHandler {
                 email: try await handlers.introduction("Practitioner", of: id)?.parsed().email,
                 invitation: invitation?.patient == nil ? invitation : nil)
         }
-        guard holds(AccountsFeature.desk) else { return nil }
+        guard holds(AccountsFeature.inviters) else { return nil }
         let own = try records.patients(ofPerson: id).first?.record
         let (guardian, ward) = own == nil ? try await guardianship(of: id) : (nil, nil)
         let invited =

@@ -26,14 +26,14 @@ extension AccountsFeature: PageContributor, ChartContributor, HomeLayout {
     package static func actions(for patient: StoredVersion, _ context: RouteContext)
         -> [PatientAction]
     {
-        guard patient.sidecar.origin == nil, AccountHandler(context: context).holds(desk) else {
+        guard patient.sidecar.origin == nil, AccountHandler(context: context).holds(inviters) else {
             return []
         }
         let path = "/patients/\(patient.row.fhirID)/accounts"
         return [PatientAction(localized("Online access"), path, group: .administration)]
     }
 
-    /// What concerns an account stands above everything else.
+    /// Notices about the account come first.
     package static func arrange(_ sections: [PageSection], _ context: RouteContext) async throws
         -> [PageSection]
     {

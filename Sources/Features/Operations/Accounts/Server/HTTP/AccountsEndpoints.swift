@@ -8,28 +8,29 @@ extension AccountsFeature: EndpointProvider {
     package static let endpoints = (chartEndpoints + accountEndpoints + inviteeEndpoints).translated
 
     /// Who invites patients and guardians.
-    static let desk: Set<Role> = [.practitioner, .nurse, .registrationClerk]
-    /// Who may witness a restoration in the console.
+    static let inviters: Set<Role> = [.practitioner, .nurse, .registrationClerk]
+    /// Who may cosign a restoration in the console.
     static let staff = Set(Role.allCases).subtracting([.patient, .guardian, .supplyChainOfficer])
 
     private static let chartEndpoints: [Endpoint] =
         [
             .page(
-                "/patients/{id}/accounts", name: "chartAccounts", permission: .roles(desk),
+                "/patients/{id}/accounts", name: "chartAccounts", permission: .roles(inviters),
                 summary: "Lists who has online access to a chart."
             ) { try await AccountHandler($0).chartAccounts() },
             .post(
-                "/patients/{id}/accounts", name: "endOnlineAccess", permission: .roles(desk),
+                "/patients/{id}/accounts", name: "endOnlineAccess", permission: .roles(inviters),
                 summary: "Ends the online access of a patient or guardian."
             ) { try await AccountHandler($0).endAccess() },
         ]
         + Endpoint.form(
             "/patients/{id}/accounts/patient", name: "invitePatientAccount",
-            permission: .roles(desk),
+            permission: .roles(inviters),
             summary: "Invites a patient to create an account."
         ) { try await AccountHandler($0).invitePatient() }
         + Endpoint.form(
-            "/patients/{id}/accounts/guardian", name: "inviteGuardian", permission: .roles(desk),
+            "/patients/{id}/accounts/guardian", name: "inviteGuardian",
+            permission: .roles(inviters),
             summary: "Invites a guardian to create an account."
         ) { try await AccountHandler($0).inviteGuardian() }
 
@@ -58,7 +59,7 @@ extension AccountsFeature: EndpointProvider {
         ]
         + Endpoint.form(
             "/accounts/{id}/invite", name: "inviteAccount",
-            permission: .roles(desk.union([.administrator])),
+            permission: .roles(inviters.union([.administrator])),
             summary: "Invites a member of staff, or somebody who has lost their keys."
         ) { try await AccountHandler($0).inviteAccount() }
 

@@ -84,7 +84,7 @@ extension AccountHandler {
     func maySign(_ invitation: Invitation) -> Bool {
         switch invitation.purpose {
         case .guardian where invitation.addsWard: mayConfirmWard(invitation)
-        case .patient, .guardian: holds(AccountsFeature.desk)
+        case .patient, .guardian: holds(AccountsFeature.inviters)
         case .staff: holds([.administrator])
         case .restoration: invitation.person != call.caller?.person
         }
@@ -204,7 +204,7 @@ extension AccountHandler {
             return invitation
         }
         if result?.progress == .activated, result?.purpose != .restoration {
-            try await tell(account.chart?.json.email, .given)
+            try await notify(account.chart?.json.email, .given)
         }
         return .saved(next: account.path)
     }

@@ -107,7 +107,7 @@ extension AccountHandler {
         if let page = await confirmation(of: [warning], form, values) { return page }
         try await save(entries, values)
         try await withdraw(person)
-        try await tell(email, .ended)
+        try await notify(email, .ended)
         return .saved(next: chart.path)
     }
 

@@ -48,7 +48,7 @@ extension AccountHandler {
         ) { _ in Invitation(person: person.id, purpose: isFirst ? .staff : .restoration) }
     }
 
-    /// Colleagues may witness for staff, but only administrators make their links.
+    /// Colleagues may cosign for staff, but only administrators make their links.
     func requireManaging(_ account: Account) throws {
         guard account.chart == nil, !holds([.administrator]) else { return }
         throw NodeError(

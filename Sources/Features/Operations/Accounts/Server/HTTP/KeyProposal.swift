@@ -75,7 +75,7 @@ extension AccountHandler {
         let isPossible =
             account.chart == nil
             ? count([.administrator]) > 0 && count(AccountsFeature.staff) > 1
-            : count([.practitioner, .nurse]) > 0 && count(AccountsFeature.desk) > 1
+            : count([.practitioner, .nurse]) > 0 && count(AccountsFeature.inviters) > 1
         guard !isPossible else { return }
         throw account.id == call.caller?.person ? Self.soleAdministrator : Self.tooFewSigners
     }

@@ -56,7 +56,7 @@ extension AccountHandler {
             invitation.activate(by: try caller.person)
             return invitation
         }
-        try await tell(account.chart?.json.email, .given)
+        try await notify(account.chart?.json.email, .given)
         return .saved(next: account.path)
     }
 }
