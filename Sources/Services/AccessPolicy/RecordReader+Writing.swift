@@ -108,16 +108,27 @@ extension RecordReader: WriteAuthorizer {
 
     /// Refuses a resource that links its author to a Patient or makes them a guardian, which would
     /// bypass objections. An existing Patient link may be kept. A user-authorised application may
-    /// link nobody, since the link would outlast its token.
+    /// link nobody, since the link would outlast its token. Nor may an administrator whom least
+    /// privilege limits, who could enrol that person and hold their key.
     package func requireOthersWord(on write: PlannedWrite, _ resource: JSONView) throws {
         let author = write.sidecar.author
         let isLetIn = request.caller.scope?.grants.contains { $0.context != "system" } ?? false
-        for person in resource.identifiers.compactMap(\.person) where isLetIn || person == author {
+        let isLimited =
+            house.limitsRoles && request.caller.holds(.administrator)
+            && !request.caller.holds(.practitioner) && !request.caller.holds(.nurse)
+        for person in resource.identifiers.compactMap(\.person)
+        where isLetIn || isLimited || person == author {
             if write.sidecar.type == "Patient" {
                 let known = try records.patients(ofPerson: person)
                 if known.contains(where: { $0.record == write.record }) { continue }
             } else if Guardianship(resource) == nil {
                 continue
+            }
+            guard isLetIn || person == author else {
+                throw NodeError(
+                    .forbidden,
+                    "an administrator who is not a clinician may not give online access",
+                    hint: "have a practitioner or nurse write it")
             }
             throw NodeError(
                 .forbidden,

@@ -1,4 +1,5 @@
 import CairnClient
+import Contracts
 import FeatureKit
 import Foundation
 import Identity
@@ -107,7 +108,7 @@ struct Invitee {
         #expect(try await nurse.post("\(chart)/patient", [:]).status == 409)
 
         #expect(try await !ada.get("/home").text.contains("no access to a record"))
-        try await end(ada, chart, by: clerk)
+        try await clerk.endAccess(of: ada.id, chart)
         #expect(try await ada.get("/home").text.contains("no access to a record"))
         #expect(try await ada.get("/patients/own").status == 403)
         #expect(try await nurse.post("\(ada.path)/finish", code).status == 404)
@@ -118,13 +119,6 @@ struct Invitee {
         #expect(try await nurse.post(second.path, second.code()).text.contains("Another member"))
         #expect(try await second.logIn().status == 403)
         try await nurse.sign("\(second.path)/withdraw", [:])
-    }
-
-    private func end(_ invitee: Invitee, _ chart: String, by staff: User) async throws {
-        let warning = try await staff.post(chart, ["person": invitee.id]).text
-        let digest = try #require(warning.firstMatch(of: /value="(\w{64})"/), "\(warning)").1
-        let ended = try await staff.post(chart, ["person": invitee.id, "confirmed": "\(digest)"])
-        #expect(ended.status == 204, "\(ended.text)")
     }
 
     @Test func aDeadLinkSaysWhy() async throws {
@@ -193,7 +187,7 @@ struct Invitee {
         }
         #expect(try await again.get("/home").text.contains("Your access was restored"))
         #expect(try await again.get("/patients/ward").status == 200)
-        try await end(grace, chart, by: nurse)
+        try await nurse.endAccess(of: grace.id, chart)
         #expect(try await again.get("/patients/ward").status == 403)
         #expect(try await again.get("/patients/sibling").status == 200)
         #expect(try await grace.logIn().status == 403)
@@ -235,6 +229,40 @@ struct Invitee {
         #expect(try await phone.send("GET", "/fhir/Patient").status == 401)
         let alone = try await administrator.post("/accounts/\(administrator.person)/invite", [:])
         #expect(alone.status == 409 && alone.text.contains("wallet file"))
+        #expect(try await administrator.get("/setup").text.contains("cannot restore your access"))
+    }
+
+    @Test func anAdministratorOpensAChartAloneOnlyAsAClinicianAndOnRecord() async throws {
+        let (clerk, nurse) = try await (user(.registrationClerk), user(.nurse))
+        let (server, manager) = (clerk.server, try await user(.registrationClerk))
+        let founder = User(administratorOf: server)
+        try await founder.sign("/people/\(manager.person)/grant", ["role": "administrator"])
+        let officer = try await user(.privacyOfficer)
+        _ = try await server.submit(
+            server.stamped(
+                LedgerSetting.leastPrivilege(true).bytes, of: "settings", by: officer.person,
+                officer.key),
+            as: .wallet(officer.key))
+        let ada = try await Invitee(by: manager, chart("managed") + "/patient")
+        try await ada.confirm(by: manager)
+        _ = try await clerk.post(ada.path, ada.code())
+        #expect(try await manager.get(ada.path).text.contains("nurse must now enter the code"))
+        let linked = """
+            {"resourceType":"Patient","id":"managed",
+            "identifier":[{"system":"urn:cairn:person","value":"\(ada.id)"}]}
+            """
+        let put = try await server.send(
+            "PUT", "/fhir/Patient/managed", as: .wallet(manager.key), json: linked)
+        #expect(put.status == 403 && put.text.contains("not a clinician"))
+        #expect(try await ada.get("/patients/managed").status == 403)
+        #expect(try await nurse.post(ada.path, ada.code()).status == 204)
+        #expect(try await ada.get("/patients/managed").status == 200)
+
+        let alone = try await Invitee(by: founder, chart("alone") + "/patient")
+        try await alone.confirm(by: founder)
+        #expect(try await alone.get("/patients/alone").status == 200)
+        let log = try await officer.get("/fhir/AuditEvent?patient=alone&_format=json").text
+        #expect(log.contains(alone.id) && log.contains("\(founder.person)"))
     }
 
     /// The routes and the stored link are those of 0.5.0.

@@ -51,6 +51,9 @@ struct Checklist: RouteHandler {
                 title: "Invite staff", check: .run("staff", staff),
                 link: ("Invite a colleague", "/people/new")),
             Step(
+                title: "Prepare for lost passkeys", check: .run("restoration", restoration),
+                link: ("People", "/people")),
+            Step(
                 title: "Load terminology", check: .run("terminology", terminology),
                 isOptional: true),
             Step(
@@ -113,6 +116,26 @@ struct Checklist: RouteHandler {
                     + "doctor or nurse can also hold.")
         }
         return Check(.passed, "You have \(Counted.text(count, "colleague")).")
+    }
+
+    /// Passes if colleagues could restore the caller's access today.
+    private func restoration() throws -> Check {
+        let caller = try caller
+        let signers = try node.people.staff(and: []).filter {
+            try $0.member == caller.member && $0.id != caller.person && !$0.keys.isEmpty
+                && !$0.knownRoles.isSubset(of: [.patient, .guardian, .supplyChainOfficer])
+                && Seniority.countsFromMs($0.id, for: caller.person, records.state.overlay)
+                    <= clock()
+        }
+        let trustees = " A patient who has named trustees needs them, or a new account."
+        guard signers.count > 1, signers.contains(where: { $0.knownRoles.contains(.administrator) })
+        else {
+            return Check(
+                .failed, "Your colleagues cannot restore your access." + trustees,
+                remedy: "Appoint a second administrator and one more colleague, who count after "
+                    + "three days. Until then, keep your wallet file safe: it logs you in.")
+        }
+        return Check(.passed, "Two colleagues can restore your access on the same day." + trustees)
     }
 
     private func terminology() -> Check {

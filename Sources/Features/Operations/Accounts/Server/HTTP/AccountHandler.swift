@@ -31,6 +31,14 @@ struct Account {
     /// Whether they have ever had a key, so that a new one is a restoration.
     var hadKey: Bool { person.map { !$0.keys.isEmpty || $0.entry.hadKeys } ?? false }
 
+    /// Refuses somebody who is suspended, or only invited.
+    func activePerson() throws -> PeopleDirectory.Person {
+        if let person, !person.roles.isEmpty { return person }
+        throw NodeError(
+            .conflict, translatable("this account is not active"),
+            hint: translatable("reinstate staff under People, or invite a patient from the chart"))
+    }
+
     /// A guardian outlives a ward, and may have others.
     func requireLiving() throws {
         if person?.knownRoles.contains(.patient) == true { try chart?.requireLiving() }

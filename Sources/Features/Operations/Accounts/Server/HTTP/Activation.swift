@@ -33,6 +33,9 @@ extension AccountHandler {
         let state = invitation.state(atMs: clock())
         let proposal = try proposal(for: invitation)
         let signers = try await names(of: proposal?.signers ?? invitation.signers)
+        let needsClinician =
+            try invitation.purpose != .restoration && account.chart != nil && account.person != nil
+            && !mayOpenChart(invitation)
         return await page(title: localized("Account of \(account.name)"), kind: "form") { html in
             html.element(
                 "p", [("class", "lead"), ("id", state == .activated ? "active" : "progress")],
@@ -52,6 +55,11 @@ extension AccountHandler {
                     account.chart == nil
                         ? localized("One of the two must be an administrator.")
                         : localized("One of the two must be a practitioner or nurse."))
+            } else if state.isOpen, needsClinician {
+                html.element(
+                    "p",
+                    localized(
+                        "A practitioner or nurse must now enter the code, from their home page."))
             } else if state.isOpen {
                 writeNextStep(invitation, &html)
             }
@@ -198,6 +206,11 @@ extension AccountHandler {
             if invitation.purpose == .staff, let email = invitation.email {
                 try services[Roster.self].change(account.id) { $0.email = email }
             } else if invitation.purpose != .restoration, let chart = account.chart {
+                guard try mayOpenChart(invitation) else {
+                    let signer = try caller.person
+                    if !invitation.signers.contains(signer) { invitation.signers.append(signer) }
+                    return invitation
+                }
                 try await link(person, to: chart, by: invitation)
             }
             invitation.activate(by: try caller.person)
@@ -207,6 +220,17 @@ extension AccountHandler {
             try await notify(account.chart?.json.email, .given)
         }
         return .saved(next: account.path)
+    }
+
+    /// The ledger lets any administrator enrol a patient alone, but the account reads the whole
+    /// chart. So a clinician must take part, and comes last after an administrator who is none.
+    private func mayOpenChart(_ invitation: Invitation) throws -> Bool {
+        let clinicians: Set<Role> = [.practitioner, .nurse]
+        return try holds(clinicians)
+            || !holds([.administrator])
+                && invitation.signers.compactMap(node.people.person).contains {
+                    !$0.knownRoles.isDisjoint(with: clinicians)
+                }
     }
 
     private func link(

@@ -35,7 +35,7 @@ extension AccountHandler {
 
     /// Whether the caller completes those who could enrol a new guardian.
     func mayConfirmWard(_ invitation: Invitation) -> Bool {
-        if holds([.administrator]) { return true }
+        if holds([.administrator]) { return holds([.practitioner, .nurse]) }
         guard let first = invitation.signers.first, first != call.caller?.person else {
             return false
         }

@@ -23,24 +23,16 @@ extension AccountHandler {
     func inviteAccount() async throws -> Response {
         let account = try await account()
         try requireManaging(account)
-        guard let person = account.person, !person.roles.isEmpty else {
-            throw NodeError(
-                .conflict, translatable("this account is not active"),
-                hint: translatable(
-                    "reinstate staff under People, or invite a patient from the chart"))
-        }
-        guard person.entry.recovery(atMs: clock()) == nil else {
-            throw NodeError(
-                .conflict,
-                translatable("this person has chosen trustees, whom staff cannot override"),
-                hint: translatable("the trustees give them a new key with cairn person recover"))
-        }
+        let person = try account.activePerson()
+        let hasPlan = person.entry.recovery(atMs: clock()) != nil
+        if hasPlan { try requireRemovablePlan(of: person, account) }
         let isFirst = account.chart == nil && !account.hadKey
         try account.requireLiving()
         if !isFirst {
             try requireStaffSignatures()
             try requireSigners(for: account)
         }
+        if hasPlan { return try await removePlan(of: person, account) }
         return try await invite(
             isFirst ? localized("Invite a member of staff") : localized("Restore access"),
             name: account.name,

@@ -57,43 +57,6 @@ extension AccountHandler {
         }
     }
 
-    /// Whether the ledger counts somebody's signature for a restoration proposed at that time.
-    private func isSenior(_ signer: Identifier, for person: Identifier, atMs: UInt64) throws -> Bool
-    {
-        try Seniority.countsFromMs(signer, for: person, records.state.overlay) <= atMs
-    }
-
-    /// Refuses to start a restoration that no two members of staff could sign.
-    func requireSigners(for account: Account) throws {
-        let signers = try node.people.staff(and: []).filter {
-            try $0.member == node.identity.member && $0.id != account.id && !$0.keys.isEmpty
-                && isSenior($0.id, for: account.id, atMs: clock())
-        }
-        func count(_ roles: Set<Role>) -> Int {
-            signers.count { !$0.knownRoles.isDisjoint(with: roles) }
-        }
-        let isPossible =
-            account.chart == nil
-            ? count([.administrator]) > 0 && count(AccountsFeature.staff) > 1
-            : count([.practitioner, .nurse]) > 0 && count(AccountsFeature.inviters) > 1
-        guard !isPossible else { return }
-        throw account.id == call.caller?.person ? Self.soleAdministrator : Self.tooFewSigners
-    }
-
-    private static let soleAdministrator = NodeError(
-        .conflict, translatable("restoring an administrator takes another one and a colleague"),
-        hint: translatable(
-            """
-            without them, log in with the administrator's wallet file, and create a passkey \
-            under Your keys
-            """))
-
-    private static let tooFewSigners = NodeError(
-        .conflict,
-        translatable("this takes two members of staff who have been here for three days"),
-        hint: translatable(
-            "without them, an administrator chooses Add a key after a delay under People"))
-
     /// The first signer proposes, and the second approves. An administrator enrols alone.
     func command(_ invitation: Invitation, _ key: PublicKey) throws
         -> SignatureRequest.Command
@@ -104,7 +67,9 @@ extension AccountHandler {
         let (proposal, isLost) = (try proposal(for: invitation), invitation.purpose == .restoration)
         let atMs = proposal?.sinceMs ?? intent.notBeforeMs
         if isLost, try !isSenior(caller.person, for: invitation.person, atMs: atMs) {
-            throw Self.tooFewSigners
+            throw NodeError(
+                .conflict, Self.tooFewSigners,
+                hint: translatable("ask a colleague who has been here longer"))
         }
         if let proposal {
             guard proposal.isAwaited else {
