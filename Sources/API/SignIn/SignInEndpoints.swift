@@ -28,23 +28,23 @@ package enum SignInEndpoints: EndpointProvider {
             .get, "/oauth/authorize", name: "authorize", permission: .open, traits: [.page],
             documentation: .question(
                 "The authorization endpoint; continues to the approval page.", problems: [404, 503])
-        ) { try await SignInHandler($0).answerQuestion() },
+        ) { try await SignInHandler($0).answerQuestion() }.translated,
         // The form comes from the application's origin. It reads no cookie and changes nothing.
         Endpoint(
             .post, "/oauth/authorize", name: "authorizeForm", permission: .open, traits: [.page],
             documentation: .authorizeForm
-        ) { try await SignInHandler($0).authorizeForm() },
+        ) { try await SignInHandler($0).authorizeForm() }.translated,
         // The approval page.
         Endpoint(
             .get, "/oauth/request", name: "applicationRequest", permission: .everyone,
             traits: [.page],
             documentation: .question(
                 "The page on which a person approves an application.", problems: [404, 410, 503])
-        ) { try await SignInHandler($0).answerQuestion() },
+        ) { try await SignInHandler($0).answerQuestion() }.translated,
         Endpoint(
             .post, "/oauth/request", name: "answerApplication", permission: .everyone,
             documentation: .answerApplication
-        ) { try await SignInHandler($0).answerQuestion() },
+        ) { try await SignInHandler($0).answerQuestion() }.translated,
         Endpoint(
             .post, "/oauth/token", name: "applicationToken", permission: .open,
             traits: [.applicationOrigins], documentation: .applicationToken

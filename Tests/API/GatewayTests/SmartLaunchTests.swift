@@ -16,6 +16,28 @@ extension ApplicationTests {
             body: Array(form.utf8))
     }
 
+    @Test func aPatientAuthorisesAnApplicationInHerLanguage() async throws {
+        let (stage, key) = (try await Stage.make(), WalletKey.generate())
+        try stage.register([Self.application])
+        let person = try await stage.server.enrol(key, roles: [.patient])
+        _ = try await Stage.create(
+            stage.server, "Patient",
+            #","identifier":[{"system":"urn:cairn:person","value":"\#(person)"}]"#)
+        let scope = "openid offline_access patient/Patient.rs patient/CarePlan.cruds user/*.rs"
+        let path = "/oauth/request?\(try stage.question(["scope": scope]))"
+        for (tag, allow) in [("es", "Permitir"), ("hi", "अनुमति दें"), ("ar", "سماح")] {
+            let page = try await stage.server.send(
+                "GET", path, as: .wallet(key), headers: [("accept-language", tag)]
+            ).text
+            let main = try #require(page.firstMatch(of: /(?s)<main.*<\/main>/)).0
+            #expect(main.contains(">\(allow)<"))
+            guard tag != "es" else { continue }
+            // Only the application's name and host are in Latin letters.
+            let text = main.replacing(/<[^>]*>|Charts|[a-z.]+\.example/, with: "")
+            #expect(!text.contains(/[A-Za-z]/), "\(text)")
+        }
+    }
+
     private static func token(_ response: TestResponse) throws -> String {
         try #require(response.json["access_token"] as? String, "\(response.text)")
     }

@@ -74,6 +74,8 @@ struct MailTests {
         let client = try await node.client()
         let patient = """
             {"resourceType":"Patient","id":"ada","name":[{"text":"Moss"}],"birthDate":"1980-05-17",
+            "communication":[{"language":{"coding":[{"code":"en"}]}},
+            {"language":{"coding":[{"code":"es-MX"}]},"preferred":true}],
             "telecom":[{"system":"email","value":"ada@home.example"}]}
             """
         _ = try await client.send("PUT", "/fhir/Patient/ada", Data(patient.utf8))
@@ -106,7 +108,10 @@ struct MailTests {
         let digest = try #require(warning.firstMatch(of: /value="(\w{64})"/)).1
         _ = try await post("person=\(person)&confirmed=\(digest)", to: "/patients/ada/accounts")
         try await Network.eventually("she is told that her access ended") {
-            (try service.mails().contains { $0.lines.joined().contains("Staff ended") }, "")
+            let texts = try service.mails().compactMap {
+                Data(base64Encoded: $0.lines.drop { !$0.isEmpty }.joined())
+            }.map { String(decoding: $0, as: UTF8.self) }
+            return (texts.contains { $0.contains("ha retirado su acceso") }, "\(texts)")
         }
         try service.folder.write(Data(), to: "busy")
         #expect(try await post("email=ada@home.example").text.contains("was not sent"))

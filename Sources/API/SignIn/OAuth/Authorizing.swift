@@ -8,6 +8,7 @@ import HTTPTypes
 import Hummingbird
 import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -74,11 +75,11 @@ extension SignInHandler {
     /// such a request is redirected. From a page of our own it does.
     func leadOn(to next: String) -> Response {
         let page = ConsolePage(
-            title: "One moment", kind: "login", network: node.identity.genesis.body.name)
+            title: localized("One moment"), kind: "login", network: node.identity.genesis.body.name)
         var response = Response.page(
             page.html { html in
                 html.element("section", [("class", "notice")]) { html in
-                    html.element("p") { $0.element("a", [("href", next)], "Continue") }
+                    html.element("p") { $0.element("a", [("href", next)], localized("Continue")) }
                 }
             })
         response.headers[.own("Refresh")] = "0; url=\(next)"
@@ -94,25 +95,21 @@ extension SignInHandler {
         return Response.page(
             page.html { html in
                 html.element("section", [("class", "notice")]) { html in
-                    html.element("h1", "Allow access for \(request.client.name)?")
-                    html.element("p", "This application asks to do the following on your behalf:")
+                    html.element("h1", localized("Allow access for \(request.client.name)?"))
+                    html.element(
+                        "p", localized("This application asks to do the following on your behalf:"))
                     html.element("ul") { html in
-                        if asked.scopes.isIdentified {
-                            html.element("li", "See your identity")
-                        }
-                        for grant in asked.scopes.grants {
-                            html.element("li", AskedOfPerson.words(grant, asked.name))
-                        }
-                        if asked.scopes.isOffline {
-                            html.element("li", "Keep access while you are logged out")
-                        }
+                        for permission in asked.permissions { html.element("li", permission) }
                     }
                     html.element(
                         "p",
-                        "It sees no more than you can, and each read is logged under its name. "
-                            + asked.end)
+                        localized(
+                            "It sees no more than you can, and each read is logged under its name.")
+                            + " " + asked.end)
                     html.element("p") { html in
-                        for (act, words) in [("allow", "Allow"), ("deny", "Deny")] {
+                        for (act, words) in [
+                            ("allow", localized("Allow")), ("deny", localized("Deny")),
+                        ] {
                             html.element(
                                 "button",
                                 [("type", "button"), ("class", "plain"), ("data-do", act)], words)
@@ -121,7 +118,7 @@ extension SignInHandler {
                     }
                     html.element(
                         "p", [("class", "quiet")],
-                        "Either choice returns you to \(request.destination).")
+                        localized("Either choice returns you to \(request.destination)."))
                 }
             })
     }
@@ -178,8 +175,8 @@ extension SignInHandler {
         let caller = try caller
         guard caller.member == node.identity.member else {
             throw NodeError(
-                .forbidden, "your records and roles are at another member",
-                hint: "open the application with that member's address")
+                .forbidden, translatable("your records and roles are at another member"),
+                hint: translatable("open the application with that member's address"))
         }
         var patient = request.launch
         if patient == nil, caller.holds(.patient) {
@@ -207,7 +204,8 @@ extension SignInHandler {
         return (
             request,
             AskedOfPerson(
-                scopes: scopes, patient: patient, name: name ?? "No name", profile: profile)
+                scopes: scopes, patient: patient, name: name ?? localized("No name"),
+                profile: profile)
         )
     }
 
@@ -258,29 +256,46 @@ struct AskedOfPerson {
         return scopes.grants + [own]
     }
 
+    /// What the page lists.
+    var permissions: [String] {
+        (scopes.isIdentified ? [localized("See your identity")] : [])
+            + scopes.grants.map { Self.words($0, name) }
+            + (scopes.isOffline ? [localized("Keep access while you are logged out")] : [])
+    }
+
     /// The sentence that tells the user when the access ends.
     var end: String {
         scopes.isOffline
-            ? "Its access lasts until you end it under “Your keys”, or it goes unused for 90 days."
-            : "Its access ends after eight hours at the latest."
+            ? localized(
+                """
+                Its access lasts until you end it under “Your keys”, or it goes unused for 90 days.
+                """)
+            : localized("Its access ends after eight hours at the latest.")
     }
 
     /// A grant as a sentence.
     static func words(_ grant: TokenScope.Grant, _ name: String) -> String {
-        var acts = grant.interactions.isDisjoint(with: .reading) ? [] : ["read"]
+        var acts =
+            grant.interactions.isDisjoint(with: .reading)
+            ? [] : [localized("read", context: "permission")]
         let writing: [(TokenScope.Interactions, String)] = [
-            (.create, "add"), (.update, "change"), (.delete, "delete"),
+            (.create, localized("add", context: "permission")),
+            (.update, localized("change", context: "permission")),
+            (.delete, localized("delete", context: "permission")),
         ]
         acts += writing.filter { grant.interactions.contains($0.0) }.map(\.1)
-        let last = acts.removeLast()
-        let all = acts.isEmpty ? last : "\(acts.joined(separator: ", ")) and \(last)"
-        let act = all.prefix(1).uppercased() + all.dropFirst()
-        var what = grant.type == "*" ? "any records" : "\(grant.type) records"
+        let all = Local.list(acts)
+        let type = translatedTerm(Reading.words(grant.type))
+        var what = grant.type == "*" ? localized("any records") : localized("\(type) records")
         if let query = grant.query, let pairs = try? QueryString.pairs(query) {
-            what += " with \(pairs.map { "\($0.name) \($0.value)" }.joined(separator: " and "))"
+            let filters = Local.list(pairs.map { "\($0.name) \($0.value)" })
+            what = localized("\(what) with \(filters)", context: "records, filter")
         }
-        return grant.context == "patient"
-            ? "\(act) \(what) of \(name)" : "\(act) \(what) that you may see"
+        let sentence =
+            grant.context == "patient"
+            ? localized("\(all) \(what) of \(name)", context: "verbs, records, patient")
+            : localized("\(all) \(what) that you may see")
+        return sentence.prefix(1).uppercased() + sentence.dropFirst()
     }
 
     /// Reads `{"answer": "allow"}`, or `deny`.

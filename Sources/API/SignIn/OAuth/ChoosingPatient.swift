@@ -6,6 +6,7 @@ import HTTPKit
 import Hummingbird
 import Identity
 import LedgerCore
+import Localization
 import NodeSupport
 import RecordStore
 
@@ -28,13 +29,13 @@ extension SignInHandler {
         let page = await page(title: request.client.name, kind: "find")
         return Response.page(
             page.html { html in
-                html.element("h1", "Choose a patient for \(request.client.name)")
+                html.element("h1", localized("Choose a patient for \(request.client.name)"))
                 html.element("form", [("action", "/oauth/request"), ("class", "stack")]) { html in
                     for (name, value) in question {
                         html.void("input", [("type", "hidden"), ("name", name), ("value", value)])
                     }
                     html.element("label") { html in
-                        html.text("Name, identifier or date of birth")
+                        html.text(localized("Name, identifier or date of birth"))
                         html.void(
                             "input",
                             [
@@ -42,7 +43,7 @@ extension SignInHandler {
                                 ("maxlength", "100"),
                             ])
                     }
-                    html.element("button", [("class", "plain")], "Find")
+                    html.element("button", [("class", "plain")], localized("Find"))
                 }
                 FindPage.count(&html, words, found.count, isAll: isAll)
                 FindPage.list(&html, found, nowMs: clock(), path: "/oauth/request?\(link)&launch=")

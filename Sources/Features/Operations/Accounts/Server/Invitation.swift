@@ -52,6 +52,8 @@ struct Invitation: PatientRecordValue {
     /// The patient's, which the invited person must enter.
     var birthDate: String?
     var email: String?
+    /// The tag of the language in which it was accepted, for later mail.
+    var language: String?
     /// The SHA-256 of the link's secret.
     var digest = Digest.zero
     var untilMs: UInt64 = 0

@@ -5,30 +5,60 @@ import HTTPKit
 import LedgerCore
 import Localization
 import NodeSupport
+import RecordStore
 import Synchronization
 import Vault
 
-/// Tells people of changes to online access that the ledger's notices do not cover.
+/// Notifies people of changes to online access that the ledger's notices do not cover.
 extension AccountHandler {
-    enum AccessChange: String {
-        case given = "Staff gave you or a guardian online access to your record."
-        case ended = "Staff ended your online access to a record."
+    enum AccessChange {
+        case given, ended
+
+        var sentence: String {
+            switch self {
+            case .given: localized("Staff gave you or a guardian online access to your record.")
+            case .ended: localized("Staff ended your online access to a record.")
+            }
+        }
     }
 
     /// Does nothing without a mail server or an address. Staff see a failure, and can call instead.
-    func notify(_ email: String?, _ change: AccessChange) async throws {
+    ///
+    /// - Parameters:
+    ///   - recipient: a Patient or RelatedPerson.
+    ///   - account: the one that changed.
+    func notify(_ recipient: JSONView?, _ change: AccessChange, account: Identifier) async throws {
         guard let server = services[Invitations.self].mailServer.withLock({ $0 }),
-            let address = email.flatMap({ MailAddress($0) })
+            let recipient, let address = recipient.email.flatMap({ MailAddress($0) })
         else { return }
         do {
+            let (member, language) = (
+                try node.memberName, try await language(of: recipient, account)
+            )
+            let (subject, lines) = Language.$current.withValue(language) {
+                let advice = localized("If you did not expect this, tell the privacy officer.")
+                return (localized("Online access at \(member)"), [change.sentence, advice])
+            }
             try await server.send(
-                to: address, subject: "Online access at \(try node.memberName)",
-                [change.rawValue, "If you did not expect this, tell the privacy officer."],
+                to: address, subject: subject, lines,
                 date: HTTPDate.format(Int64(clamping: clock())), id: "\(Identifier.random())")
         } catch {
             throw NodeError(
                 .unavailable, translatable("the change is saved, but its email was not sent"),
                 hint: translatable("tell the person yourself"))
         }
+    }
+
+    /// The language on record, else the one in which an invitation was accepted, else the caller's.
+    private func language(of recipient: JSONView, _ account: Identifier) async throws -> Language {
+        let spoken = recipient.items("communication")
+        var tags = (spoken.filter { $0["preferred"]?.bool == true } + spoken).map {
+            $0["language"]?.code
+        }
+        for person in recipient.identifiers.compactMap(\.person) + [account] {
+            tags.append(try await store.get("\(person)")?.value.language)
+        }
+        return tags.compactMap { $0?.prefix { $0 != "-" }.lowercased() }
+            .compactMap(Language.init(rawValue:)).first ?? Language.current.base
     }
 }

@@ -217,7 +217,7 @@ extension AccountHandler {
             return invitation
         }
         if result?.progress == .activated, result?.purpose != .restoration {
-            try await notify(account.chart?.json.email, .given)
+            try await notify(account.chart?.json, .given, account: account.id)
         }
         return .saved(next: account.path)
     }

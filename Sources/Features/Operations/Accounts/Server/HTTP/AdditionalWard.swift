@@ -56,7 +56,7 @@ extension AccountHandler {
             invitation.activate(by: try caller.person)
             return invitation
         }
-        try await notify(account.chart?.json.email, .given)
+        try await notify(account.chart?.json, .given, account: account.id)
         return .saved(next: account.path)
     }
 }

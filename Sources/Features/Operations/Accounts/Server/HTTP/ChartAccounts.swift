@@ -80,10 +80,10 @@ extension AccountHandler {
         let person = values["person"].flatMap { Identifier(hex: $0) }
         var entries = try accounts(in: chart.json).filter { $0.id == person }.prefix(1)
             .map { chart.unlinking($0.id) }
-        var (name, email) = (chart.title, chart.json.email)
+        var (name, recipient) = (chart.title, chart.json)
         for (guardian, stored) in try await guardians(of: chart) where guardian == person {
             let json = try stored.parsed()
-            (name, email) = (json["name"]?.humanName ?? localized("Guardian"), json.email)
+            (name, recipient) = (json["name"]?.humanName ?? localized("Guardian"), json)
             entries.append(
                 .updating(
                     stored.row.reference, with: json.setting(["active": false]),
@@ -107,7 +107,7 @@ extension AccountHandler {
         if let page = await confirmation(of: [warning], form, values) { return page }
         try await save(entries, values)
         try await withdraw(person)
-        try await notify(email, .ended)
+        try await notify(recipient, .ended, account: person)
         return .saved(next: chart.path)
     }
 

@@ -119,6 +119,7 @@ struct InviteeHandler: RouteHandler {
             }
             guard let offered else { return nil }
             (invitation.request, invitation.progress) = (offered, .answered)
+            invitation.language = Language.current.base.rawValue
             invitation.code = "\(Int.random(in: 100_000...999_999))"
             return invitation
         }
