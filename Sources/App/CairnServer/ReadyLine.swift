@@ -61,7 +61,7 @@ struct ReadyLine: Service {
         guard isatty(STDERR_FILENO) == 1 else {
             let command = SetupFeature.linkCommand(server, node.configuration.directory)
             return Output.error(
-                "To set up your organisation, run this for a login link:\n\n  \(command)\n\n")
+                "To set up your organisation, run this for a login link:\n\n\(command)\n\n")
         }
         guard let handlers,
             let path = FailureLog.attempt(

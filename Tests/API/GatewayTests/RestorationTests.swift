@@ -11,7 +11,8 @@ struct RestorationTests {
     private typealias User = OfficerPageTests.User
 
     @Test func trusteesAndASoleAdministratorLockNobodyOut() async throws {
-        try await TestServer.with { server in
+        let time = TestServer.Ahead()
+        try await TestServer.withStop(skipped: time) { server, _ in
             let (founder, nurse) = (
                 User(administratorOf: server), try await User(.nurse, at: server)
             )
@@ -26,14 +27,14 @@ struct RestorationTests {
             }
             try await submit(
                 .grantAttribute(person: doctor.person, name: "unit", value: "icu"), by: founder)
-            server.ahead.turn(toMinutes: 4 * 24 * 60)
+            time.turn(toMinutes: 4 * 24 * 60)
             try await restore(doctor, by: founder, nurse)
             try await inviteAgain(ada, by: founder)
             try await addPasskeyWithWallet(founder)
             try await founder.sign("/people/\(nurse.person)/grant", ["role": "administrator"])
             _ = try await User(.nurse, at: server)
             #expect(try await founder.get("/setup").text.contains("cannot restore your access"))
-            server.ahead.turn(toMinutes: 8 * 24 * 60)
+            time.turn(toMinutes: 8 * 24 * 60)
             #expect(try await founder.get("/setup").text.contains("can restore your access"))
         }
     }

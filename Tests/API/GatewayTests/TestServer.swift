@@ -43,16 +43,19 @@ struct TestServer: Sendable {
     /// - Parameters:
     ///   - kept: the node's folder, which stays; `nil`: one that is removed.
     ///   - planning: the thresholds by which the index chooses its query plans.
+    ///   - skipped: time that passes for both node and gateway.
     ///   - prepare: fills the node's folder before it is opened.
     static func withStop<Result>(
-        in kept: URL? = nil, planning: IndexPlanning = IndexPlanning(),
+        in kept: URL? = nil, planning: IndexPlanning = IndexPlanning(), skipped: Ahead = Ahead(),
         prepare: (DataDirectory) async throws -> Void = { _ in },
         _ body: (TestServer, _ stop: @Sendable @escaping () -> Void) async throws -> Result
     ) async throws -> Result {
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent(
             "gateway-\(UInt64.random(in: 0 ... .max))")
         defer { try? FileManager.default.removeItem(at: folder) }
-        let clock: @Sendable () -> UInt64 = { UInt64(Date().timeIntervalSince1970 * 1_000) }
+        let clock: @Sendable () -> UInt64 = {
+            UInt64(Date().timeIntervalSince1970 * 1_000) + skipped.ms.load(ordering: .relaxed)
+        }
         let directory = DataDirectory((kept ?? folder).path)
         try await prepare(directory)
         var configuration = NodeConfiguration(directory: directory, reserveBytes: 1 << 20)

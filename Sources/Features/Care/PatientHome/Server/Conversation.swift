@@ -33,7 +33,7 @@ struct Conversation: PatientRecordValue {
     var sensitivity: [String] = []
     var messages: [Message] = []
 
-    /// - Parameter topic: distinguishes it from the author's other conversations about this patient.
+    /// - Parameter topic: unique among the author's conversations about this patient.
     init(about topic: String, patient: Identifier, author: Identifier, isByGuardian: Bool) {
         let digest = Digest.sha256(author.bytes + patient.bytes + topic.utf8)
         id = Hex.encode(digest.bytes.prefix(Identifier.size))

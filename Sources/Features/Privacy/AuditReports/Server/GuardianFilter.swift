@@ -48,8 +48,7 @@ final class GuardianFilter: Sendable {
         if let found = try records.index.found(record: record) {
             let decision = try reader.judge(found, .read).decision
             // An application's AuditEvent scope need not cover the records that events name.
-            let isReadable = decision.isPermitted || decision.step == .scope
-            visibility = isReadable && !found.row.isPrivate ? .readable : .hidden
+            visibility = decision.isPermitted || decision.step == .scope ? .readable : .hidden
         }
         cache.withLock { $0[record] = visibility }
         return visibility

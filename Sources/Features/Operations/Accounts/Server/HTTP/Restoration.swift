@@ -89,7 +89,7 @@ extension AccountHandler {
                     """)
             } else if account.chart == nil {
                 translatable(
-                    "for access today, enrol them as a new person under People, and suspend this one"
+                    "for access today, enrol a new person under People, and suspend this one"
                 )
             } else {
                 translatable(
