@@ -37,13 +37,20 @@ package enum LoopbackPorts {
         // As servers do: connections of an earlier run may linger in TIME_WAIT.
         var yes: CInt = 1
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<CInt>.size))
+        return withAddress(port) { bind(descriptor, $0, $1) } == 0
+    }
+
+    /// Makes a socket call with the address of a port.
+    static func withAddress(_ port: Int, _ call: (UnsafePointer<sockaddr>, socklen_t) -> CInt)
+        -> CInt
+    {
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
         address.sin_addr.s_addr = INADDR_LOOPBACK.bigEndian
         address.sin_port = in_port_t(port).bigEndian
         return withUnsafePointer(to: address) {
             $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                bind(descriptor, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0
+                call($0, socklen_t(MemoryLayout<sockaddr_in>.size))
             }
         }
     }

@@ -1,4 +1,5 @@
 import Foundation
+import LocalEtcd
 import Testing
 
 /// A submission of the second member that reaches the node that orders late: after its own node was

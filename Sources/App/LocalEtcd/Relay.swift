@@ -1,31 +1,29 @@
 import Foundation
+import Glibc
 import Synchronization
 
-#if canImport(Glibc)
-    import Glibc
-#endif
-
-/// A TCP relay on this machine, which can keep back what clients send: as a network does that
-/// delivers late, also after the client is gone.
-final class Relay: Sendable {
-    let port: Int
+/// A TCP relay on 127.0.0.1 that stands for a network link. It can be cut, or keep bytes back and
+/// deliver them late, also after the client is gone.
+package final class Relay: Sendable {
+    /// Where it listens.
+    package let port: Int
     private let listener: Int32
     private let shared: Shared
 
-    /// Relays to a port of this machine.
-    init(to target: Int) throws {
-        port = try Network.freePort()
-        let listener = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+    private static let stream = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
+
+    /// Relays from `port`, or a free one, to a port of this machine.
+    package init(to target: Int, port: Int? = nil) throws {
+        let port = try port ?? LoopbackPorts.reserve(in: 20_000..<32_000)
+        self.port = port
+        let listener = Glibc.socket(AF_INET, Relay.stream, 0)
         var yes: Int32 = 1
         setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
-        var address = Socket.loopback(port: UInt16(port))
-        let bound = withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                bind(listener, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
-            }
-        }
+        let bound = LoopbackPorts.withAddress(port) { bind(listener, $0, $1) }
         guard bound == 0, listen(listener, 64) == 0 else {
-            throw Network.Problem(description: "the relay cannot listen: \(errno)")
+            close(listener)
+            throw LocalProcessError(
+                "the relay cannot listen on port \(port)", hint: "stop the program that uses it")
         }
         let shared = Shared()
         self.shared = shared
@@ -33,7 +31,9 @@ final class Relay: Sendable {
         Thread.detachNewThread {
             while true {
                 let client = accept(listener, nil, nil)
+                if client < 0, errno == EINTR || errno == ECONNABORTED { continue }
                 guard client >= 0 else { return }
+                _ = fcntl(client, F_SETFD, FD_CLOEXEC)
                 let server = Relay.connect(to: target)
                 guard server >= 0 else {
                     close(client)
@@ -51,44 +51,69 @@ final class Relay: Sendable {
     }
 
     /// Keeps back what clients send from now on.
-    func hold() { shared.hold(true) }
+    package func hold() { shared.hold(true) }
 
     /// Keeps back what either side sends, until ``release()``: a network partition.
-    func partition() { shared.partition() }
+    package func partition() { shared.partition() }
 
     /// Lets connections pass that come from now on; those that are held stay so.
-    func pass() { shared.hold(false) }
+    package func pass() { shared.hold(false) }
 
     /// Lets all pass, and hands over what was kept back.
-    func release() { shared.release() }
+    package func release() { shared.release() }
 
     /// The most that is kept back on one connection, in bytes.
-    var heldBytes: Int { shared.heldBytes }
+    package var heldBytes: Int { shared.heldBytes }
+
+    /// Closes all connections, and each new one until ``release()``, once so many more bytes have
+    /// passed in either direction.
+    package func cut(afterBytes bytes: Int = 0) {
+        shared.traffic.withLock { $0.left = bytes }
+        if bytes == 0 { shared.end() }
+    }
+
+    /// Whether a cut has taken effect.
+    package var isCut: Bool { shared.isCut }
+
+    /// The bytes taken from clients, and from the server.
+    package var carriedBytes: (up: Int, down: Int) { shared.traffic.withLock { ($0.up, $0.down) } }
 
     private static func connect(to port: Int) -> Int32 {
-        let descriptor = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-        var address = Socket.loopback(port: UInt16(port))
-        let status = withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                Glibc.connect(descriptor, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
-            }
-        }
+        let descriptor = Glibc.socket(AF_INET, stream, 0)
+        let status = LoopbackPorts.withAddress(port) { Glibc.connect(descriptor, $0, $1) }
         if status == 0 { return descriptor }
         close(descriptor)
         return -1
     }
 
     private final class Shared: Sendable {
-        private let state = Mutex((connections: [Connection](), holds: false, isCut: false))
+        private let state = Mutex((connections: [Connection](), holds: false, stalls: false))
+        /// `left` is what may pass before a cut.
+        let traffic = Mutex((up: 0, down: 0, left: Int.max))
+
+        var isCut: Bool { traffic.withLock { $0.left == 0 } }
+
+        /// Hands on as many of the bytes as pass before a cut.
+        func carry(_ bytes: [UInt8], isUp: Bool, _ deliver: ([UInt8]) -> Void) {
+            let (count, isLast) = traffic.withLock { traffic in
+                let count = min(bytes.count, traffic.left)
+                traffic.left -= count
+                if isUp { traffic.up += count } else { traffic.down += count }
+                return (count, traffic.left == 0)
+            }
+            deliver(Array(bytes.prefix(count)))
+            if isLast { end() }
+        }
 
         func add(_ connection: Connection) {
             state.withLock {
                 connection.hold($0.holds)
-                connection.cut($0.isCut)
+                connection.stall($0.stalls)
                 $0.connections.removeAll(where: \.isOver)
                 $0.connections.append(connection)
             }
-            connection.start()
+            if isCut { connection.end() }
+            connection.start(self)
         }
 
         func hold(_ holds: Bool) {
@@ -101,16 +126,17 @@ final class Relay: Sendable {
         func partition() {
             hold(true)
             state.withLock {
-                $0.isCut = true
-                for connection in $0.connections { connection.cut(true) }
+                $0.stalls = true
+                for connection in $0.connections { connection.stall(true) }
             }
         }
 
         func release() {
+            traffic.withLock { $0.left = .max }
             state.withLock {
                 $0.holds = false
-                $0.isCut = false
-                for connection in $0.connections { connection.cut(false) }
+                $0.stalls = false
+                for connection in $0.connections { connection.stall(false) }
                 for connection in $0.connections { connection.hold(false) }
             }
         }
@@ -133,7 +159,7 @@ final class Relay: Sendable {
         private let server: Int32
         private let state = Mutex(State())
         /// Whether the server's bytes are kept back too.
-        private let isCut = Atomic(false)
+        private let isStalled = Atomic(false)
 
         init(client: Int32, server: Int32) {
             self.client = client
@@ -153,12 +179,14 @@ final class Relay: Sendable {
         var heldBytes: Int { state.withLock { $0.held.count } }
         var isOver: Bool { state.withLock { $0.isClientGone && !$0.holds } }
 
-        func start() {
+        func start(_ link: Shared) {
             Thread.detachNewThread { [self] in
                 while let bytes = Connection.read(client) {
-                    state.withLock { state in
-                        state.held += bytes
-                        pass(&state)
+                    link.carry(bytes, isUp: true) { bytes in
+                        state.withLock { state in
+                            state.held += bytes
+                            pass(&state)
+                        }
                     }
                 }
                 state.withLock { state in
@@ -169,9 +197,9 @@ final class Relay: Sendable {
             Thread.detachNewThread { [self] in
                 while true {
                     let bytes = Connection.read(server)
-                    while isCut.load(ordering: .relaxed) { usleep(10_000) }
+                    while isStalled.load(ordering: .relaxed) { usleep(10_000) }
                     guard let bytes else { break }
-                    Connection.write(client, bytes)
+                    link.carry(bytes, isUp: false) { Connection.write(client, $0) }
                 }
                 shutdown(client, Int32(SHUT_RDWR))
             }
@@ -184,10 +212,10 @@ final class Relay: Sendable {
             }
         }
 
-        func cut(_ cuts: Bool) { isCut.store(cuts, ordering: .relaxed) }
+        func stall(_ stalls: Bool) { isStalled.store(stalls, ordering: .relaxed) }
 
         func end() {
-            cut(false)
+            stall(false)
             shutdown(client, Int32(SHUT_RDWR))
             shutdown(server, Int32(SHUT_RDWR))
         }
