@@ -1,3 +1,4 @@
+import KeyValue
 package import NIOCore
 
 /// Every bound of the HTTP surface, in one place, each with its reason.
@@ -74,7 +75,7 @@ package enum GatewayLimits {
     package static let bodyBudgetBytes = 64 * 1024 * 1024
     /// Large responses in memory at once; building one takes a few times its size. Each person gets
     /// at most half, which fits the largest proof.
-    static let answerBudgetBytes = 256 * 1024 * 1024
+    static let answerBudgetBytes = MemoryProfile.scaled(256 * 1024 * 1024)
     /// How much of a large response must be sent within the idle timeout: 1 KB a second, which even
     /// the slowest network manages.
     static let sliceBytes = 64 * 1024
@@ -83,7 +84,7 @@ package enum GatewayLimits {
     /// Estimated size of one entry in an audit list, with the records that it names.
     package static let listedReadBytes = 512
     /// Memory for concurrent uploads, one pack each: no more than the vault has slots for.
-    static let fileBudgetBytes = 16 * fileBytes
+    static let fileBudgetBytes = MemoryProfile.scaled(16 * fileBytes)
     /// What one upload is charged against that budget.
     static let fileBytes = 8 * 1024 * 1024
     /// How long an upload waits for another to finish; shorter than the idle timeout.

@@ -32,6 +32,7 @@ package struct PeerResponder: HTTPResponder {
     let submissionRoom = SharingMemoryBudget()
     /// Per-member memory for escrow deposits.
     package let depositRoom = SharingMemoryBudget()
+    let parts = SubmissionParts()
 
     private var providers: [any PeerEndpointProvider.Type] {
         node.features.all((any PeerEndpointProvider.Type).self)
@@ -40,30 +41,33 @@ package struct PeerResponder: HTTPResponder {
     /// The built-in peer routes.
     private enum Route {
         case genesis, knock, joining(Identifier)
-        case blocks(UInt64), submission, checkpoint, cosignature, lost, fragments
-        case head, cosign
+        case blocks(BlockRequest), submission, checkpoint, cosignature, lost, fragments
+        case head, cosign(isSlow: Bool), part(SubmissionPart)
 
         init?(_ method: HTTPRequest.Method, _ target: RequestTarget) {
             let parts = target.path.split(separator: "/").map(String.init)
             guard parts.count >= 3, parts[0] == "peer", parts[1] == "v1" else { return nil }
+            let query = PeerQuery(target.query)
             switch (method, parts[2], parts.count) {
             case (.get, "genesis", 3): self = .genesis
             case (.post, "joining", 3): self = .knock
             case (.get, "joining", 4):
                 guard let member = Identifier(hex: parts[3]) else { return nil }
                 self = .joining(member)
-            case (.get, "blocks", 3):
-                guard let query = target.query, query.hasPrefix("from="),
-                    let height = UInt64(query.dropFirst(5)), height < UInt64(Int64.max)
+            case (.get, "blocks", 3), (.get, "compressed-blocks", 3):
+                guard let request = BlockRequest(query, isCompressed: parts[2] != "blocks")
                 else { return nil }
-                self = .blocks(height)
+                self = .blocks(request)
+            case (.post, "submission-parts", 3):
+                guard let part = SubmissionPart(query) else { return nil }
+                self = .part(part)
             case (.post, "submissions", 3): self = .submission
             case (.get, "checkpoint", 3): self = .checkpoint
             case (.post, "cosignatures", 3): self = .cosignature
             case (.post, "lost", 3): self = .lost
             case (.post, "fragments", 3): self = .fragments
             case (.post, "head", 3): self = .head
-            case (.post, "cosign", 3): self = .cosign
+            case (.post, "cosign", 3): self = .cosign(isSlow: query["link"] == "slow")
             default: return nil
             }
         }
@@ -107,7 +111,8 @@ package struct PeerResponder: HTTPResponder {
         if route.isForGuests { return try await guest(route, der, request) }
         let peer = try await peer(der, on: context.channel)
         switch route {
-        case .blocks(let height): return blocks(from: height, to: peer)
+        case .blocks(let wanted): return try blocks(wanted, to: peer)
+        case .part(let part): return try await take(part, request, from: peer)
         case .submission:
             let limitBytes = WireLimit.submissionBytes
             let announced = request.headers[.contentLength].flatMap { Int($0) } ?? limitBytes
@@ -126,10 +131,10 @@ package struct PeerResponder: HTTPResponder {
             return Response.empty(.noContent)
         case .head:
             return Response.bytes(node.engine.head.headerBytes, mediaType: Response.protobuf)
-        case .cosign:
+        case .cosign(let isSlow):
             let bytes = try await body(request, limitBytes: Checkpoint.noteBytesMax)
             let offered = try Checkpoint(note: String(decoding: bytes, as: UTF8.self))
-            let answer = try await node.consortium.cosign(offered, from: peer.id)
+            let answer = try await node.consortium.cosign(offered, from: peer.id, isSlow: isSlow)
             return Response.bytes(Wire.encode(answer), mediaType: Response.protobuf)
         case .lost:
             let block = try await body(request, limitBytes: CairnNode.signedHeaderBytesMax)
@@ -197,28 +202,15 @@ package struct PeerResponder: HTTPResponder {
 
     // MARK: Members
 
-    private func blocks(from height: UInt64, to peer: PeerDirectory.Node) -> Response {
-        node.noteFollower(peer, from: height)
-        logger.info("a follower connected", metadata: ["node": "\(peer.id)", "from": "\(height)"])
-        let isOver: @Sendable (UInt64) -> Bool = { [node, closing] next in
-            let state = node.engine.state
-            return FailureLog.attempt("checking a follower's membership") { () -> Bool? in
-                guard !closing.isClosing, let member = try state.member(peer.member) else {
-                    return true
-                }
-                // A removed member still gets the block that removes it.
-                if member.isStruck { return member.until < next }
-                return try state.node(peer.id)?.retired != false
-            } ?? true
+    private func take(
+        _ part: SubmissionPart, _ request: Request, from peer: PeerDirectory.Node
+    ) async throws -> Response {
+        try await submissionRoom.budget(of: peer.member).holding(part.sizeBytes) {
+            let bytes = try await body(request, limitBytes: part.totalBytes - part.offset)
+            let (arrived, submission) = try parts.add(bytes, as: part, of: peer.member)
+            if let submission { try await node.take(submission: submission, from: peer) }
+            return Response.bytes(Array("\(arrived)".utf8), mediaType: "text/plain")
         }
-        return Response(
-            status: .ok, headers: [.contentType: Response.octets, .cacheControl: "no-store"],
-            body: ResponseBody { [node] writer in
-                try await node.feed.run(from: height, isOver: isOver) { bytes in
-                    try await writer.write(ByteBuffer(bytes: bytes))
-                }
-                try await writer.finish(nil)
-            })
     }
 
     private func checkpoint() throws -> Response {

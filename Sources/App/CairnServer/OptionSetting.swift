@@ -38,6 +38,8 @@ struct OptionSetting: Sendable {
         OptionSetting("noticeHosts", \.outside.noticeHost),
         OptionSetting("hostFragments", \.hosting.hostFragments),
         OptionSetting("jurisdiction", \.hosting.jurisdiction),
+        OptionSetting("profile", \.machine.profile),
+        OptionSetting("slowLink", \.machine.slowLink),
         OptionSetting("etcd", \.etcd.urls),
         OptionSetting("etcdCA", \.etcd.etcdCA),
         OptionSetting("etcdCert", \.etcd.etcdCert),

@@ -16,6 +16,7 @@ import Logging
 import NIOCore
 import NodeSupport
 import PeerAPI
+import Replication
 import ServiceLifecycle
 import UnixSignals
 
@@ -91,6 +92,7 @@ package struct ServeCommand: AsyncParsableCommand {
     @OptionGroup package var outside: OutsideOptions
     @OptionGroup package var output: OutputOptions
     @OptionGroup package var hosting: HostingOptions
+    @OptionGroup package var machine: ProfileOptions
     @OptionGroup package var etcd: EtcdOptions
     @OptionGroup package var mllp: MLLPOptions
     @OptionGroup package var dicom: DICOMOptions
@@ -160,6 +162,7 @@ package struct ServeCommand: AsyncParsableCommand {
             $0.fragmentPeers = keepers.peers
             $0.hostedBytesMax = try hosting.bytes(isReached: peers.listen != nil)
         }
+        node.consortium.peers.isLinkSlow = machine.slowLink
         let logger = ServeCommand.logger(node, settings.logLevel)
         try warn(address, directory, settings.unheeded(by: node.identity.genesis), logger)
         AccountsFeature.sendInvitations(of: node, through: mail)
@@ -319,6 +322,7 @@ package struct ServeCommand: AsyncParsableCommand {
     private func nodeConfiguration(
         _ settings: ServeConfiguration, _ directory: DataDirectory
     ) async throws -> NodeConfiguration {
+        try machine.applyMemoryProfile()
         var configuration = NodeConfiguration(directory: directory)
         let isFounding =
             join == nil && !FileSystem.exists(directory.genesis)

@@ -16,6 +16,7 @@ package final class EtcdClient: Sendable {
     private let http: HTTPClient
     private let shared = Mutex(Shared())
     private let session: EtcdSession?
+    private let patienceMs: Int
 
     private struct Shared {
         var current = 0
@@ -33,14 +34,20 @@ package final class EtcdClient: Sendable {
     private static let answerBytesMax = 256 << 20
 
     /// - Throws: `EtcdError.settings` if a file cannot be used.
-    package init(_ settings: EtcdSettings) throws(EtcdError) {
+    package convenience init(_ settings: EtcdSettings) throws(EtcdError) {
+        try self.init(settings, patienceMs: Self.patienceMs)
+    }
+
+    /// - Parameter patienceMs: the timeout of a small request.
+    package init(_ settings: EtcdSettings, patienceMs: Int) throws(EtcdError) {
+        self.patienceMs = patienceMs
         guard !settings.endpoints.isEmpty else { throw .settings("no etcd endpoint is named") }
         try settings.account?.requireTrusted(settings)
         session = settings.account.map(EtcdSession.init)
         endpoints = settings.endpoints
         var configuration = HTTPClient.Configuration(
             tlsConfiguration: try settings.tls(), redirectConfiguration: .disallow,
-            timeout: .init(connect: .milliseconds(Int64(EtcdClient.patienceMs * 3 / 4))))
+            timeout: .init(connect: .milliseconds(Int64(patienceMs * 3 / 4))))
         configuration.connectionPool.retryConnectionEstablishment = false
         configuration.httpVersion = .http1Only
         http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
@@ -194,7 +201,7 @@ package final class EtcdClient: Sendable {
         _ path: String, _ request: some Encodable, as: Answer.Type, answerBytes: Int = 0
     ) async throws -> Answer {
         let body = try Gateway.encode(request)
-        let limitMs = EtcdClient.patienceMs + (body.count + answerBytes) / EtcdClient.bytesPerMs
+        let limitMs = patienceMs + (body.count + answerBytes) / EtcdClient.bytesPerMs
         var attempts = endpoints.count
         while true {
             let endpoint = endpoint

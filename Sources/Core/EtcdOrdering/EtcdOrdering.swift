@@ -230,6 +230,17 @@ package final class EtcdOrdering: Sendable {
         guard position == head else { throw rewritten(at: head.height) }
     }
 
+    /// Takes part in a recovery, for a node that does not `run`: catches up with its peers, and
+    /// reports its position if the log is fenced.
+    package func reportIfFenced() async throws {
+        _ = try await ledger.catchUp()
+        let header = try ledger.header()
+        guard let entry = try await log.readHead().entry, entry.value == EtcdLog.fenced else {
+            return
+        }
+        try await recover(LogPosition(height: header.height, batch: header.batch), entry.revision)
+    }
+
     private func recover(_ position: LogPosition, _ fence: Int64) async throws {
         queue.disconnected()
         shared.withLock { $0.status.isRecovering = true }

@@ -28,7 +28,8 @@ final class Connection: @unchecked Sendable {
     let readOnly: Bool
 
     init(path: String, configuration: KeyValueOptions) throws(KeyValueError) {
-        let cache: OpaquePointer = rocksdb_cache_create_lru(configuration.blockCacheBytes)
+        let cache: OpaquePointer = rocksdb_cache_create_lru(
+            MemoryProfile.scaled(configuration.blockCacheBytes))
         let options = Connection.makeOptions(configuration, cache: cache)
         let opened: Families.Opened
         do throws(KeyValueError) {
@@ -101,7 +102,8 @@ final class Connection: @unchecked Sendable {
                 options, configuration.readOnly ? 0 : 1)
             rocksdb_options_set_atomic_flush(options, 1)
         }
-        rocksdb_options_set_write_buffer_size(options, configuration.writeBufferBytes)
+        rocksdb_options_set_write_buffer_size(
+            options, MemoryProfile.scaled(configuration.writeBufferBytes))
         rocksdb_options_set_max_write_buffer_number(options, KeyValueOptions.writeBuffers)
         // Most reads before a write are of keys that are not there yet, and the newest table is the
         // slowest to search: a skip list.

@@ -41,12 +41,16 @@ package final class FollowedOrdering: OrderingService {
         var uncertainMs: UInt64?
         /// Once the entry is resent, the first attempt's result no longer says whether it arrived.
         var isSentAgain = false
+        /// Whether it was sent on this connection before catching up, and so was not lost with the
+        /// last one.
+        var isEarly = false
     }
 
     private struct State: Sendable {
         var batches: [OrderedBatch] = []
         var nextHeight: UInt64
         var isConnected = false
+        var isCatchingUp = false
         var isClosed = false
         var outstanding: [[UInt8]: Outstanding] = [:]
         var outstandingBytes = 0
@@ -72,12 +76,18 @@ package final class FollowedOrdering: OrderingService {
 
         /// Takes entries again, and counts all that are kept as possibly lost.
         mutating func reconnect() {
-            isConnected = true
+            (isConnected, isCatchingUp) = (true, false)
             outstanding = outstanding.mapValues { entry in
                 var entry = entry
-                entry.uncertainMs = 0
+                if !entry.isEarly { entry.uncertainMs = 0 }
                 return entry
             }
+        }
+
+        /// The entries that may not have arrived, the oldest first.
+        var unconfirmed: [[UInt8]] {
+            outstanding.filter { $0.value.uncertainMs != nil }
+                .sorted { $0.value.number < $1.value.number }.map(\.key)
         }
 
         mutating func keep(_ bytes: [UInt8], sinceMs: UInt64) {
@@ -127,7 +137,26 @@ package final class FollowedOrdering: OrderingService {
     package func submit(
         _ bytes: [UInt8], from source: [UInt8] = []
     ) async throws(OrderingError) {
-        if let problem = keep(bytes) { throw problem }
+        try await send(bytes, mayBeEarly: false)
+    }
+
+    /// Takes note that the other node answers, and has more batches to send.
+    package func beginCatchingUp() { state.withLock { $0.isCatchingUp = !$0.isConnected } }
+
+    fileprivate var isCatchingUp: Bool { state.withLock { $0.isCatchingUp } }
+
+    fileprivate func submitInOrder(_ bytes: [UInt8]) async throws(OrderingError) {
+        for entry in state.withLock({ $0.unconfirmed }) {
+            // While connected, `caughtUp` resends them.
+            guard !isConnected, isCatchingUp, await resend(entry, nowMs: clock()) == .taken else {
+                throw .unreachable
+            }
+        }
+        try await send(bytes, mayBeEarly: true)
+    }
+
+    private func send(_ bytes: [UInt8], mayBeEarly: Bool) async throws(OrderingError) {
+        if let problem = keep(bytes, mayBeEarly: mayBeEarly) { throw problem }
         let problem: OrderingError
         switch await forward(bytes) {
         case .taken: return
@@ -148,18 +177,19 @@ package final class FollowedOrdering: OrderingService {
     }
 
     /// Records an entry before it is sent, or returns why it cannot be sent.
-    private func keep(_ bytes: [UInt8]) -> OrderingError? {
+    private func keep(_ bytes: [UInt8], mayBeEarly: Bool) -> OrderingError? {
         let now = clock()
         return state.change { state in
             guard !state.isClosed else { return .closed }
             guard bytes.count <= limits.batchBytesMax else {
                 return .tooLong(bytesMax: limits.batchBytesMax)
             }
-            guard state.isConnected else { return .unreachable }
+            guard state.isConnected || mayBeEarly && state.isCatchingUp else { return .unreachable }
             guard state.outstanding.count < limits.queueEntriesMax,
                 state.outstandingBytes + bytes.count <= limits.queueBytesMax
             else { return .full(retryAfterMs: BatchQueue.retryAfterMs) }
             state.keep(bytes, sinceMs: now)
+            if !state.isConnected { state.outstanding[bytes]?.isEarly = true }
             return nil
         }
     }
@@ -196,26 +226,30 @@ package final class FollowedOrdering: OrderingService {
             }
             guard !state.isConnected else { return state.uncertain(before: now) }
             state.reconnect()
-            return state.outstanding.sorted { $0.value.number < $1.value.number }.map(\.key)
+            return state.unconfirmed
         }
         for entry in entries {
-            guard isConnected else { return }
-            let isKept = state.withLock { state in
-                state.outstanding[entry]?.isSentAgain = true
-                return state.outstanding[entry] != nil
-            }
-            // `submit` may have failed and dropped the entry meanwhile.
-            guard isKept else { continue }
-            let forwarded = await forward(entry)
-            state.withLock { state in
-                switch forwarded {
-                case .refused: state.giveUp(entry)
-                case .taken: state.outstanding[entry]?.uncertainMs = nil
-                case .full, .unreachable, .uncertain: state.outstanding[entry]?.uncertainMs = now
-                }
-            }
-            if forwarded == .uncertain { return }
+            guard isConnected, await resend(entry, nowMs: now) != .uncertain else { return }
         }
+    }
+
+    private func resend(_ entry: [UInt8], nowMs: UInt64) async -> Forwarded {
+        let isKept = state.withLock { state in
+            state.outstanding[entry]?.isSentAgain = true
+            if state.isCatchingUp { state.outstanding[entry]?.isEarly = true }
+            return state.outstanding[entry] != nil
+        }
+        // `submit` may have failed and dropped the entry meanwhile.
+        guard isKept else { return .taken }
+        let forwarded = await forward(entry)
+        state.withLock { state in
+            switch forwarded {
+            case .refused: state.giveUp(entry)
+            case .taken: state.outstanding[entry]?.uncertainMs = nil
+            case .full, .unreachable, .uncertain: state.outstanding[entry]?.uncertainMs = nowMs
+            }
+        }
+        return forwarded
     }
 
     /// Waits until `caughtUp` may have something to do.
@@ -248,7 +282,14 @@ package final class FollowedOrdering: OrderingService {
     }
 
     /// Marks the ordering node as unreachable; nothing is sent until `caughtUp`.
-    package func disconnected() { state.change { $0.isConnected = false } }
+    package func disconnected() {
+        state.change { state in
+            (state.isConnected, state.isCatchingUp) = (false, false)
+            for (bytes, entry) in state.outstanding where entry.isEarly {
+                state.outstanding[bytes]?.isEarly = false
+            }
+        }
+    }
 
     package func next() async -> OrderedBatch? {
         while !Task.isCancelled {
@@ -265,5 +306,21 @@ package final class FollowedOrdering: OrderingService {
 
     package func close() {
         state.change { $0.isClosed = true }
+    }
+}
+
+extension OrderingService {
+    /// Whether the orderer answers, even if this node has yet to catch up with it.
+    package var isReachable: Bool {
+        (self as? FollowedOrdering)?.isCatchingUp == true || isConnected
+    }
+
+    /// Like `submit`, but also while this node catches up, and never ahead of an entry that may not
+    /// have arrived.
+    package func submitEarly(_ bytes: [UInt8]) async throws(OrderingError) {
+        guard let followed = self as? FollowedOrdering else {
+            return try await submit(bytes, from: [])
+        }
+        try await followed.submitInOrder(bytes)
     }
 }

@@ -1,5 +1,6 @@
 import CivilTime
 import GRDB
+import KeyValue
 package import LedgerCore
 
 /// One value by which a resource can be found: a search parameter's code and what the resource
@@ -214,9 +215,9 @@ package enum IndexLimits {
     /// SQLite's page cache of a reader, which every commit empties.
     static let readerCacheBytes = 2 << 20
     /// Unchanged pages that are kept decrypted for all readers.
-    static let sharedCacheBytes = 64 << 20
+    static let sharedCacheBytes = MemoryProfile.scaled(64 << 20)
     /// Changed pages that start a flush: an eighth of the database, within these bounds.
-    static let flushBytes = (32 << 20)...(128 << 20)
+    static let flushBytes = (32 << 20)...MemoryProfile.scaled(128 << 20)
     /// How long a change waits for its flush, which bounds the replay after a crash.
     static let flushSeconds = 10
     /// Replaced pages that a long read may keep in memory beyond a flush.

@@ -102,7 +102,7 @@ extension CairnNode {
     /// - Throws: ``PeerRefusal`` where this node does not order, or the submission is not that
     ///   node's; `NodeError` where it cannot be taken at the moment.
     package func take(submission bytes: [UInt8], from peer: PeerDirectory.Node) async throws {
-        guard !follows else {
+        guard !follows || consortium.isOrdering else {
             throw PeerRefusal(.notOrdering, "this node is a follower, not the ordering node")
         }
         if let held = engine.held { throw held }

@@ -7,7 +7,8 @@ import Testing
 @Suite("Orphans of two members", .serialized)
 struct OrphanNetworkTests {
     private static let patient = Data(#"{"resourceType":"Patient"}"#.utf8)
-    private static let patients = 40
+    /// Their ids and commitments alone take 3,000 bytes, also if the submission is compressed.
+    private static let patients = 64
 
     /// A write at the second member whose submission is on its way when the node is killed.
     private func killedOnTheWay(

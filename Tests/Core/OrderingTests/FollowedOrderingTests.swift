@@ -34,6 +34,27 @@ import Testing
         #expect(other.got.withLock { $0 } == [[2]])
     }
 
+    @Test func earlyEntriesLeaveWhileCatchingUpInOrderAndOnce() async throws {
+        let other = Other()
+        let ordering = other.make()
+        await #expect(throws: OrderingError.unreachable) { try await ordering.submitEarly([0]) }
+        ordering.beginCatchingUp()
+        #expect(ordering.isReachable && !ordering.isConnected)
+        await #expect(throws: OrderingError.unreachable) { try await ordering.submit([0]) }
+        other.answer.withLock { $0 = .uncertain }
+        try await ordering.submitEarly([1])
+        await #expect(throws: OrderingError.unreachable) { try await ordering.submitEarly([2]) }
+        other.answer.withLock { $0 = .taken }
+        try await ordering.submitEarly([2])
+        await ordering.caughtUp()
+        #expect(other.got.withLock { $0 } == [[1], [1], [1], [2]])
+        // The other node may have been restarted.
+        ordering.disconnected()
+        #expect(!ordering.isReachable)
+        await ordering.caughtUp()
+        #expect(other.got.withLock { Array($0.dropFirst(4)) } == [[1], [2]])
+    }
+
     @Test func whatWasNotSeenInABatchGoesOutAgainInOrder() async throws {
         let other = Other()
         let ordering = other.make()

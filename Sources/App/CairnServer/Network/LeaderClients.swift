@@ -17,6 +17,7 @@ import Synchronization
 struct LeaderClients: Sendable {
     let known: PeerClient
     let blocks: PeerClient
+    let isSlow: Bool
     /// Refuses unless the blocks come from that node, too, by the ledger as it is here now.
     let confirm: @Sendable () async throws -> Void
 
@@ -37,6 +38,7 @@ struct LeaderClients: Sendable {
                 throw PeerRefusal(.unknownKey, "the responding node belongs to another member")
             }
         }
+        isSlow = node.consortium.peers.isLinkSlow
         let seen = Seen()
         known = try PeerClient(
             server: server, certificate: { certificates.current }, check: check)
@@ -59,26 +61,17 @@ struct LeaderClients: Sendable {
 extension PeerWiring {
     /// What the node does over that client.
     static func transport(_ leader: LeaderClients) -> PeerTransport {
-        let client = leader.known
-        return PeerTransport(
+        let (client, link) = (leader.known, LedgerLink(isSlow: leader.isSlow))
+        var transport = PeerTransport(
             follow: { height, take in
                 do {
-                    try await leader.blocks.stream(
-                        "/peer/v1/blocks?from=\(height)", messageBytesMax: BlockMessage.bytesMax,
-                        take)
+                    try await link.follow(leader.blocks, from: height, take)
                 } catch let error as PeerError {
                     throw words(error)
                 }
             },
             confirm: leader.confirm,
-            submit: { bytes in
-                do throws(PeerError) {
-                    _ = try await client.post("/peer/v1/submissions", bytes)
-                    return .taken
-                } catch {
-                    return forwarded(error)
-                }
-            },
+            submit: { await link.submit($0, to: client) },
             checkpoints: {
                 let answer = try Wire.decode(
                     WireCheckpointAnswer.self, from: try await client.get("/peer/v1/checkpoint"),
@@ -94,6 +87,8 @@ extension PeerWiring {
             showLost: { block in
                 _ = try await client.post("/peer/v1/lost", Wire.encode(block.wire))
             })
+        transport.isSlow = leader.isSlow
+        return transport
     }
 
     /// What became of a submission that was not answered well. Only what is known not to have been

@@ -5,6 +5,7 @@ import FoundationEssentials
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import Ordering
 import Replication
 import Synchronization
 
@@ -15,17 +16,28 @@ final class PeerClients: Sendable {
     private let listening: PeerListening
     /// One for each node, and one for the contact. That of a node that has moved is replaced.
     private let clients = Mutex<[Identifier?: (address: PeerAddress, client: PeerClient)]>([:])
+    private let link: LedgerLink
+    /// On a slow link: where this node's writes wait.
+    private let writes: (any OrderingService)?
+
+    /// How long copies give way, so that steady writing does not end sharing.
+    private static let yieldTime = Duration.seconds(60)
+    /// Longer than the gap between two submissions of a backlog.
+    private static let quietTime = Duration.seconds(1)
 
     init(_ node: CairnNode, listening: PeerListening) throws {
         peers = node.peers
         certificates = try PeerWiring.certificates(node.identity, hosts: listening.hosts)
         self.listening = listening
+        let isSlow = node.consortium.peers.isLinkSlow
+        (link, writes) = (LedgerLink(isSlow: isSlow), isSlow ? node.engine.ordering : nil)
     }
 
     var dialer: PeerDialer {
         PeerDialer(
             ownURL: { await self.listening.address() },
             post: { address, path, body, answerBytesMax in
+                if path == "/peer/v1/copies" { try await self.yieldToWrites(body.count) }
                 let client = try await self.client(address)
                 do throws(PeerError) {
                     return try await client.post(path, body, answerBytesMax: answerBytesMax)
@@ -33,17 +45,34 @@ final class PeerClients: Sendable {
                     throw PeerClients.words(error)
                 }
             },
-            stream: { address, path, take in
+            stream: { address, height, isProxied, take in
                 let client = try self.connect(address, silence: PeerClient.streamSilenceSeconds)
                 var failure: (any Error)?
                 do {
-                    try await client.stream(path, messageBytesMax: BlockMessage.bytesMax, take)
+                    try await self.link.follow(client, from: height, isProxied: isProxied, take)
                 } catch {
-                    failure = error
+                    failure = (error as? PeerError).map(PeerClients.words) ?? error
                 }
                 await client.shutdown()
                 if let failure { throw failure }
+            },
+            submit: { address, bytes in
+                guard let client = try? await self.client(address) else { return .unreachable }
+                return await self.link.submit(bytes, to: client)
             })
+    }
+
+    /// Holds a large upload back while this node catches up or submits a backlog.
+    private func yieldToWrites(_ bytes: Int) async throws {
+        guard let writes, bytes > LedgerLink.smallBytes else { return }
+        let start = ContinuousClock.now
+        var busy = start
+        while ContinuousClock.now < min(busy + Self.quietTime, start + Self.yieldTime) {
+            if !writes.isConnected || writes.status.queuedBytes > LedgerLink.smallBytes {
+                busy = .now
+            }
+            try await Task.sleep(for: Self.quietTime / 10)
+        }
     }
 
     private func client(_ address: PeerAddress) async throws -> PeerClient {

@@ -26,8 +26,8 @@ package struct PeerClient: Sendable {
     /// Timeout for a request, and again for its response, on top of the transfer time. The peer may
     /// have to wait for memory, read files or store the data.
     package var patienceMs = Duration.minutes(1).wholeMilliseconds
-    /// The slowest supported connection: 10 kB a second.
-    private static let bytesPerMs = 10
+    /// The slowest supported connection: half of 64 kbit/s.
+    private static let bytesPerMs = 4
     /// A genesis is the largest answer that is neither a stream nor a fragment.
     package static let answerBytesMax = WireLimit.genesisBytes
 
@@ -128,13 +128,9 @@ package struct PeerClient: Sendable {
         }
     }
 
-    /// Streams framed messages until `take` or the connection fails, or the other side ends.
-    package func stream(
-        _ target: String, messageBytesMax: Int,
-        _ take: @Sendable ([UInt8]) async throws -> Void
-    ) async throws {
+    /// Streams an answer's bytes until `take` or the connection fails, or the other side ends.
+    package func stream(_ target: String, _ take: ([UInt8]) async throws -> Void) async throws {
         let response = try await execute(.GET, target, nil, .distantFuture)
-        var frames = FrameReader(bytesMax: messageBytesMax)
         var pieces = response.body.makeAsyncIterator()
         while true {
             let piece: ByteBuffer?
@@ -145,7 +141,7 @@ package struct PeerClient: Sendable {
                     server: server.description, cause: ConnectionFault.text(error))
             }
             guard let piece else { return }
-            for message in try frames.add(piece.readableBytesView) { try await take(message) }
+            try await take([UInt8](buffer: piece))
         }
     }
 

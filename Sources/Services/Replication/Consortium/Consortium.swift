@@ -18,6 +18,7 @@ package final class Consortium: Sendable {
     private let catchUp: PeerCatchUp
     private let exchange: CosignatureExchange
     private let shared = Mutex(Shared())
+    private let proxied: ProxiedOrdering
 
     private struct Shared {
         var ordering: EtcdOrdering?
@@ -30,7 +31,9 @@ package final class Consortium: Sendable {
     /// The problem in the status until the first attempt to connect has ended.
     package static let connecting = "not connected to etcd yet"
     private static let pause = Duration.milliseconds(100)
-    private static let addressPause = Duration.seconds(1)
+    private var addressPause: Duration { .seconds(peers.isLinkSlow ? 15 : 1) }
+    /// For a request to etcd over a slow link, with its handshake.
+    private static let slowPatienceMs = 10_000
 
     /// - Parameters:
     ///   - queue: hands batches to the engine.
@@ -49,6 +52,7 @@ package final class Consortium: Sendable {
             engine: engine, reader: reader, queue: queue, peers: peers, forks: forks)
         exchange = CosignatureExchange(
             engine: engine, finality: finality, peers: peers, forks: forks)
+        proxied = ProxiedOrdering(catchUp)
     }
 
     /// Whether etcd orders the next block.
@@ -59,12 +63,21 @@ package final class Consortium: Sendable {
         guard isOrdering else { return nil }
         let (ordering, problem) = shared.withLock { ($0.ordering, $0.problem) }
         var status = ordering?.status ?? ConsortiumStatus()
+        if peers.isLinkSlow {
+            let own = proxied.status
+            (status.isConnected, status.problem) = (own.isConnected && ordering != nil, own.problem)
+            (status.height, status.endpoint) = (own.height, own.endpoint)
+            if own.isConnected { status.isRecovering = false }
+        }
         if !status.isConnected, status.problem == nil { status.problem = problem }
         return status
     }
 
     /// Whether other nodes can call this one. Two that cannot be called exchange nothing.
     package var isListening: Bool { shared.withLock { $0.isListening } }
+
+    /// Whether a node on a slow link can reach etcd through this one.
+    package var canProxy: Bool { isOrdering && !peers.isLinkSlow && catchUp.queue.isConnected }
 
     /// Members whose ledger differs from this node's.
     package var forkedMembers: [Identifier] { catchUp.forks.members }
@@ -79,16 +92,20 @@ package final class Consortium: Sendable {
 
     /// Hands a submission to etcd.
     package func forward(_ bytes: [UInt8]) async -> FollowedOrdering.Forwarded {
-        await shared.withLock { $0.ordering }?.forward(bytes) ?? .uncertain
+        if peers.isLinkSlow { return await proxied.forward(bytes) }
+        return await shared.withLock { $0.ordering }?.forward(bytes) ?? .uncertain
     }
 
     /// Answers a peer that offers a checkpoint.
+    ///
+    /// - Parameter isSlow: whether its link is slow, so that it would rather call than be called.
     package func cosign(
-        _ offered: Checkpoint, from node: Identifier
+        _ offered: Checkpoint, from node: Identifier, isSlow: Bool = false
     ) async throws -> WireCheckpointAnswer {
         guard isOrdering else {
             throw NodeError(.unavailable, "this node's ledger is not ordered by etcd yet")
         }
+        exchange.noteCall(of: node, isSlow: isSlow)
         return try await exchange.answer(offered, from: node)
     }
 
@@ -139,7 +156,9 @@ package final class Consortium: Sendable {
             chosen.endpoints = try endpoints()
             let client: EtcdClient
             do {
-                client = try EtcdClient(chosen)
+                client =
+                    try peers.isLinkSlow
+                    ? EtcdClient(chosen, patienceMs: Self.slowPatienceMs) : EtcdClient(chosen)
             } catch {
                 throw NodeError(.unavailable, error.description)
             }
@@ -161,12 +180,15 @@ package final class Consortium: Sendable {
             {
                 // The first comparison with the peers needs their addresses.
                 if self.peers.nodes().isEmpty { try? await self.exchangeAddresses(client) }
-                await ordering.run()
+                guard self.peers.isLinkSlow, let dialer = self.peers.dialer else {
+                    return await ordering.run()
+                }
+                try await self.proxied.run(ordering, dialer)
             },
             {
                 while true {
                     try? await self.exchangeAddresses(client)
-                    try await Task.sleep(for: Consortium.addressPause)
+                    try await Task.sleep(for: self.addressPause)
                 }
             },
             {

@@ -15,16 +15,21 @@ final class CosignatureExchange: Sendable {
     private let forks: ForkWatch
     /// Peers that cosigned when last asked, the longest responsive first.
     private let responsive = Mutex<[Identifier]>([])
+    /// When each peer on a slow link last called.
+    private let slowCallers = Mutex<[Identifier: ContinuousClock.Instant]>([:])
 
     /// Heartbeat interval, so that peers show they are alive when nothing is written.
-    private static let heartbeatMs = 1_000
+    private var heartbeat: Duration { .seconds(peers.isLinkSlow ? 10 : 1) }
     /// Between two requests to one peer.
     private static let pause = Duration.milliseconds(10)
+    private static let slowPause = Duration.seconds(3)
+    /// A peer on a slow link is not called for so long after it has called.
+    private static let slowCallerRest = Duration.seconds(60)
     /// Peers that a quorum does not need are asked when a checkpoint is not final after so long.
-    private static let reserveMs = 100
+    private var reserve: Duration { .milliseconds(peers.isLinkSlow ? 3_000 : 100) }
     /// How long a request waits here for the blocks that its checkpoint covers.
     private static let behindMs = 1_000
-    private static let timeout = Duration.seconds(5)
+    private var timeout: Duration { .seconds(peers.isLinkSlow ? 15 : 5) }
     private static let answerBytesMax = 2 * Checkpoint.noteBytesMax + 64
 
     init(engine: LedgerEngine, finality: Finality, peers: PeerNetwork, forks: ForkWatch) {
@@ -53,16 +58,40 @@ final class CosignatureExchange: Sendable {
         var cosigned: UInt64 = 0
         while peers.isInService(node) {
             let asked = ContinuousClock.now
-            let size = try? await exchange(with: node)
+            let size = callsItself(node) ? nil : try? await exchange(with: node)
             responsive.withLock { nodes in
                 if size == nil { nodes.removeAll { $0 == node } }
                 if size != nil, !nodes.contains(node) { nodes.append(node) }
             }
             cosigned = size ?? cosigned
             try await Task.sleep(for: size == nil ? .milliseconds(250) : CosignatureExchange.pause)
+            if peers.isLinkSlow { try await Task.sleep(for: Self.slowPause) }
             try await waitForTurn(
-                of: node, cosigned, until: asked + .milliseconds(CosignatureExchange.heartbeatMs))
+                of: node, cosigned, until: asked + heartbeat)
         }
+    }
+
+    func noteCall(of node: Identifier, isSlow: Bool) {
+        slowCallers.withLock { $0[node] = isSlow ? .now : nil }
+    }
+
+    private func callsItself(_ node: Identifier) -> Bool {
+        guard !peers.isLinkSlow, let called = slowCallers.withLock({ $0[node] }) else {
+            return false
+        }
+        return called + Self.slowCallerRest > .now
+    }
+
+    /// Waits for the blocks that a peer knows to be final, and says whether this node has caught
+    /// up. Cosignatures renew the lease on shared copies, and a slow link may take long to bring
+    /// the block that ends a share.
+    private func catchesUp(with final: Checkpoint?) async throws -> Bool {
+        let end = ContinuousClock.now + Self.slowCallerRest / 2
+        while engine.ordering.isConnected, ContinuousClock.now < end {
+            if engine.head.tip.log.size >= final?.size ?? 0 { return true }
+            try await Task.sleep(for: .milliseconds(100))
+        }
+        return false
     }
 
     /// Returns when the peer is needed to cosign a size above `cosigned`, or at `end`.
@@ -81,7 +110,7 @@ final class CosignatureExchange: Sendable {
             let needed = try finality.required() - 1
             if responsive.withLock({ $0.prefix(needed).contains(node) }) { return }
             let final = finality.finals.height
-            try await Task.sleep(for: .milliseconds(CosignatureExchange.reserveMs))
+            try await Task.sleep(for: reserve)
             if finality.finals.height == final { return }
         }
     }
@@ -89,11 +118,12 @@ final class CosignatureExchange: Sendable {
     /// - Returns: the size that the peer cosigned; `nil` if it is behind.
     private func exchange(with node: Identifier) async throws -> UInt64? {
         let offered = try finality.offer()
+        let path = "/peer/v1/cosign" + (peers.isLinkSlow ? "?link=slow" : "")
         let bytes: [UInt8]
         do {
-            bytes = try await withTimeout(CosignatureExchange.timeout) { [peers] in
+            bytes = try await withTimeout(timeout) { [peers] in
                 try await peers.post(
-                    node, "/peer/v1/cosign", Array(offered.note.utf8),
+                    node, path, Array(offered.note.utf8),
                     answerBytesMax: CosignatureExchange.answerBytesMax)
             }
         } catch let refusal as PeerRefusal where refusal.code == .otherLog {
@@ -104,12 +134,13 @@ final class CosignatureExchange: Sendable {
             WireCheckpointAnswer.self, from: bytes, what: "checkpoints",
             limitBytes: CosignatureExchange.answerBytesMax)
         let newest = try Checkpoint(note: String(decoding: answer.newest, as: UTF8.self))
+        let final =
+            answer.final.isEmpty
+            ? nil : try Checkpoint(note: String(decoding: answer.final, as: UTF8.self))
+        if peers.isLinkSlow, try await !catchesUp(with: final) { return nil }
         try take(newest, from: node)
-        if !answer.final.isEmpty {
-            let final = try Checkpoint(note: String(decoding: answer.final, as: UTF8.self))
-            if final.size > finality.finals.height, final.size <= engine.head.tip.log.size {
-                try take(final, from: node)
-            }
+        if let final, final.size > finality.finals.height, final.size <= engine.head.tip.log.size {
+            try take(final, from: node)
         }
         guard newest.size == offered.size else { return nil }
         try forks.note(node, agrees: true)

@@ -15,7 +15,7 @@ struct PeerCatchUp: Sendable {
     let forks: ForkWatch
 
     /// A peer that hangs delays each reconnection to etcd by this much.
-    private static let surveyTimeout = Duration.seconds(1)
+    private var surveyTimeout: Duration { .seconds(peers.isLinkSlow ? 8 : 1) }
 
     private struct Done: Error {}
     private struct Forked: Error {}
@@ -61,12 +61,12 @@ struct PeerCatchUp: Sendable {
     }
 
     /// The newest header of each peer that answers, the highest first.
-    private func survey(_ dialer: PeerDialer) async -> [(PeerAddress, Header)] {
+    func survey(_ dialer: PeerDialer) async -> [(PeerAddress, Header)] {
         let addresses = peers.nodes().compactMap(peers.address) + [peers.contact].compactMap { $0 }
         return await withTaskGroup(of: (PeerAddress, Header)?.self) { group in
             for address in addresses {
                 group.addTask {
-                    try? await withTimeout(PeerCatchUp.surveyTimeout) {
+                    try? await withTimeout(surveyTimeout) {
                         let head = try await dialer.post(
                             address, "/peer/v1/head", [], WireLimit.headerBytes)
                         return (address, try Header(bytes: head))
@@ -84,15 +84,30 @@ struct PeerCatchUp: Sendable {
     private func take(
         through end: UInt64, from address: PeerAddress, _ dialer: PeerDialer
     ) async throws {
+        try await stream(from: address, dialer, isProxied: false) { message, height in
+            guard let message else { return }
+            // A peer that has nothing more to send is not waited for.
+            if height >= (message.block == nil ? message.head.header.height : end) { throw Done() }
+        }
+    }
+
+    /// Delivers a peer's blocks after the applied one, until `note` or the connection fails.
+    ///
+    /// - Parameter note: gets each message, or `nil` for a piece of one, and the delivered height.
+    func stream(
+        from address: PeerAddress, _ dialer: PeerDialer, isProxied: Bool,
+        note: @Sendable (BlockMessage?, UInt64) async throws -> Void
+    ) async throws {
         let tip = engine.head.tip
         let last = Mutex((height: tip.height, hash: tip.hash))
-        try await dialer.stream(address, "/peer/v1/blocks?from=\(tip.height + 1)") { bytes in
+        try await dialer.stream(address, tip.height + 1, isProxied) { bytes in
+            let (height, hash) = last.withLock { $0 }
+            guard !bytes.isEmpty else { return try await note(nil, height) }
             let message = try BlockMessage(bytes: bytes)
-            let (header, (height, hash)) = (message.head.header, last.withLock { $0 })
+            let header = message.head.header
             guard let block = message.block else {
-                // A peer that has nothing more to send is not waited for.
-                guard header.height > height else { throw Done() }
-                return
+                guard header.height != height || message.head.hash == hash else { throw Forked() }
+                return try await note(message, height)
             }
             guard header.height == height + 1, Domain.batch.digest(block.batchBytes) == header.batch
             else { throw MalformedBytes("block message", .badField) }
@@ -101,8 +116,9 @@ struct PeerCatchUp: Sendable {
             let ordered = OrderedBatch(
                 height: header.height, timeMs: batch.timeMs, seal: SealMark(batch.seal),
                 entries: batch.submissions, header: block.headerBytes)
-            guard await queue.deliver(ordered), header.height < end else { throw Done() }
+            guard await queue.deliver(ordered) else { throw Done() }
             last.withLock { $0 = (header.height, message.head.hash) }
+            try await note(message, header.height)
         }
     }
 }

@@ -2,6 +2,7 @@ import Contracts
 package import LedgerCore
 import LedgerRuntime
 import NodeSupport
+package import Ordering
 import Synchronization
 
 /// Where another node listens, and by what it is recognised there.
@@ -19,23 +20,30 @@ package struct PeerDialer: Sendable {
     package typealias Post =
         @Sendable (PeerAddress, _ path: String, _ body: [UInt8], _ answerBytesMax: Int)
         async throws -> [UInt8]
-    /// Hands each block message to `take`, until that or the connection fails.
+    /// Streams blocks as `PeerTransport.follow` does; if `isProxied`, only while the peer is
+    /// connected to etcd.
     package typealias Stream =
-        @Sendable (PeerAddress, _ path: String, _ take: @Sendable ([UInt8]) async throws -> Void)
-        async throws -> Void
+        @Sendable (
+            PeerAddress, _ from: UInt64, _ isProxied: Bool,
+            _ take: @Sendable ([UInt8]) async throws -> Void
+        ) async throws -> Void
+    /// Hands a submission to a peer, for etcd.
+    package typealias Submit = @Sendable (PeerAddress, [UInt8]) async -> FollowedOrdering.Forwarded
 
     /// Where others reach this node; `nil` if it does not listen.
     let ownURL: @Sendable () async -> String?
     let post: Post
     let stream: Stream
+    let submit: Submit
 
     package init(
         ownURL: @escaping @Sendable () async -> String?, post: @escaping Post,
-        stream: @escaping Stream
+        stream: @escaping Stream, submit: @escaping Submit
     ) {
         self.ownURL = ownURL
         self.post = post
         self.stream = stream
+        self.submit = submit
     }
 }
 
@@ -47,6 +55,7 @@ package final class PeerNetwork: Sendable {
     private let folder: String
     private let urls: Mutex<[Identifier: String]>
     private let dialers = Mutex<PeerDialer?>(nil)
+    private let isSlow = Atomic(false)
 
     /// A host name of 253 bytes with scheme, port and a path.
     private static let urlBytesMax = 512
@@ -63,6 +72,12 @@ package final class PeerNetwork: Sendable {
             if parts.count == 2, let node = Identifier(hex: parts[0]) { known[node] = parts[1] }
         }
         urls = Mutex(known)
+    }
+
+    /// Whether the operator has declared this node's link slow. Set it before the node runs.
+    package var isLinkSlow: Bool {
+        get { isSlow.load(ordering: .relaxed) }
+        set { isSlow.store(newValue, ordering: .relaxed) }
     }
 
     var dialer: PeerDialer? {

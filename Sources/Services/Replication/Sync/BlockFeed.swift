@@ -19,8 +19,10 @@ package struct BlockFeed: Sendable {
     /// Passes framed messages to `send`: the current head, the blocks from `height` on, then each
     /// new one as soon as it is durable, and heartbeats. Ends when `send` throws, or `isOver` is
     /// true for the next height.
+    ///
+    /// - Parameter tailBytes: sends only so much of the end of the first block's message.
     package func run(
-        from height: UInt64, isOver: @Sendable (UInt64) -> Bool,
+        from height: UInt64, tailBytes: Int? = nil, isOver: @Sendable (UInt64) -> Bool,
         send: ([UInt8]) async throws -> Void
     ) async throws {
         var next = height
@@ -33,7 +35,12 @@ package struct BlockFeed: Sendable {
                 guard let block = try reader.block(next) else {
                     throw NodeError(.damaged, "block \(next) is missing from the chain")
                 }
-                try await send(try message(next, block.headerBytes, block))
+                var bytes = try message(next, block.headerBytes, block)
+                if next == height, let tailBytes, tailBytes < bytes.count {
+                    let length = withUnsafeBytes(of: UInt32(tailBytes).bigEndian) { [UInt8]($0) }
+                    bytes = length + bytes.suffix(tailBytes)
+                }
+                try await send(bytes)
                 next += 1
             }
             // The heartbeat repeats the last block sent, even if there is a newer one.

@@ -21,17 +21,20 @@ package struct CheckpointCosigner: Sendable {
     private static let idleMs = 1_000
     /// Minimum time between polls; the ordering node signs no more often.
     private static let pauseMs = 100
+    /// Added to it on a slow link: a poll takes about 3 kB.
+    private static let slowPauseMs = 3_000
 
     /// Works until it is cancelled, or the engine is halted.
     package func run(_ transport: PeerTransport) async {
         var height: UInt64 = 0
+        let pauseMs = Self.pauseMs + (transport.isSlow ? Self.slowPauseMs : 0)
         while !Task.isCancelled, engine.halted == nil {
             if follower.status.isConnected {
                 height = engine.heads.height
                 // A failure is the connection's, and shows in the follower's status.
                 try? await once(transport)
             }
-            try? await Task.sleep(for: .milliseconds(CheckpointCosigner.pauseMs))
+            try? await Task.sleep(for: .milliseconds(pauseMs))
             _ = await engine.heads.wait(above: height, atMostMs: CheckpointCosigner.idleMs)
         }
     }

@@ -1,3 +1,4 @@
+import CivilTime
 import Contracts
 import LedgerCore
 package import LedgerRuntime
@@ -23,6 +24,8 @@ package final class Follower: Sendable {
         var status = FollowStatus()
         /// When this connection was made, or the other node last heard on it.
         var connectionHeardMs: UInt64 = 0
+        /// How long transfers have held up the blocks that come next.
+        var delayMs: UInt64 = 0
     }
 
     private static let pauseMsMin = 100
@@ -30,8 +33,7 @@ package final class Follower: Sendable {
     /// Silence after which the stream counts as stale; heartbeats come every two seconds, so this
     /// machine or the connection must have stalled.
     private static let silenceMsMax: UInt64 = 10_000
-    /// The slowest supported connection, 10 kB a second. It extends the silence limit for a large
-    /// block, which would otherwise time out on every retry.
+    /// Extends the silence limit for a large block, at 10 kB a second.
     private static let bytesPerMs = 10
     /// Longest wait for received blocks to be applied.
     private static let appliedMsMax = 5_000
@@ -146,6 +148,7 @@ package final class Follower: Sendable {
     /// - Parameter confirm: refuses where the other end is not the node that orders, by the ledger
     ///   as it is once this node has caught up.
     func take(_ bytes: [UInt8], _ confirm: () async throws -> Void = {}) async throws {
+        guard !bytes.isEmpty else { return noteTransfer(atMostMs: Follower.silenceMsMax) }
         let message = try BlockMessage(bytes: bytes)
         let head = message.head
         if head.header.ordering == .etcd, head.node != engine.keys.identity.leader { throw Moved() }
@@ -193,6 +196,16 @@ package final class Follower: Sendable {
             .damaged, "a block is not signed by the ordering node, or belongs to another ledger")
     }
 
+    /// Counts the time since the other node was last heard as spent on a transfer, not in silence.
+    private func noteTransfer(atMostMs limitMs: UInt64) {
+        let now = clock()
+        shared.withLock { shared in
+            let ms = min(now - min(now, shared.connectionHeardMs), limitMs)
+            shared.connectionHeardMs += ms
+            shared.delayMs += ms
+        }
+    }
+
     /// Notes where the other node stands.
     ///
     /// - Parameter bytes: of the message that says so.
@@ -227,7 +240,11 @@ package final class Follower: Sendable {
         let isUpToDate = engine.head.tip.height == last.withLock { $0.height }
         let isNews = shared.withLock { $0.status.isConnected } && isUpToDate
         let ageMs = now - min(now, header.timeMs)
-        let isMisdated = try isNews && ageMs > engine.state.parameters().driftMaxMs
+        let delayMs = shared.withLock { shared in
+            shared.delayMs = min(shared.delayMs, ageMs)
+            return shared.delayMs
+        }
+        let isMisdated = try isNews && ageMs - delayMs > engine.state.parameters().driftMaxMs
         shared.withLock {
             $0.status.isNewestMisdated = isMisdated
             if isMisdated { $0.status.misdated.append((header.height, ageMs)) }
@@ -266,7 +283,7 @@ package final class Follower: Sendable {
             throw Contradicted(head: head, height: head.header.height)
         }
         // There is more to come.
-        if head.header.height > height { return }
+        if head.header.height > height { return ordering.beginCatchingUp() }
         guard head.header.height >= height else {
             throw NodeError(
                 .damaged,
@@ -282,7 +299,9 @@ package final class Follower: Sendable {
             }
         }
         shared.withLock { $0.status.isConnected = true }
-        await ordering.caughtUp()
+        let mayResend = ordering.status.queuedEntries > 0
+        let time = await ContinuousClock().measure { await ordering.caughtUp() }
+        if mayResend { noteTransfer(atMostMs: time.ms) }
     }
 
     private struct Moved: Error {}

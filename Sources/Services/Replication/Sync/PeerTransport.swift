@@ -6,7 +6,8 @@ package import Ordering
 /// target has no networking.
 package struct PeerTransport: Sendable {
     /// Streams blocks from a height on, and goes on with new ones as they come: hands each message
-    /// to `take` until that or the connection fails.
+    /// to `take` until that or the connection fails. An empty one says that a piece of the next
+    /// has arrived.
     package var follow:
         @Sendable (_ from: UInt64, _ take: @Sendable ([UInt8]) async throws -> Void) async throws
             -> Void
@@ -21,6 +22,8 @@ package struct PeerTransport: Sendable {
     package var cosign: @Sendable (_ note: String) async throws -> Void
     /// Shows the node that orders a block that it signed and does not have any more.
     package var showLost: @Sendable (_ block: SignedHeader) async throws -> Void
+    /// Whether the operator has declared the link slow.
+    package var isSlow = false
 
     package init(
         follow:

@@ -1,0 +1,72 @@
+import Compression
+import Contracts
+import FeatureKit
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import LedgerCore
+import LedgerRuntime
+import Logging
+import NIOCore
+import NodeSupport
+import Replication
+
+/// A request for `blocks` or `compressed-blocks`.
+struct BlockRequest {
+    let height: UInt64
+    let isCompressed: Bool
+    /// How much of the first block's message the peer lacks, if it has the beginning. It counts
+    /// from the end, because the header's signature differs each time.
+    let tailBytes: Int?
+    /// Whether the peer reaches etcd through this node, and must learn when this node does not.
+    let isProxied: Bool
+
+    init?(_ query: PeerQuery, isCompressed: Bool) {
+        guard let from = query.number("from") else { return nil }
+        (height, self.isCompressed) = (UInt64(from), isCompressed)
+        (tailBytes, isProxied) = (query.number("tail"), query["proxy"] == "true")
+    }
+}
+
+extension PeerResponder {
+    /// A peer can decode only whole flushes, and one takes at most a second at 64 kbit/s.
+    private static let flushBytes = 8 << 10
+
+    func blocks(_ request: BlockRequest, to peer: PeerDirectory.Node) throws -> Response {
+        guard !request.isProxied || node.consortium.canProxy else {
+            throw NodeError(.unavailable, "the peer is not connected to etcd itself")
+        }
+        node.noteFollower(peer, from: request.height)
+        logger.info(
+            "a follower connected", metadata: ["node": "\(peer.id)", "from": "\(request.height)"])
+        let isOver: @Sendable (UInt64) -> Bool = { [node, closing] next in
+            if request.isProxied, !node.consortium.canProxy { return true }
+            let state = node.engine.state
+            return FailureLog.attempt("checking a follower's membership") { () -> Bool? in
+                guard !closing.isClosing, let member = try state.member(peer.member) else {
+                    return true
+                }
+                // A removed member still gets the block that removes it.
+                if member.isStruck { return member.until < next }
+                return try state.node(peer.id)?.retired != false
+            } ?? true
+        }
+        return Response(
+            status: .ok, headers: [.contentType: Response.octets, .cacheControl: "no-store"],
+            body: ResponseBody { [node] writer in
+                let compressor = request.isCompressed ? StreamCompressor() : nil
+                try await node.feed.run(
+                    from: request.height, tailBytes: request.tailBytes, isOver: isOver
+                ) { bytes in
+                    guard let compressor else {
+                        return try await writer.write(ByteBuffer(bytes: bytes))
+                    }
+                    for start in stride(from: 0, to: bytes.count, by: Self.flushBytes) {
+                        let piece = try compressor.compress(bytes[start...].prefix(Self.flushBytes))
+                        try await writer.write(ByteBuffer(bytes: piece))
+                    }
+                }
+                try await writer.finish(nil)
+            })
+    }
+}
