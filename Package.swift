@@ -252,6 +252,9 @@ let features = [
     Feature(.operations, "Backup", [.tests]),
     Feature(.operations, "Governance", [.assets], settings: unoptimised),
     Feature(
+        .operations, "Hosting", uses: ["Backup", "ChildProcess", "NetworkStatus"],
+        settings: unoptimised),
+    Feature(
         .operations, "KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests],
         settings: unoptimised),
     Feature(.operations, "NetworkStatus", [.tests], settings: unoptimised),
@@ -365,7 +368,7 @@ let api: [Target] = [
 ]
 
 let app: [Target] = [
-    target(.app, "LocalEtcd", ["Identity"], settings: unoptimised),
+    target(.app, "LocalEtcd", ["ChildProcess", "Identity"], settings: unoptimised),
     target(
         .app, "Demo",
         [

@@ -2,6 +2,7 @@ import CLIKit
 import CoreFoundation
 import Glibc
 import HTTPKit
+import Hosting
 import Identity
 import NIOCore
 import NodeSupport
@@ -79,6 +80,7 @@ enum DataFolder {
     /// - Throws: `CommandFailure` with status 2.
     static func check(_ path: String) throws {
         let directory = DataDirectory(path)
+        try CommandFailure.telling { try HostingFeature.requireNotHandedOver(directory) }
         do {
             try FileSystem.makeDirectory(directory.path, mode: 0o700)
         } catch let error as NodeError {

@@ -21,6 +21,7 @@ import Formulary
 import Genomes
 import Governance
 import HL7v2
+import Hosting
 import Imaging
 import Inbox
 import Insurance
@@ -112,6 +113,7 @@ package enum StandardFeatures {
         ViewsFeature.self,
         GovernanceFeature.self,
         AccountsFeature.self,
+        HostingFeature.self,
     ]
 }
 

@@ -1,3 +1,5 @@
+// Callers catch its errors, and start their nodes with it.
+@_exported import ChildProcess
 import Foundation
 import Identity
 import Synchronization

@@ -40,6 +40,8 @@ struct CommandTests {
         ["network", "status"], ["network", "usage"], ["hand-over"], ["doctor"],
         ["hand-over", "accept"], ["access-log", "report"],
         ["client"], ["client", "add"], ["client", "list"], ["client", "remove"],
+        ["guest"], ["guest", "add"], ["guest", "list"], ["guest", "link"], ["guest", "stop"],
+        ["guest", "start"], ["guest", "hand-over"], ["guest", "remove"],
         ["epcis"], ["epcis", "capture"], ["epcis", "events"],
         ["pack"], ["pack", "verify"], ["pack", "journey"], ["pack", "stock"],
         ["pack", "shipments"],

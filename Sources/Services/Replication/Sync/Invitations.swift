@@ -77,6 +77,16 @@ package final class Invitations: Sendable {
         return invitation
     }
 
+    /// Forgets a member's join request, and the invitation that it came with.
+    package func withdraw(_ member: Identifier) throws {
+        try list.withLock { list in
+            var changed = list
+            changed.entries.removeAll { Identifier($0.admit.member.id) == member }
+            try save(changed)
+            list = changed
+        }
+    }
+
     private func save(_ list: WireInvitationList) throws {
         try FileSystem.write(Wire.encode(list), to: path, mode: 0o600)
     }

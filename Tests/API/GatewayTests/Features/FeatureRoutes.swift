@@ -8,7 +8,7 @@ struct FeatureRoutes: Sendable {
     var apart: Set<String> = []
 
     static let all: [FeatureRoutes] = [
-        .results, .resourceOperations, .questionnaires, .setup, .accounts, .patientHome,
+        .results, .resourceOperations, .questionnaires, .setup, .accounts, .patientHome, .hosting,
         .models, .extracts, .trials, .peerSupport, .genomes, .publicHealth, .intake, .hl7v2,
         .imaging, .devices, .signals, .documentExchange, .clinicalDocuments, .medications,
         .terminology, .profiles,

@@ -22,6 +22,7 @@ import FeatureKit
 import Formulary
 import Genomes
 import Governance
+import Hosting
 import HL7v2
 import HTTPKit
 import HTTPTypes
@@ -225,6 +226,7 @@ struct Participant: Sendable {
         .init(withoutPatientData: GovernanceFeature.self, stores: ["roster"]),
         .init(withoutPatientData: NetworkStatusFeature.self),
         .init(withoutPatientData: SetupFeature.self),
+        .init(withoutPatientData: HostingFeature.self),
         .init(withoutPatientData: FormularyFeature.self),
         .init(withoutPatientData: TerminologyFeature.self),
         .init(withoutPatientData: ProfilesFeature.self, stores: ["packages", "profiles"]),

@@ -27,10 +27,11 @@ final class WriteForwarder: RequestForwarder, ClosableService {
         "connection", "keep-alive", "transfer-encoding", "content-length", "expect", "host",
         "upgrade", "te", "date", "cairn-forwarded", "cairn-primary-height",
     ]
-    /// What each node keeps for itself: sign-in, subscriptions, exports and invitations.
+    /// What each node keeps for itself: sign-in, subscriptions, exports, invitations and guests.
     private static let localPaths = [
         "/oauth/", "/console/", "/api/v1/tokens", "/api/v1/people/", "/api/v1/witness/",
-        "/api/v1/network/invitations", "/fhir/Subscription", "/fhir/_export",
+        "/api/v1/network/invitations", "/fhir/Subscription", "/fhir/_export", "/api/v1/guests",
+        "/guests",
     ]
     /// Reads of what only the primary knows.
     private static let primaryPaths = ["/api/v1/uploads", "/api/v1/erasures", "/api/v1/storage"]

@@ -67,13 +67,7 @@ package final class LocalProcess: Sendable {
         let flags = O_WRONLY | O_CREAT | O_TRUNC | O_APPEND
         posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, log, flags, 0o600)
         posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO)
-        // Foundation's `Process` learns of an exit from a socket, which no other child may hold.
-        // The margin covers what other threads open meanwhile.
-        let open = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd")) ?? []
-        let highest = open.compactMap { CInt($0) }.max() ?? STDERR_FILENO
-        for descriptor in STDERR_FILENO + 1...highest + 256 {
-            posix_spawn_file_actions_addclose(&files, descriptor)
-        }
+        guard GNUExtensions.addCloseFrom?(&files, 3) == 0 else { return (0, ENOSYS) }
 
         var attributes = posix_spawnattr_t()
         posix_spawnattr_init(&attributes)
@@ -112,6 +106,13 @@ package final class LocalProcess: Sendable {
 
     /// Whether it has not ended; a paused process is running.
     package var isRunning: Bool { state.withLock { $0.status == nil } }
+
+    /// How it ended, such as "exit code 2" or "signal 9"; `nil` while it runs.
+    package var ending: String? {
+        state.withLock { $0.status }.map {
+            $0 & 0x7f == 0 ? "exit code \($0 >> 8 & 0xff)" : "signal \($0 & 0x7f)"
+        }
+    }
 
     /// The complete lines that the child has written.
     package var lines: [String] {
@@ -161,7 +162,8 @@ package struct LocalProcessError: Error, CustomStringConvertible {
     /// What to do about it.
     package let hint: String
 
-    init(_ message: String, hint: String) { (self.message, self.hint) = (message, hint) }
+    /// Makes one.
+    package init(_ message: String, hint: String) { (self.message, self.hint) = (message, hint) }
 
     /// The message and the hint.
     package var description: String { "\(message); \(hint)" }

@@ -1,0 +1,39 @@
+import Contracts
+package import FeatureKit
+package import LedgerCore
+import LedgerRuntime
+import NodeSupport
+
+/// Another member's status and usage, for other features.
+package struct MemberFigures: Codable, Sendable {
+    /// Since the newest status of any of its nodes; `nil` if none has come since startup.
+    package let ageSeconds: UInt64?
+    /// From that status, unless the node is silent.
+    package let cpuPercent, memoryBytes, blocksBehind: UInt64?
+    /// From that status.
+    package let storageUsedBytes: UInt64?
+    /// Over all months; `nil` until the whole chain is counted.
+    package let transactions, recordBytes: UInt64?
+
+    /// Short enough for a page. The next call counts on.
+    private static let countingTime = Duration.seconds(1)
+
+    /// It blocks on the disk.
+    package init(of member: Identifier, at node: CairnNode) throws {
+        let table = node.statuses.table
+        let newest = try node.statuses.nodesInService().filter { $0.member == member }
+            .compactMap { table.entries[$0.id] }.max { $0.heard < $1.heard }
+        let age = newest.map { ContinuousClock.now - $0.heard }
+        let live = age.flatMap { $0 > StatusTable.silence ? nil : newest?.status }
+        ageSeconds = age.map { UInt64(clamping: $0.components.seconds) }
+        (cpuPercent, memoryBytes) = (live?.cpuPercent, live?.memoryBytes)
+        (blocksBehind, storageUsedBytes) = (live?.blocksBehind, newest?.status.storageUsedBytes)
+
+        let head = node.engine.head.tip.height
+        let tally = try node.usage.count(through: head, atMost: Self.countingTime)
+        let sum = tally.months.values.compactMap { $0["\(member)"] }
+            .reduce(into: Usage()) { $0.add($1) }
+        transactions = tally.next > head ? sum.transactions : nil
+        recordBytes = tally.next > head ? sum.recordBytes : nil
+    }
+}
