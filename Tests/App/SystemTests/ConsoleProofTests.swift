@@ -78,7 +78,29 @@ struct ConsoleProofTests {
                 "document.querySelector('#list .bad.mark, #list .mark.bad').className"
             )
             .contains("bad"))
+        try await checkDeferredWrites(browser)
         try await browser.quit()
+    }
+
+    private func checkDeferredWrites(_ browser: Browser) async throws {
+        for (vector, expected) in [
+            ("deferred", ["Signatures ok", "Block ok", "according to the node on"]),
+            ("deferred-and-released", ["Signatures open", "a privacy officer released it"]),
+            ("deferred-by-a-revoked-key", ["Signatures bad"]),
+            ("deferred-into-the-future", ["Block bad"]),
+        ] {
+            let file = CairnBinary.repository.appending(
+                path: "Tests/Vectors/proofs/\(vector).proof")
+            let script = """
+                const { verify } = await import('/assets/verify.js');
+                const said = [];
+                await verify(Uint8Array.from(\([UInt8](try Data(contentsOf: file)))), {},
+                  (...words) => said.push(words.join(' ')));
+                return said.join('; ');
+                """
+            let said = try await browser.run(script) as? String ?? ""
+            #expect(expected.allSatisfy { said.contains($0) }, "\(vector): \(said)")
+        }
     }
 
     /// A mark says what was checked: not the next version, nor the record beside it.

@@ -24,6 +24,7 @@ enum KeptVectors {
             + CertificateVectors.all() + ProposalVectors.all() + WitnessVectors.all()
             + ShareVectors.all() + KeyVectors.all() + RecoveryVectors.all()
             + VouchingVectors.all() + StrikingVectors.all() + ConsensusVectors.all()
+            + DeferralVectors.all()
     }
 
     /// The kept ones. Benchmarks read the first.
@@ -58,7 +59,8 @@ enum KeptVectors {
         no-such-share ended-share-shown-in-force share-in-force-shown-as-none
         key-recovered-by-a-proposal key-recovered-too-early moved-to-etcd founder-struck-on-etcd
         etcd-by-one-of-three two-thirds-met two-thirds-missed two-thirds-with-an-old-line
-        two-thirds-asked-for founded-on-etcd exactly-two-thirds
+        two-thirds-asked-for founded-on-etcd exactly-two-thirds deferred deferred-and-released
+        deferred-by-a-revoked-key deferred-into-the-future
         """
 
     /// What is trusted has the name of the first vector that rests on it, but for these.

@@ -37,6 +37,8 @@ package struct TransactionReport: Codable, APIDescribed {
     let stamps: [Signature]
     let holder: String?
     let writes: [Write]
+    /// When the node claims to have accepted a deferred write.
+    let claimedMs: UInt64?
 
     struct Signature: Codable {
         let scheme, purpose: String
@@ -54,6 +56,7 @@ package struct TransactionReport: Codable, APIDescribed {
         (id, contract, author) = (transaction.id, intent.contract, intent.author)
         (height, timeMs) = (found.header.height, found.header.timeMs)
         (index, leaf, node) = (found.index, found.leaf, found.node)
+        claimedMs = transaction.deferral?.claimedMs
         stamps = transaction.stamps.map {
             Signature(
                 scheme: APIEnumNames.scheme($0.scheme), purpose: APIEnumNames.purpose($0.purpose),
