@@ -109,7 +109,10 @@ let package = Package(
         // The verifier of proofs alone: the rest of that target speaks HTTP.
         shared(
             "CairnClient",
-            ["LedgerCore", "Contracts", "StandardContracts", "Identity", "FHIR", crypto],
+            [
+                "CivilTime", "LedgerCore", "Contracts", "StandardContracts", "Identity", "FHIR",
+                crypto,
+            ],
             path: "Core/CairnClient/Proof"),
         .target(
             name: "FuzzEntries",

@@ -46,6 +46,15 @@ package struct Authority {
             let member = Identifier(person.member)
         else { throw Refusal(.unknownAuthor) }
         guard member == nodeMember else { throw Refusal(.notCustodian) }
+        self = try Authority(signersOf: transaction, at: member, node, contract, state)
+    }
+
+    /// The authority of a person of `member`, and of those who signed with them.
+    private init(
+        signersOf transaction: UnverifiedTransaction, at member: Identifier, _ node: Identifier,
+        _ contract: Contracts.Name, _ state: StateOverlay
+    ) throws {
+        let author = transaction.intent.author
         let takesHandOvers = contract == .records && transaction.intent.contractVersion > 1
         var signers = [SignaturePolicy.Signer]()
         var authorSigned = false

@@ -95,13 +95,17 @@ package enum Deferrals {
         }
     }
 
-    /// Whether an intent ends a basis and so may arrive after its window: a consent that was
-    /// withdrawn offline must not stay in force.
+    /// Whether an intent ends a basis or opens an objection, and so may arrive after its window:
+    /// what a patient has forbidden offline must not stay allowed.
     static func isWithdrawal(_ intent: Intent, _ state: StateOverlay) throws -> Bool {
-        guard intent.contract == Contracts.Name.basis.rawValue,
-            case .end = WireBasisCommand(command: intent.command)?.command
-        else { return false }
-        return try areActive(state)
+        guard intent.contract == Contracts.Name.basis.rawValue, try areActive(state) else {
+            return false
+        }
+        switch WireBasisCommand(command: intent.command)?.command {
+        case .end: return true
+        case .open(let basis): return basis.kind == AccessRule.Kind.objection.rawValue
+        case .policy, nil: return false
+        }
     }
 
     private static func key(_ node: Identifier) -> StateKey {

@@ -185,6 +185,18 @@ extension RefusedCase {
         #expect(try stage.submitDeferred(old, approvedBy: second) == nil)
     }
 
+    @Test func aLateObjectionIsAcceptedOnce() throws {
+        let stage = try Stage()
+        let patient = try stage.enrol("patient", 110)
+        let command = BasisCommands.open("objection", as: "patient", to: try stage.guest().member) {
+            $0.handles = []
+        }
+        let objection = try stage.act(.basis, command, by: patient)
+        let end = try stage.act(.basis, BasisCommands.end(objection.id), by: patient)
+        try stage.waitNinetyDays()
+        #expect(try stage.submit([objection, end, objection]) == [nil, nil, .duplicate])
+    }
+
     @Test(arguments: [UInt32(3), 4]) func lateArrivalsNeedVersionFour(_ version: UInt32) throws {
         let records = VersionCommands.version("records", version, oldest: 1)
         let stage = try Stage(

@@ -31,6 +31,8 @@ package enum Basis: LedgerContract {
         _ basis: WireOpenBasis, _ id: Digest, _ authority: Authority, _ context: BlockContext,
         _ state: inout StateOverlay
     ) throws {
+        // An objection can arrive after its window, when ids no longer reveal a repeat.
+        guard try state.value(.basis(id)) == nil else { throw Refusal(.duplicate) }
         let fromMs = max(basis.fromMs, context.timeMs)
         guard let kind = AccessRule.Kind(rawValue: basis.kind),
             let capacity = Capacity(rawValue: basis.capacity), capacity.kinds.contains(kind),
