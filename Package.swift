@@ -314,7 +314,9 @@ let core: [Target] = [
         .core, "Vault",
         ["CISAL", "CivilTime", "Compression", "KeyValue", "Ordering", "Threads", "VaultJournal"],
         settings: alwaysOptimised),
-    target(.core, "S3Backend", ["FHIRXML", "Vault", httpClient, nioHTTP1]),
+    target(.core, "BackendHTTP", ["Vault", httpClient, nioHTTP1]),
+    target(.core, "S3Backend", ["BackendHTTP", "FHIRXML"]),
+    target(.core, "IPFSBackend", ["BackendHTTP"], settings: sizeOptimised),
     target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", "CivilTime", grdb, sqlite]),
     target(.core, "FHIRSearch", ["FHIRPath", "SearchIndex"]),
     target(.core, "VaultSharing", ["CGFShare", "Vault"]),
@@ -329,7 +331,7 @@ let core: [Target] = [
 let services: [Target] = [
     target(
         .services, "NodeSupport",
-        ["FHIR", "Identity", "Ordering", "S3Backend", "StandardContracts"]),
+        ["FHIR", "IPFSBackend", "Identity", "Ordering", "S3Backend", "StandardContracts"]),
     target(.services, "LedgerRuntime", ["ChainStore", "Etcd", "NodeSupport", "SearchIndex"]),
     target(.services, "Replication", ["EtcdOrdering", "LedgerRuntime"]),
     target(.services, "RecordStore", ["FHIRSearch", "Replication", "VaultSharing"]),
@@ -418,7 +420,9 @@ let testing: [Target] = [
     tests("Core", "OrderingTests", ["Ordering"]),
     tests("Core", "SampleDataTests", ["FHIR", "SampleData", "TestSupport"]),
     tests("Core", "StorageTests", ["SearchIndex", "TestSupport"]),
-    tests("Core", "VaultTests", ["S3Backend", "TestSupport", "VaultSharing", cryptoExtras]),
+    tests(
+        "Core", "VaultTests",
+        ["IPFSBackend", "S3Backend", "TestSupport", "VaultSharing", cryptoExtras]),
     tests("Services", "NodeTests", ["LocalEtcd", "NodeTestSupport"]),
     tests("Features/Privacy", "PromiseTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
     tests("Features/FHIR", "ProfilesTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),

@@ -23,19 +23,20 @@ wait "$linting" || failed=1
 wait "$fetching"
 [ "$failed" -eq 0 ] || exit 1
 
-# Installs the Python tools of the tests, beside the build. Tests whose tool cannot be installed are
+# Installs the tools of the tests, beside the build. Tests whose tool cannot be installed are
 # skipped; in CI none may be.
-install_python_tools() {
+install_tools() {
     local code=0
     Scripts/verifier-python.sh >/dev/null || code=1
     Scripts/dicomweb-python.sh >/dev/null || code=1
     Scripts/icd-10-cm.sh >/dev/null || code=1
+    Scripts/storage-tools.sh >/dev/null || code=1
     for tool in check-openapi check-smart check-fhirclient check-extract s3-server; do
         "Scripts/$tool.sh" --prepare || code=1
     done
     return "$code"
 }
-install_python_tools &
+install_tools &
 installing=$!
 mkdir -p .build
 Scripts/check-deploy.sh &>.build/check-deploy.out &

@@ -213,8 +213,8 @@ enum NetworkPage {
     }
 
     private static func name(_ provider: StorageReport.Backend) -> String {
-        (provider.isFolder ? "Folder " : provider.isPeer ? "Member's node " : "Bucket ")
-            + provider.name
+        let kinds = ["folder": "Folder", "node": "Member's node", "ipfs": "IPFS node"]
+        return "\(kinds[provider.kind] ?? "Bucket") \(provider.name)"
             + (provider.jurisdiction.map { " (\($0))" } ?? "")
     }
 

@@ -1,10 +1,10 @@
 import AsyncHTTPClient
+import BackendHTTP
 import CivilTime
 import Crypto
 import FHIRXML
 import Glibc
 import LedgerCore
-import NIOCore
 import NIOHTTP1
 import Vault
 
@@ -48,23 +48,6 @@ struct S3Client: Sendable {
     /// The backend, for errors.
     let place: String
 
-    /// A process-wide client for all buckets; it pools connections by host.
-    private static let http = client(silence: .seconds(Int64(Limits.silenceSeconds)))
-    /// The client for requests with a body. It has no read timeout, which would start when the body
-    /// is handed over and abort slow uploads.
-    private static let uploads = client(silence: nil)
-
-    /// Redirections are not followed: what was signed for one host is for no other.
-    private static func client(silence: TimeAmount?) -> HTTPClient {
-        var configuration = HTTPClient.Configuration(
-            redirectConfiguration: .disallow,
-            timeout: .init(connect: .seconds(5), read: silence))
-        configuration.httpVersion = .http1Only
-        configuration.connectionPool.retryConnectionEstablishment = false
-        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 32
-        return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
-    }
-
     /// Sends a request, retrying transient failures.
     ///
     /// Throws `away` after the last attempt or without credentials, and `damaged` for an oversized
@@ -81,7 +64,7 @@ struct S3Client: Sendable {
                 throw error
             } catch {
                 try Task.checkCancellation()
-                problem = S3Problem.text(error)
+                problem = HTTPExchange.text(error)
             }
             guard attempt < Limits.attempts else {
                 throw VaultError.away(place: place, reason: problem)
@@ -99,22 +82,10 @@ struct S3Client: Sendable {
     }
 
     private func sendOnce(_ request: Request) async throws -> Answer {
-        let seconds = Limits.attemptSeconds + request.body.count / Limits.leastBytesPerSecond
-        let deadline = NIODeadline.now() + .seconds(Int64(seconds))
-        let response = try await (request.body.isEmpty ? Self.http : Self.uploads).execute(
-            try signed(request, time: Self.time()), deadline: deadline)
-        var body: [UInt8] = []
-        for try await part in response.body {
-            body.append(contentsOf: part.readableBytesView)
-            guard body.count <= request.answerBytesMax else {
-                throw VaultError.damaged(
-                    place: place, reason: "the response exceeds the size limit")
-            }
-            guard NIODeadline.now() < deadline else { throw HTTPClientError.deadlineExceeded }
-        }
-        return Answer(
-            status: Int(response.status.code), headers: response.headers, body: body,
-            method: request.method)
+        let (status, headers, body) = try await HTTPExchange.send(
+            signed(request, time: Self.time()), body: request.body,
+            answerBytesMax: request.answerBytesMax, place: place)
+        return Answer(status: status, headers: headers, body: body, method: request.method)
     }
 
     /// `time`: as in `x-amz-date`.
@@ -143,8 +114,6 @@ struct S3Client: Sendable {
         for (name, value) in signing.headers + [("authorization", signature)] {
             prepared.headers.add(name: name, value: value)
         }
-        prepared.headers.add(name: "user-agent", value: "cairn")
-        if !request.body.isEmpty { prepared.body = .bytes(ByteBuffer(bytes: request.body)) }
         return prepared
     }
 

@@ -1,3 +1,4 @@
+import BackendHTTP
 import Glibc
 import Vault
 
@@ -22,7 +23,6 @@ package enum S3CredentialSource: Hashable, Sendable {
     case environment
 
     private static let names = ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"]
-    private static let fileBytesMax = 16 * 1024
 
     /// Reads them. Throws `refused` where they are not there, or where others may read them.
     package func read() throws -> S3Credentials {
@@ -50,14 +50,8 @@ package enum S3CredentialSource: Hashable, Sendable {
     }
 
     private static func values(_ path: String) throws(VaultError) -> [String: String] {
-        guard let bytes = try Posix.read(path, sizeMax: fileBytesMax) else {
-            throw VaultError.refused("the credentials file \(path) does not exist")
-        }
-        guard Posix.isPrivate(path) else {
-            throw VaultError.refused("\(path) is accessible to other users; run chmod 600 on it")
-        }
         var values: [String: String] = [:]
-        for line in String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline) {
+        for line in try CredentialsFile.read(path).split(whereSeparator: \.isNewline) {
             let parts = line.split(separator: "=", maxSplits: 1).map {
                 $0.filter { !$0.isWhitespace }
             }

@@ -1,6 +1,3 @@
-import AsyncHTTPClient
-import NIOCore
-import NIOPosix
 import Vault
 
 extension S3Client.Answer {
@@ -30,24 +27,6 @@ extension S3Client.Answer {
         case (300..<400, _):
             return .away(place: place, reason: "the bucket has another region or endpoint")
         default: return .away(place: place, reason: summary)
-        }
-    }
-}
-
-/// A failed connection in a few words, without names of types and without what was sent.
-enum S3Problem {
-    static func text(_ error: any Error) -> String {
-        switch error {
-        case let error as HTTPClientError where error == .connectTimeout: "the connection timed out"
-        case let error as HTTPClientError
-        where [.readTimeout, .deadlineExceeded, .getConnectionFromPoolTimeout].contains(error):
-            "the request timed out"
-        case let error as HTTPClientError where error == .remoteConnectionClosed:
-            "it closed the connection"
-        case let error as NIOConnectionError:
-            error.connectionErrors.first.map { text($0.error) } ?? "its host name does not resolve"
-        case let error as IOError where error.errnoCode == ECONNREFUSED: "connection refused"
-        default: "the connection failed"
         }
     }
 }

@@ -1,3 +1,4 @@
+import BackendHTTP
 import FHIRXML
 import NIOHTTP1
 import Vault

@@ -1,3 +1,4 @@
+import BackendHTTP
 import FHIRXML
 import LedgerCore
 import NIOHTTP1
@@ -52,8 +53,10 @@ package struct S3Provider: StorageBackend {
         switch (answer.status, answer.code) {
         case (206, _): return answer.body
         case (200, _):
-            // Some services ignore the Range header.
-            guard let range else { return answer.body }
+            // Some services ignore the Range header. rclone obeys it, but also answers 200.
+            guard let range, !answer.headers.contains(name: "content-range") else {
+                return answer.body
+            }
             return Array(answer.body[range.clamped(to: answer.body.indices)])
         case (404, "NoSuchKey"): return nil
         // The range lies behind the end.

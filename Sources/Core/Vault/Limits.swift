@@ -148,19 +148,6 @@ package enum Limits {
     package static let cachedCompartments = 65_536
     /// How long another member's node may take for one call: 32 MiB at 1 MB/s.
     static let peerSeconds = 40
-
-    // S3 services.
-
-    /// Total attempts, and the maximum pause before the second, which doubles for each retry.
-    package static let attempts = 4
-    package static let pauseMilliseconds = 100
-    /// An attempt's base timeout, the slowest transfer rate allowed for, and the idle timeout.
-    package static let attemptSeconds = 20
-    package static let leastBytesPerSecond = 64 * 1024
+    /// How long a storage service may send nothing.
     package static let silenceSeconds = 10
-    /// Fragments beyond this go in parts of this size; S3 wants 5 MiB at least.
-    package static let partBytes = 8 * 1024 * 1024
-    /// Keys of one listing, the most that S3 gives, and its size: 2 KiB each.
-    package static let listedKeys = 1_000
-    package static let listingBytes = 2 * 1024 * 1024
 }

@@ -91,9 +91,7 @@ extension CairnNode {
             providers: placed.providers.map { place in
                 RecordPlaces.Backend(
                     name: place.name, jurisdiction: standings[place.name]?.jurisdiction,
-                    kind: StorageReport.kind(
-                        isFolder: standings[place.name]?.isNear ?? false,
-                        isPeer: standings[place.name]?.isPeer ?? false),
+                    kind: StorageReport.kind(standings[place.name]),
                     fragments: place.fragments, bytes: place.bytes)
             }, member: identity.member,
             jurisdiction: try engine.state.jurisdiction(of: identity.member),

@@ -6,7 +6,7 @@ package struct RecordPlaces: Sendable {
     package struct Backend: Sendable {
         package let name: String
         package let jurisdiction: String?
-        /// `folder` of this machine, `bucket`, or `node` of another member.
+        /// `folder` of this machine, `bucket`, `ipfs`, or `node` of another member.
         package let kind: String
         package let fragments: Int
         package let bytes: Int

@@ -18,9 +18,8 @@ package struct StorageReport: Sendable {
     package struct Backend: Sendable {
         package let name: String
         package let jurisdiction: String?
-        /// A folder of this machine, or another member's node; otherwise a bucket.
-        package let isFolder: Bool
-        package let isPeer: Bool
+        /// `folder` of this machine, `bucket`, `ipfs`, or `node` of another member.
+        package let kind: String
         /// Whether its folder can be read, or its newest request was answered.
         package fileprivate(set) var isThere: Bool
         /// Its fragment count and size; only for folders that were scanned.
@@ -36,12 +35,12 @@ package struct StorageReport: Sendable {
         /// Whether it is being drained, and whether that is complete.
         package fileprivate(set) var isDraining = false
         package fileprivate(set) var isDrained = false
-        /// `folder` of this machine, `bucket`, or `node` of another member.
-        package var kind: String { StorageReport.kind(isFolder: isFolder, isPeer: isPeer) }
     }
 
-    static func kind(isFolder: Bool, isPeer: Bool) -> String {
-        isPeer ? "node" : isFolder ? "folder" : "bucket"
+    static func kind(_ backend: ProviderStanding?) -> String {
+        guard let backend else { return "bucket" }
+        if backend.isPinning { return "ipfs" }
+        return backend.isPeer ? "node" : backend.isNear ? "folder" : "bucket"
     }
 
     /// Most files counted per backend, which limits a scan to a few seconds.
@@ -57,8 +56,7 @@ package struct StorageReport: Sendable {
         providers = node.vault.providers.map { standing in
             var provider = Backend(
                 name: standing.name, jurisdiction: standing.jurisdiction,
-                isFolder: standing.isNear, isPeer: standing.isPeer,
-                isThere: standing.problem == nil,
+                kind: StorageReport.kind(standing), isThere: standing.problem == nil,
                 wrong: standing.wrong, missing: standing.missing, failures: standing.failures,
                 lastFragment: standing.lastFragment, problem: standing.problem)
             provider.isDraining = scrub.draining?.providers.contains(standing.name) ?? false

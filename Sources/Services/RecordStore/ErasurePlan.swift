@@ -75,7 +75,8 @@ package struct ErasurePlan {
     }
 
     /// The receipt that the node signs when the erasure is complete. It also names removed backends
-    /// that may still hold fragments of these versions.
+    /// that may still hold fragments of these versions, and, with no fragment claimed as deleted,
+    /// every `PinningBackend`.
     ///
     /// - Parameter work: `nil` if there was nothing to erase.
     package func receipt(
@@ -98,6 +99,12 @@ package struct ErasurePlan {
             var fragments = WireErasedFragments()
             fragments.provider = provider
             fragments.leftMs = leftMs
+            receipt.providers.append(fragments)
+        }
+        for provider in try vault.notePinningProviders() {
+            receipt.providers.removeAll { $0.provider == provider && $0.leftMs == 0 }
+            var fragments = WireErasedFragments()
+            fragments.provider = provider
             receipt.providers.append(fragments)
         }
         receipt.providers.sort { $0.provider < $1.provider }

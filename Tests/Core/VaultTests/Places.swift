@@ -1,5 +1,7 @@
+import BackendHTTP
 import FoundationEssentials
 import Glibc
+import IPFSBackend
 import LedgerCore
 @testable import S3Backend
 import TestSupport
@@ -8,10 +10,12 @@ import Testing
 
 /// A kind of provider, each with a place of its own that is empty at first.
 enum Place: String, CaseIterable, Sendable {
-    case directory, bucket, peer
+    case directory, bucket, peer, ipfs, rclone
 
     /// Those that this machine can have.
-    static let here: [Place] = S3Service.isThere ? allCases : [.directory, .peer]
+    static let here: [Place] =
+        [.directory, .peer] + (S3Service.isThere ? [.bucket] : [])
+        + (StorageServer.isThere ? [.ipfs, .rclone] : [])
 
     /// A provider, and what removes its place.
     func make(
@@ -24,6 +28,12 @@ enum Place: String, CaseIterable, Sendable {
             return provider
         case .bucket:
             return try S3Provider.test(name, in: folder, partBytes: partBytes)
+        case .rclone:
+            let port = try StorageServer.rclone.get().port
+            return try S3Provider.test(name, in: folder, port: port, partBytes: partBytes)
+        case .ipfs:
+            return try IPFSProvider(
+                name: name, api: StorageServer.kubo.get().url, prefix: folder.prefix(name))
         case .peer:
             let host = try HostedFragments(path: "\(folder.path)/\(name)", quotaBytes: 1 << 30)
             return PeerProvider.test(name, at: host)

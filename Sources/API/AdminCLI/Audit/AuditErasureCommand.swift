@@ -133,7 +133,9 @@ struct HolderFinding: Sendable {
                     let unasked = try holder.check(bytes, nonce: answer.nonce)
                     if unasked == 0 {
                         (standing, words) = (
-                            .absent, "\(answer.server) reports that nothing is left"
+                            .absent,
+                            "\(answer.server) reports that nothing is left"
+                                + (holder.keysOnly.isEmpty ? "" : " outside IPFS")
                         )
                     } else {
                         standing = .undetermined

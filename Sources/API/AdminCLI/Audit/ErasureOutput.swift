@@ -40,6 +40,12 @@ enum ErasureOutput {
                     + "\(Counted.text(holder.receipt.versions.count, "version")) destroyed "
                     + "\(minute(holder.receipt.keysDestroyedMs)), "
                     + "\(fragments) by \(minute(holder.receipt.finishedMs))")
+            for provider in holder.keysOnly {
+                Output.line(
+                    "keys only  backend \(TerminalText.escaped(provider)) of member "
+                        + "\(holder.member) cannot promise deletion: encrypted fragments may "
+                        + "remain on IPFS, and the keys are gone")
+            }
             for (provider, leftMs) in holder.unasked {
                 Output.line(
                     "undetermined  backend \(TerminalText.escaped(provider)) of member "
@@ -76,6 +82,7 @@ enum ErasureOutput {
                 "versions": holder.receipt.versions.count,
                 "keysDestroyedMs": holder.receipt.keysDestroyedMs,
                 "finishedMs": holder.receipt.finishedMs, "unasked": unasked.isEmpty ? nil : unasked,
+                "keysOnly": holder.keysOnly.isEmpty ? nil : holder.keysOnly,
                 "today": finding?.standing.rawValue, "says": finding?.words,
             ])
         }
@@ -86,5 +93,12 @@ enum ErasureOutput {
             "decidedMs": state.decidedMs, "stampedMs": erasure.stampedMs,
             "records": state.records.map { Hex.encode($0) }, "holders": holders,
         ]).bytes
+    }
+}
+
+extension ProvenErasure.Holder {
+    /// The backends that its receipt names without claiming that anything was deleted there.
+    var keysOnly: [String] {
+        receipt.providers.filter { $0.fragments.isEmpty && $0.leftMs == 0 }.map(\.provider)
     }
 }

@@ -65,15 +65,16 @@ struct ProviderEditing: ParsableArguments {
 struct ProviderAddCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "add",
-        abstract: "Add a directory, a bucket or another member's node as a backend for new packs.",
+        abstract: "Add a directory, bucket, IPFS node or peer as a backend for new packs.",
         discussion: """
-            A directory or bucket is tested before it is added. See docs/operations/storage.md for \
-            the options.
+            Every backend but a peer is tested before it is added. See docs/operations/storage.md \
+            for the options.
 
             """,
         examples: """
               cairn vault provider add 7 --directory /disk7/cairn --jurisdiction DE
               cairn vault provider add b --bucket c --endpoint URL --region fr-par
+              cairn vault provider add i --ipfs http://127.0.0.1:5001
             """)
 
     @OptionGroup package var editing: ProviderEditing
@@ -90,13 +91,16 @@ struct ProviderAddCommand: AsyncParsableCommand {
     @Option(help: "The service's region.")
     var region: String?
 
-    @Option(help: "A key prefix within the bucket.")
+    @Option(help: "The URL of the RPC API of kubo, an IPFS node.")
+    var ipfs: String?
+
+    @Option(help: "A key prefix within the bucket, or a prefix for kubo's pin names.")
     var prefix: String?
 
     @Option(help: "The bucket addressing style: path or host.")
     var addressing: String?
 
-    @Option(help: "The file with the account's access key.")
+    @Option(help: "The file with the account's access key, or with kubo's bearer token.")
     var credentials: String?
 
     @Option(help: "The https address of another member's node.")
@@ -115,7 +119,7 @@ struct ProviderAddCommand: AsyncParsableCommand {
         let settings: [(name: String, value: String?)] = [
             ("name", editing.name), ("directory", directory), ("bucket", bucket),
             ("endpoint", endpoint), ("region", region), ("prefix", prefix),
-            ("addressing", addressing), ("credentials", credentials),
+            ("addressing", addressing), ("credentials", credentials), ("ipfs", ipfs),
             ("peer", peer), ("member", member), ("tier", tier), ("jurisdiction", jurisdiction),
         ]
         try await editing.edit(done: "added") { file in

@@ -60,7 +60,7 @@ struct StorageStatus: Codable, APIDescribed {
     let scrub, lastScrub: ScrubStatus?
 
     struct Backend: Codable, APIDescribed {
-        static let fieldDescriptions = ["kind": "folder, bucket or node"]
+        static let fieldDescriptions = ["kind": "folder, bucket, ipfs or node"]
         let name, kind: String
         let jurisdiction, problem: String?
         let state: State

@@ -8,6 +8,8 @@ package struct ProviderStanding: Hashable, Sendable {
     package let isNear: Bool
     /// Whether it is another member's node.
     package let isPeer: Bool
+    /// Whether it is a `PinningBackend`.
+    package let isPinning: Bool
     /// Fragments whose bytes did not match their digest.
     package fileprivate(set) var wrong = 0
     /// Fragments that were expected but absent.
@@ -57,7 +59,7 @@ final class BackendHealthTracker: Sendable {
                 let new = ProviderStanding(
                     name: provider.name, place: provider.place,
                     jurisdiction: provider.jurisdiction, isNear: provider.isNear,
-                    isPeer: provider is PeerProvider)
+                    isPeer: provider is PeerProvider, isPinning: provider is any PinningBackend)
                 let old = before[provider.name].flatMap { $0.standing.isOf(new) ? $0 : nil }
                 state.entries[provider.name] = old ?? Entry(standing: new)
             }

@@ -73,6 +73,7 @@ extension Vault {
     /// - Parameter scrubs: the scrubber's state from before the change.
     func followProviders(_ scrubs: ScrubState) throws {
         let names = Set(fragments.providers.map(\.name))
+        try notePinningProviders()
         let isBack = try keystore.follow(
             names, empty: Set(scrubs.drained).subtracting(scrubs.unseen ?? []),
             nowMs: UInt64(max(0, Posix.nowNanoseconds())) / 1_000_000)

@@ -69,7 +69,7 @@ extension StorageBackend {
 
 /// One page of a backend's listing.
 package struct ProviderPage: Hashable, Sendable {
-    /// Names of fragments, in order.
+    /// Names of fragments, in the backend's order.
     package var names: [String] = []
     /// Paths or keys of objects that are not fragments.
     package var strays: [String] = []

@@ -17,6 +17,7 @@ package enum ErasureFeature: NodeFeature {
         let eraser = try Eraser(context)
         context.services.add(eraser)
         context.services.add(ErasureOutcomes(access: context.access, eraser: eraser))
+        context.services.add(IPFSRemainders(vault: eraser.vault, member: context.access.member))
         context.services.add(ErasureValidator(records: context.records))
     }
 }

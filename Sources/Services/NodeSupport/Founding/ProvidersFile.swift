@@ -1,4 +1,5 @@
 import FoundationEssentials
+import IPFSBackend
 import LedgerCore
 import S3Backend
 package import Vault
@@ -6,7 +7,7 @@ package import Vault
 /// `DIR/providers.json`: a node's storage backends and residency policy. Without the file, the node
 /// uses six folders in its data directory. The format is in docs/operations/storage.md.
 package struct ProvidersFile: Decodable {
-    /// One provider: a directory, a bucket with its endpoint, or another member's node.
+    /// One provider: a directory, a bucket with its endpoint, a kubo, or another member's node.
     struct Entry: Decodable {
         let name: String
         let tier: String?
@@ -18,6 +19,7 @@ package struct ProvidersFile: Decodable {
         let prefix: String?
         let addressing: String?
         let credentials: String?
+        let ipfs: String?
         let peer: String?
         let member: String?
         /// Whether its fragments are being moved to other backends.
@@ -25,7 +27,7 @@ package struct ProvidersFile: Decodable {
 
         enum CodingKeys: String, CodingKey, CaseIterable {
             case name, tier, jurisdiction, directory, bucket, endpoint, region, prefix, addressing
-            case credentials, peer, member, draining
+            case credentials, ipfs, peer, member, draining
         }
     }
 
@@ -253,6 +255,16 @@ extension ProvidersFile.Entry {
             throw ProvidersFile.problem("a name must have 1 to 64 letters, digits, '-', '.' or '_'")
         }
         let jurisdiction = try jurisdiction.map(ProvidersFile.jurisdiction)
+        if let ipfs {
+            let others = [self.directory, bucket, endpoint, region, addressing, peer, member]
+            guard others.allSatisfy({ $0 == nil }) else {
+                throw ProvidersFile.problem(
+                    "\(name) must be only one of ipfs, peer, directory and bucket")
+            }
+            return try IPFSProvider(
+                name: name, api: ipfs, prefix: prefix,
+                tokenFile: credentials.map { resolved($0, directory) }, jurisdiction: jurisdiction)
+        }
         if peer != nil || member != nil { return try peerProvider(jurisdiction) }
         if let path = self.directory {
             guard bucket == nil, endpoint == nil, region == nil, credentials == nil else {
@@ -263,7 +275,7 @@ extension ProvidersFile.Entry {
         }
         guard let bucket, let endpoint, let region else {
             throw ProvidersFile.problem(
-                "\(name) needs a directory, a peer, or a bucket with endpoint and region")
+                "\(name) needs a directory, a peer, ipfs, or a bucket with endpoint and region")
         }
         let style = addressing ?? S3Bucket.Addressing.path.rawValue
         guard let addressing = S3Bucket.Addressing(rawValue: style) else {
