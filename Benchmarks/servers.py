@@ -1,4 +1,4 @@
-"""The two servers that Benchmarks/postgres.py compares. Each runs in a folder of its own."""
+"""The two servers that the benchmarks measure. Each runs in a folder of its own."""
 import glob
 import http.client
 import os
@@ -85,8 +85,8 @@ class Cairn:
 
 
 @contextmanager
-def cairn(program: str, data: Path) -> Iterator[Cairn]:
-    node = subprocess.Popen([program, "serve", "--data", data, "--listen", "127.0.0.1:0"],
+def cairn(program: str, data: Path, *options: str) -> Iterator[Cairn]:
+    node = subprocess.Popen([program, "serve", "--data", data, "--listen", "127.0.0.1:0", *options],
                             stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
     try:
         ready = next((line for line in node.stdout or [] if line.startswith("ready ")), None)
