@@ -5,6 +5,7 @@ import HTTPTypes
 import Hummingbird
 import Identity
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
 import RecordStore
 
@@ -45,7 +46,9 @@ extension FHIRHandler {
         }
         if let receipt = outcome.receipt {
             headers[.cairnTransaction] = receipt.transaction.description
-            headers[.cairnReceipt] = Base64.encodeURL(Wire.encode(receipt.wire))
+            if !receipt.isPending {
+                headers[.cairnReceipt] = Base64.encodeURL(Wire.encode(receipt.wire))
+            }
         }
         if outcome.isReplay { headers[.idempotencyReplayed] = "true" }
         let status: HTTPResponse.Status = outcome.effect == .created ? .created : .ok

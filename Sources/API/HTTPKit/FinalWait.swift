@@ -5,6 +5,7 @@ import Hummingbird
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import OfflineWrites
 import Replication
 
 /// `?wait=final` on writes: the answer waits until more than half of the members have cosigned a
@@ -31,6 +32,24 @@ enum FinalWait {
         return (rest, true)
     }
 
+    /// Answers at a node with an outbox, and says in `Cairn-Ledger` if a write is pending.
+    static func trackPending(
+        _ node: CairnNode, isAsked: Bool, _ answer: () async throws -> Response
+    ) async throws -> Response {
+        let tracker = PendingWrites.Tracker()
+        var response = try await PendingWrites.$tracker.withValue(tracker) { try await answer() }
+        let pending = tracker.transactions
+        let waits = isAsked && response.status.kind == .successful
+        var isAccepted = pending.isEmpty
+        if waits, !isAccepted {
+            isAccepted = try await node.outbox.wait(for: pending, atMost: .milliseconds(waitMs))
+        }
+        if isAccepted { return waits ? try await finish(response, node) : response }
+        response.headers[.cairnLedger] = "pending"
+        if waits { (response.status, response.headers[.cairnFinal]) = (.accepted, "false") }
+        return response
+    }
+
     /// Waits for finality and reports it in `Cairn-Final`. A timeout changes only the status, to
     /// 202: the write is still durable and accepted.
     static func finish(_ response: Response, _ node: CairnNode) async throws -> Response {
@@ -48,4 +67,6 @@ enum FinalWait {
 extension HTTPField.Name {
     /// Whether what was written is final.
     static let cairnFinal = own("Cairn-Final")
+    /// `pending` if what was written waits in the outbox.
+    static let cairnLedger = own("Cairn-Ledger")
 }

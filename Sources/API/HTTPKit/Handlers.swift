@@ -4,6 +4,7 @@ package import Identity
 import LedgerRuntime
 package import Logging
 import NodeSupport
+import OfflineWrites
 package import RecordStore
 
 /// What all routes of a server share. A feature reaches it through its `RouteHandler`.
@@ -59,13 +60,20 @@ package final class Handlers: Sendable {
             throw sealed
         }
         let (call, waitsForFinal) = try FinalWait.split(call)
-        let handler = call.endpoint.handler
-        let response =
-            if let decoding = try RequestDecoding(call) {
-                try await decoding.answer { try await handler(RouteContext(self, $0)) }
-            } else {
-                try await handler(RouteContext(self, call))
+        if node.outbox.isActive {
+            return try await FinalWait.trackPending(node, isAsked: waitsForFinal) {
+                try await handle(call)
             }
+        }
+        let response = try await handle(call)
         return waitsForFinal ? try await FinalWait.finish(response, node) : response
+    }
+
+    private func handle(_ call: Call) async throws -> Response {
+        let handler = call.endpoint.handler
+        guard let decoding = try RequestDecoding(call) else {
+            return try await handler(RouteContext(self, call))
+        }
+        return try await decoding.answer { try await handler(RouteContext(self, $0)) }
     }
 }

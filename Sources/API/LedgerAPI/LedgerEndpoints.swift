@@ -126,7 +126,7 @@ package enum LedgerEndpoints: EndpointProvider {
                 .get, "/api/v1/ledger/{channel}/transactions/{id}/proof"), name: "transactionProof",
             permission: explorers,
             summary: "A transaction's inclusion proof against a final checkpoint.",
-            problems: [404, 503]
+            problems: [404, 409, 503]
         ) { try await LedgerHandler($0).transactionProof() },
         .json(
             Route<NoBody, BlockList>(.get, "/api/v1/ledger/{channel}/blocks"), name: "blocks",

@@ -30,6 +30,7 @@ struct OptionSetting: Sendable {
         OptionSetting("partners", \.partners.partner),
         OptionSetting("sealByX25519", \.partners.sealByX25519),
         OptionSetting("emergencyJournal", \.partners.emergencyJournal),
+        OptionSetting("offlineWrites", \.partners.offlineWrites),
         OptionSetting("witnesses", \.outside.witness),
         OptionSetting("witnessLogs", \.outside.witnessLog),
         OptionSetting("timestampAuthority", \.outside.timestampAuthority),

@@ -367,7 +367,9 @@ package struct ServeCommand: AsyncParsableCommand {
             configuration.files.uploadSeconds = UInt64(Duration.hours(hours).wholeSeconds)
         }
         do {
-            return try await CairnNode.open(configuration, clock: WallClock.nowMs)
+            let node = try await CairnNode.open(configuration, clock: WallClock.nowMs)
+            if partners.offlineWrites { try node.allowOfflineWrites() }
+            return node
         } catch let error as NodeError {
             throw ServeCommand.failure(error)
         } catch let error as KeyFileError where error.path == directory.nodeKeys {

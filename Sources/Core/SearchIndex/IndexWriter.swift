@@ -111,6 +111,12 @@ struct IndexWriter {
             throw IndexError.identityConflict(record: version.record)
         }
         try insert(version, resource: stored.id)
+        if version.version == 1 {
+            // A record that was indexed ahead of its block has the largest height until then.
+            try run(
+                "UPDATE resources SET created_height = ? WHERE id = ? AND created_height = ?",
+                [Int64(clamping: version.height), stored.id, Int64.max])
+        }
         guard Int64(clamping: version.version) >= stored.version else { return }
         let entries = try pack(version.entries)
         try update(version, id: stored.id, entries: entries.bytes)

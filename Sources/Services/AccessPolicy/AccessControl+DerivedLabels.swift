@@ -46,9 +46,9 @@ extension AccessControl {
     /// The author of a record's newest version, if they may still write.
     func author(ofNewest record: Identifier) throws -> Caller? {
         guard let place = try records.index.places(of: record).first?.place,
-            let written = try records.reader.accepted(place.transaction)
+            let written = try records.reader.written(place.transaction)
         else { return nil }
-        return try author(written.transaction.intent.author, evidence: place.transaction)
+        return try author(written.intent.author, evidence: place.transaction)
     }
 
     /// An author's view, assuming that they treat this patient; `nil` if they have lost their role,

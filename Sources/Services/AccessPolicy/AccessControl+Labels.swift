@@ -100,13 +100,13 @@ extension AccessControl {
         for (row, place) in try records.index.places(of: found.row.record).reversed() {
             let sidecar = try await records.open(row, isDecided: true).sidecar
             guard sidecar.sensitivity != former else { continue }
-            guard let written = try records.reader.accepted(place.transaction) else {
+            guard let written = try records.reader.written(place.transaction) else {
                 throw NodeError(.damaged, "an accepted transaction is missing from the chain")
             }
             changes.append(
                 LabelChange(
                     version: row.version, atMs: row.lastUpdatedMs,
-                    person: written.transaction.intent.author, transaction: place.transaction,
+                    person: written.intent.author, transaction: place.transaction,
                     from: former, to: sidecar.sensitivity))
             former = sidecar.sensitivity
         }

@@ -58,7 +58,7 @@ extension CairnNode {
     ) -> (OrphanCollector, StorageUpkeep) {
         (
             OrphanCollector(
-                vault: indexer.vault, engine: engine, ledger: ledger, directory: directory,
+                indexer: indexer, engine: engine, ledger: ledger, directory: directory,
                 isRestored: indexer.index.lost.mayGrow),
             StorageUpkeep(indexer.vault, ties, directory, clock: clock)
         )

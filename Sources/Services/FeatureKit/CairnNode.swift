@@ -7,6 +7,7 @@ package import Identity
 package import LedgerCore
 package import LedgerRuntime
 package import NodeSupport
+package import OfflineWrites
 import Ordering
 package import Proofs
 package import RecordStore
@@ -74,6 +75,8 @@ package final class CairnNode: Sendable {
     private let index: RecordIndex
     private let indexer: Indexer
     private let forwarding = Forwarding()
+    /// Record writes that the ledger does not have yet.
+    package let outbox: Outbox
 
     /// The channel of an embedded network.
     package static let channel = NodeIdentity.channel
@@ -177,6 +180,7 @@ package final class CairnNode: Sendable {
             windowMaxMs: try state.parameters().windowMaxMs, timestamps: timestamps)
         (orphans, upkeep) = CairnNode.caretakers(indexer, engine, reader, ties, directory, clock)
         records = try Records(committer, index, reader, finality.hearing, configuration)
+        outbox = try await Outbox(directory, identity, records)
         let context = try NodeContext(configuration, identity, records, finality, services)
         observers = try await context.open(features, orphans: orphans, role: role)
         (access, self.features) = (context.access, features)
@@ -223,6 +227,7 @@ package final class CairnNode: Sendable {
                 await CheckpointFile(self.configuration.directory, self.finality).run()
             }
             group.addTask { await self.tendVault() }
+            group.addTask { await self.drainOutbox() }
             group.addTask(executorPreference: SerialThread("cairn.reads")) { [access] in
                 await access.log.run()
             }
@@ -236,10 +241,11 @@ package final class CairnNode: Sendable {
                 }
             }
             for worker in workers { group.addTask { await self.run(worker, environment) } }
-            try await engine.run { [indexer, observers, role] blocks in
+            try await engine.run { [outbox, observers, role] blocks in
                 guard await role?.mayPublish(blocks) ?? true else { return }
-                try await indexer.publish(blocks)
-                for observer in observers { try observer.note(blocks) }
+                try await outbox.publish(blocks) {
+                    for observer in observers { try observer.note(blocks) }
+                }
                 try role?.didPublish(blocks)
             }
             group.cancelAll()

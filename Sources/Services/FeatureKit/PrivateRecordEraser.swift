@@ -15,6 +15,7 @@ package final class PrivateRecordEraser: Sendable {
         /// Goes up when `settled` is emptied.
         var round = 0
         var isRunning = false
+        var awaitsOutbox = false
     }
 
     private let records: Records
@@ -79,8 +80,12 @@ package final class PrivateRecordEraser: Sendable {
     private func eraseDue() async throws -> Bool {
         let removed = try records.index.privateRecords(withKeys: [PrivateRecord.removedKey])
         let following = try records.index.privateRecords(following: removed.map(\.row.record))
-        let due = try Set(unguarded(removed + following + orphans()))
+        let all = try Set(unguarded(removed + following + orphans()))
             .filter { try records.state.erasure(of: $0) == nil }
+        // An erasure must not overtake a record's versions in the outbox.
+        state.withLock { $0.awaitsOutbox = true }
+        let due = all.filter { !records.state.pending.contains(record: $0) }
+        state.withLock { $0.awaitsOutbox = due.count < all.count }
         guard !due.isEmpty else { return false }
         guard try NodeRecords.areActive(records.state.overlay) else {
             throw NodeError(
@@ -116,7 +121,7 @@ extension PrivateRecordEraser: BlockObserver {
         let concernsErasure = blocks.flatMap(\.writes).contains {
             $0.key.starts(with: StateKey.erasurePrefix) || $0.key.starts(with: StateKey.holdPrefix)
         }
-        if concernsErasure { wake() }
+        if concernsErasure || state.withLock({ $0.awaitsOutbox }) { wake() }
     }
 }
 

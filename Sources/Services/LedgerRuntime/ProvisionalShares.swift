@@ -7,6 +7,8 @@ package import struct LedgerCore.Digest
 /// Shares that emergencies opened, and that the ledger does not have yet.
 package final class ProvisionalShares: Sendable {
     private let shares = Mutex<[Digest: WireShareState]>([:])
+    /// The record writes that it does not have yet.
+    let writes = PendingWrites()
 
     package subscript(id: Digest) -> WireShareState? {
         get { shares.withLock { $0[id] } }

@@ -51,7 +51,7 @@ package struct ProofMaker: Sendable {
         }
         guard let row = try records.index.version(record: record, version ?? current.version),
             let id = try records.index.transaction(of: row),
-            let found = try reader.transaction(id)
+            let found = try reader.transaction(reader.state.requireNotPending(id))
         else { throw NodeError(.notFound, "there is no such version of the record") }
         guard
             let write = try RecordsCommand.writes(found.transaction.intent.command)

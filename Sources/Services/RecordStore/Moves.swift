@@ -1,5 +1,6 @@
 package import FHIR
 package import LedgerCore
+import LedgerRuntime
 import SearchIndex
 package import Vault
 
@@ -139,11 +140,18 @@ extension Records {
     {
         guard record.row.version > 1 else { return false }
         let filed = stored.sidecar.patient == record.data.subject ? nil : stored.sidecar.patient
-        guard let former = try filed ?? formerPatient(shownIn: stored),
-            try index.records(ofSubject: former, type: "Patient").isEmpty
-        else { return false }
+        guard let former = try filed ?? formerPatient(shownIn: stored) else { return false }
+        return try isErased(patient: former)
+    }
+
+    /// Whether the ledger has erased a patient's Patient resource.
+    package func isErased(patient: Identifier) throws -> Bool {
+        let rows = try index.records(ofSubject: patient, type: "Patient")
+        guard rows.isEmpty else {
+            return try rows.allSatisfy { try state.erasure(of: $0.record) != nil }
+        }
         // Otherwise it was never registered, as after a mistyped reference.
-        return try vault.keystore.patient(named: Keystore.erasedName(former)) { nil } == former
+        return try vault.keystore.patient(named: Keystore.erasedName(patient)) { nil } == patient
     }
 }
 

@@ -3,19 +3,23 @@ package import Contracts
 package import LedgerCore
 package import LedgerRuntime
 package import NodeSupport
-package import Vault
+import Vault
 
 /// The collector's ledger lookups.
 extension OrphanCollector {
     /// Creates a collector that follows the engine's applied blocks. A halted node collects
     /// nothing, since its state may be wrong.
     package convenience init(
-        vault: Vault, engine: LedgerEngine, ledger: LedgerReader, directory: DataDirectory,
+        indexer: Indexer, engine: LedgerEngine, ledger: LedgerReader, directory: DataDirectory,
         isRestored: Bool
     ) {
         self.init(
-            vault: vault, isRestored: isRestored,
-            appliedMs: { engine.halted == nil ? engine.head.tip.timeMs : nil },
+            vault: indexer.vault, isRestored: isRestored,
+            appliedMs: {
+                guard engine.halted == nil else { return nil }
+                // The ledger accepts a write from the outbox after its window has ended.
+                return min(engine.head.tip.timeMs, indexer.queue?.earliestEndMs ?? .max)
+            },
             accepted: { transaction in
                 guard try ledger.state.store.transaction(transaction) != nil else { return [] }
                 guard let found = try ledger.transaction(transaction) else {

@@ -90,7 +90,7 @@ extension LedgerHandler {
             throw NodeError(
                 .badRequest, "invalid transaction id", hint: "expected 64 lowercase hex digits")
         }
-        guard let leaf = try node.reader.leaf(of: id) else {
+        guard let leaf = try node.reader.leaf(of: node.reader.state.requireNotPending(id)) else {
             throw NodeError(.notFound, "the channel has no accepted transaction with this id")
         }
         let checkpoint = try await checkpoint(covering: leaf)

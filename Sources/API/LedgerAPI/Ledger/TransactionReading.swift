@@ -15,7 +15,7 @@ extension LedgerHandler {
             throw NodeError(
                 .badRequest, "invalid transaction id", hint: "expected 64 lowercase hex digits")
         }
-        guard let found = try node.reader.accepted(id) else {
+        guard let found = try node.reader.accepted(node.reader.state.requireNotPending(id)) else {
             throw NodeError(.notFound, "the channel has no accepted transaction with this id")
         }
         let accept = call.header(.accept).map(MediaRange.list) ?? []

@@ -51,7 +51,7 @@ extension APIOperation {
             answers: [
                 (200, [(json, APISchema.of(TransactionReport.self)), (protobuf, APISchema.binary)])
             ],
-            problems: [404, 410])
+            problems: [404, 409, 410])
     }
 
     /// One answer of plain text.

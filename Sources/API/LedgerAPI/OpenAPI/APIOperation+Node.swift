@@ -16,7 +16,7 @@ extension APIOperation {
                     schema: APISchema.flag),
                 since,
             ],
-            problems: [404, 410, 422, 503])
+            problems: [404, 409, 410, 422, 503])
     }
 
     static var readyz: APIOperation {

@@ -3,7 +3,7 @@ import CLIKit
 import CairnClient
 import LedgerRuntime
 
-/// Options of `cairn serve` about records that are shared.
+/// Options of `cairn serve` about working with other members, and without them.
 package struct PartnerOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
@@ -27,6 +27,13 @@ package struct PartnerOptions: ParsableArguments {
             full. Break-glass access is refused if it cannot be recorded.
             """, valueName: "dir"))
     var emergencyJournal: String?
+
+    @Flag(
+        help: """
+            Accept writes to this member's records for up to 30 days without the network, and \
+            submit them on reconnection. Not for members with replicas.
+            """)
+    var offlineWrites = false
 
     /// - Throws: `CommandFailure` with status 2.
     func urls() throws -> [ServerAddress] {

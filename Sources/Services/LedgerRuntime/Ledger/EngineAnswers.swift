@@ -142,6 +142,12 @@ package enum OrderingProblem {
             + "stored twice"
     )
 
+    /// Whether a submission failed only because no decision could be had.
+    package static func isOutage(_ failure: any Error) -> Bool {
+        [undecided, error(.unreachable), error(.closed)].map(\.message)
+            .contains((failure as? NodeError)?.message ?? "")
+    }
+
     package static func error(_ error: OrderingError) -> NodeError {
         switch error {
         case .unreachable:

@@ -85,9 +85,9 @@ package struct LedgerState: Sendable {
         try value(.member(id), as: WireMemberState.self)
     }
 
-    /// A record's custodian and newest version.
+    /// A record's custodian and newest version, which may be pending.
     package func record(_ id: Identifier) throws -> WireRecordState? {
-        try value(.record(id), as: WireRecordState.self)
+        try pendingOrApplied(.record(id)).map { try Wire.entry(WireRecordState.self, from: $0) }
     }
 
     /// What became of a proposed intent, by the intent's id; `nil` where it was never proposed, or
@@ -148,14 +148,13 @@ package struct LedgerState: Sendable {
         try self.record(record).flatMap { Digest($0.erasure) }
     }
 
-    /// A reservation that is held at `nowMs`.
+    /// A reservation that is held at `nowMs`, perhaps by a pending write.
     package func claim(
         _ id: Digest, of member: Identifier, nowMs: UInt64
     ) throws -> WireClaimState? {
-        guard let claim = try value(.claim(id, of: member), as: WireClaimState.self),
-            claim.expiresMs == 0 || claim.expiresMs > nowMs
-        else { return nil }
-        return claim
+        guard let bytes = try pendingOrApplied(.claim(id, of: member)) else { return nil }
+        let claim = try Wire.entry(WireClaimState.self, from: bytes)
+        return claim.expiresMs == 0 || claim.expiresMs > nowMs ? claim : nil
     }
 
     /// What the network agreed on at genesis.

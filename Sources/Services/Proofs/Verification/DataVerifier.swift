@@ -9,7 +9,7 @@ import VaultSharing
 /// Re-checks everything in a data directory, offline and without changing a file: the chain and all
 /// its stamps and roots by replay; the state against that replay; catalogue and fragments; that
 /// every committed version can be rebuilt from fragments and is what its commitment names; the
-/// index against those versions; the features' stores.
+/// index against those versions; the outbox and its versions; the features' stores.
 package struct DataVerifier: Sendable {
     private let contributors: [any IndexContributor.Type]
     private let directory: DataDirectory
@@ -95,19 +95,22 @@ package struct DataVerifier: Sendable {
                     .union(lost.locators))
             try erased.run(inspector, &report)
             let index = IndexCheck(directory, identity)
+            let outbox = OutboxCheck(replay, &report)
+            let expected = erased.living.merging(outbox.versions) { first, _ in first }
             var versions = VersionCheck(
-                expected: erased.living, contributors: contributors, parameters: index.parameters)
-            try await inspector.inspectVersions(Set(erased.living.keys)) { locator, result in
+                expected: expected, contributors: contributors, parameters: index.parameters)
+            try await inspector.inspectVersions(Set(expected.keys)) { locator, result in
                 versions.check(locator, result, &report)
             }
             let copies = try inspector.copies()
             try await check(copies, inspector, &report)
             report.orphans = try inspector.unsettledVersions()
-                .count { replay.versions[$0.locator] == nil }
+                .count { replay.versions[$0.locator] == nil && expected[$0.locator] == nil }
             report.versions = erased.living.count
             report.records = Set(erased.living.values.map(\.record)).count
             index.run(
-                versions.seen, erasing: erased.underWay.union(copies.map(\.record)), &report)
+                versions.seen,
+                erasing: erased.underWay.union(copies.map(\.record) + outbox.discarding), &report)
         } catch {
             report.damage("catalogue", directory.catalogue, "\(error)")
         }
@@ -159,6 +162,6 @@ struct CommittedVersion: Sendable {
     let record: Identifier
     let version: UInt32
     let commitment: Commitment
-    let height: UInt64
+    var height: UInt64
     let transaction: Digest
 }

@@ -57,8 +57,10 @@ struct IndexCheck {
             let orphans = try copy.index.forEachRecord { record in
                 missing.remove(record.row.record)
                 if erasing.contains(record.row.record) { return }
+                let pending = record.versions.filter { $0.height == PendingWrites.height }
+                let ahead = Set(pending.map(\.locator))
                 let expected = versions[record.row.record]?
-                    .filter { $0.committed.height <= applied }
+                    .compactMap { $0.indexed(through: applied, ahead: ahead) }
                     .sorted { $0.row.version < $1.row.version }
                 let isMarked = record.entries.contains { $0.parameter == OutdatedMark.parameter }
                 if isMarked { outdated += 1 }

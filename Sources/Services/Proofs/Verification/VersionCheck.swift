@@ -1,6 +1,7 @@
 import FHIR
 import FHIRSearch
 import LedgerCore
+import LedgerRuntime
 import RecordStore
 import Vault
 
@@ -58,7 +59,7 @@ struct VersionCheck {
 
 /// A version that was rebuilt and matches its commitment.
 struct CheckedVersion {
-    let committed: CommittedVersion
+    private(set) var committed: CommittedVersion
     let row: VersionRow
     let patient: Identifier?
     /// Whether an earlier release missed its patient, so that only the index records them.
@@ -74,5 +75,15 @@ struct CheckedVersion {
         patient = indexed.patient
         access = indexed.access
         entries = IndexCheck.digest(indexed.entries)
+    }
+
+    /// The version as an index at a height has it, if at all.
+    ///
+    /// - Parameter ahead: the locators that the index took from the outbox, before their block.
+    func indexed(through height: UInt64, ahead: Set<Identifier>) -> CheckedVersion? {
+        guard committed.height > height else { return self }
+        var pending = self
+        pending.committed.height = PendingWrites.height
+        return ahead.contains(row.locator) ? pending : nil
     }
 }

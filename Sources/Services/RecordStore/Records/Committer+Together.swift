@@ -98,7 +98,7 @@ extension Committer {
         }
         let handedIn = made.compactMap { try? $0.get() }
         indexer.expect(handedIn.flatMap(\.versions))
-        let decided = await engine.submit(handedIn.map(\.transaction))
+        let decided = await submit(handedIn.map(\.transaction), by: caller)
         var lost = [Identifier]()
         for (one, decision) in zip(handedIn, decided) {
             if case .success(let committed) = decision, committed.refusal == nil { continue }

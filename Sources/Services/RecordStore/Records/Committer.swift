@@ -133,12 +133,8 @@ package struct Committer: Sendable {
             })
         let committed: CommittedTransaction
         do {
-            committed =
-                if let joined {
-                    try await engine.submit([transaction, joined]).map { try $0.get() }[0]
-                } else {
-                    try await engine.submit(transaction)
-                }
+            let all = joined.map { [transaction, $0] } ?? [transaction]
+            committed = try await submit(all, by: caller).map { try $0.get() }[0]
         } catch {
             indexer.forget(written.map(\.locator))
             throw error

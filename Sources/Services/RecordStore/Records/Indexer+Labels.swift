@@ -8,9 +8,11 @@ extension Indexer {
     /// record's sensitivity. Repeated after a crash.
     func moveKeys(before version: IndexedVersion) throws {
         let (row, label) = (version.row, version.access)
-        guard row.version > 1, let former = try index.found(record: row.record)?.data else {
-            return
-        }
+        // A pending version was indexed before its block, and may have been superseded since.
+        guard row.version > 1, let found = try index.found(record: row.record),
+            found.row.version <= row.version
+        else { return }
+        let former = found.data
         if former.subject != nil, former.subject != version.patient {
             grown.moved.withLock { _ = $0.insert(row.record) }
         }

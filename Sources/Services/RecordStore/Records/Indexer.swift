@@ -19,6 +19,7 @@ package final class Indexer: Sendable {
     package let grown = GrownLabels()
     /// Set where the member has several nodes.
     package let follower = Mutex<(any KeyFollower)?>(nil)
+    let pending = Mutex(PendingIndexing())
 
     package init(
         _ directory: DataDirectory, _ identity: NodeIdentity, index: RecordIndex, vault: Vault,
@@ -61,6 +62,20 @@ package final class Indexer: Sendable {
             }
             batch.append(PublishedBlock(height: block.tip.height, versions: versions))
         }
+        try noteChanges(of: batch) {
+            try index.apply(batch)
+            // A replica loses keys whenever its primary erases, and no replay brings rows back.
+            if mayErase { index.flush() }
+        }
+    }
+
+    /// Tells the workers what `write` changes in the index.
+    ///
+    /// - Returns: the former patients of refiled records.
+    @discardableResult
+    func noteChanges(of batch: [PublishedBlock], _ write: () throws -> Void) throws
+        -> Set<Identifier>
+    {
         // A changed RelatedPerson may have been another patient's guardian before.
         var wards = [Identifier]()
         // A refiled record is a change for its former patient too.
@@ -77,13 +92,19 @@ package final class Indexer: Sendable {
                     naming: version.row.fhirID, type: version.row.type, parameter: "target")
             }.map(\.record)
         }
-        try index.apply(batch)
-        // A replica loses keys whenever its primary erases, and then no replay brings rows back.
-        if mayErase { index.flush() }
+        try write()
+        pending.withLock { pending in
+            guard !pending.formerPatients.isEmpty else { return }
+            for version in batch.flatMap(\.versions) {
+                left.formUnion(
+                    pending.formerPatients.removeValue(forKey: version.transaction) ?? [])
+            }
+        }
         grown.unfiled.add(provenances)
         changes.note(batch, leaving: left)
         for ward in wards { changes.noteGuardian(of: ward) }
         for version in batch.flatMap(\.versions) { try noteLate(version.version) }
+        return left
     }
 
     /// The versions that an accepted transaction wrote.

@@ -24,6 +24,7 @@ extension Records {
         _ writes: [PlannedWrite], by caller: Caller, with command: [UInt8],
         to contract: Contracts.Name
     ) async throws -> RefusalReason? {
+        try requireOnline()
         let engine = committer.engine
         let intent = committer.intentBytes(writes, WriteRequest(caller: caller))
         var joined: UnverifiedTransaction?

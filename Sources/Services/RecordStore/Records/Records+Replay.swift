@@ -26,12 +26,13 @@ extension Records {
 
     /// The outcomes under a reservation; `nil` until its block is indexed.
     private func indexed(_ claim: IdempotencyReservation) throws -> [WriteOutcome]? {
-        guard let id = try transaction(under: claim), let found = try reader.transaction(id) else {
+        guard let id = try transaction(under: claim), let found = try reader.written(id) else {
             return []
         }
-        let writes = try RecordsCommand.writes(found.transaction.intent.command)
+        state.pending.track(id)
+        let writes = try RecordsCommand.writes(found.intent.command)
         var outcomes = [WriteOutcome]()
-        for (write, attached) in zip(writes, found.transaction.attachment.writes) {
+        for (write, attached) in zip(writes, found.attachment.writes) {
             if let existing = attached.satisfiedBy {
                 let row = try index.current(record: existing)
                 outcomes.append(WriteOutcome(effect: .unchanged, row: row, receipt: nil))

@@ -169,7 +169,7 @@ extension Records {
     /// The version that a write follows. The ledger is ahead of the index, so a record that it
     /// lacks needs no index lookup.
     private func current(_ write: RecordsCommand.Write) throws -> VersionRow? {
-        if write.previous == 0, try state.overlay.value(.record(write.record)) == nil { return nil }
+        if write.previous == 0, try state.record(write.record) == nil { return nil }
         return try index.current(record: write.record)
     }
 

@@ -148,9 +148,7 @@ extension Records {
             guard let write = try await plan(planner) else {
                 return WriteOutcome(effect: .unchanged, row: nil, receipt: nil)
             }
-            if let existing = write.satisfiedBy {
-                return WriteOutcome(effect: .unchanged, row: existing, receipt: nil)
-            }
+            if write.satisfiedBy != nil { return self.outcome(write, nil) }
             let intent = committer.intentBytes([write], request)
             do {
                 let committed = try await committer.commit(
@@ -173,6 +171,7 @@ extension Records {
 
     func outcome(_ write: PlannedWrite, _ committed: CommittedTransaction?) -> WriteOutcome {
         if let existing = write.satisfiedBy {
+            state.pending.track(record: existing.record)
             return WriteOutcome(effect: .unchanged, row: existing, receipt: nil)
         }
         return WriteOutcome(

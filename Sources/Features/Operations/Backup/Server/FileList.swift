@@ -24,6 +24,8 @@ struct FileList {
         try add("genesis.cairn", isFixed: true)
         // Before the chain, so that none covers more than the copy has.
         try addFolder("timestamps", mayLack: true) { _ in true }
+        // Before the chain, which has every write that has left it.
+        try addFolder("outbox", mayLack: true) { _ in false }
         for folder in folders where folder.precedesChain { try add(folder) }
         for store in FeatureStores(features, source, identity).folders
         where store.declaration.isBackedUp {

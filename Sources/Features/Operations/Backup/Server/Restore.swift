@@ -192,7 +192,7 @@ package struct Restore: Sendable {
         case ("chain", 2), ("catalogue", 2), ("evidence", 2), ("timestamps", 2), ("witness", 2):
             return true
         case ("peer", 2): return parts[1] == "signatures"
-        case ("providers", 4): return true
+        case ("providers", 4), ("outbox", 2): return true
         case ("access", 3): return ["log", "beside"].contains(parts[1])
         default:
             let folder = parts.dropLast().joined(separator: "/")

@@ -157,7 +157,7 @@ extension Records {
                 let atMs = UInt64(clamping: row.lastUpdatedMs)
                 guard atMs >= sinceMs,
                     let author = try known[place.transaction]
-                        ?? reader.accepted(place.transaction)?.transaction.intent.author
+                        ?? reader.written(place.transaction)?.intent.author
                 else { continue }
                 known[place.transaction] = author
                 authors[author, default: []].insert(UInt64(CivilDate.dayNumber(ms: atMs)))

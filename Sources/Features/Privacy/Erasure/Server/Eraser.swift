@@ -274,7 +274,8 @@ package final class Eraser: Sendable {
                         record: record, version: lost[locator] ?? 0, locator: locator,
                         transaction: nil))
             }
-            for (row, place) in try index.places(of: record) {
+            // A pending version waits for the privacy officer.
+            for (row, place) in try index.places(of: record) where !place.isPending {
                 guard let found = try reader.accepted(place.transaction) else {
                     throw NodeError(.damaged, "the chain lacks an accepted transaction")
                 }
