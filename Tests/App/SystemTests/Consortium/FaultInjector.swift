@@ -60,14 +60,11 @@ final class FaultInjector {
     /// The members', then the etcd servers'; empty where tmpfs cannot be mounted.
     private let disks: [SmallDisk]
 
-    /// Only what is used takes memory.
-    private static let diskMebibytes = 2_048
-
     init() async throws {
         var (etcdLinks, peerLinks) = ([[Relay]](), [Relay]())
         var (clocks, disks) = ([SetClock](), [SmallDisk]())
         for _ in 0..<(SmallDisk.isPossible ? 6 : 0) {
-            disks.append(try await SmallDisk(mebibytes: Self.diskMebibytes))
+            disks.append(try await SmallDisk.roomy())
         }
         network = try await EtcdNetwork { index, settings, etcd in
             let links = try etcd.endpoints.map { try Relay(to: URL(string: $0)?.port ?? 0) }
@@ -97,10 +94,10 @@ final class FaultInjector {
         switch fault {
         case .killMember(let index): try await network.members[index].kill()
         case .pauseMember(let index): try network.members[index].server().signal(SIGSTOP)
-        case .fillMemberDisk(let index): try await fill(disks[index])
+        case .fillMemberDisk(let index): try await disks[index].exhaust()
         case .killEtcd(let index): network.etcd.kill(index)
         case .pauseEtcd(let index): network.etcd.pause(index)
-        case .fillEtcdDisk(let index): try await fill(disks[3 + index])
+        case .fillEtcdDisk(let index): try await disks[3 + index].exhaust()
         case .partitionMember(let index): for link in etcdLinks[index] { link.partition() }
         case .partitionEtcd(let index): for links in etcdLinks { links[index].partition() }
         case .partitionPeers: for link in peerLinks { link.partition() }
@@ -117,8 +114,8 @@ final class FaultInjector {
             switch fault {
             case .pauseMember(let index): try network.members[index].server().signal(SIGCONT)
             case .pauseEtcd(let index): network.etcd.resume(index)
-            case .fillMemberDisk(let index): try await empty(disks[index])
-            case .fillEtcdDisk(let index): try await empty(disks[3 + index])
+            case .fillMemberDisk(let index): try await disks[index].relieve()
+            case .fillEtcdDisk(let index): try await disks[3 + index].relieve()
             default: break
             }
         }
@@ -126,17 +123,25 @@ final class FaultInjector {
         for server in network.etcd.endpoints.indices { try network.etcd.launch(server) }
         for case .killMember(let index) in faults { try await network.members[index].start() }
     }
+}
+
+extension SmallDisk {
+    /// Only what is used takes memory.
+    private static let roomyMebibytes = 2_048
+
+    /// A disk that fills only through `exhaust`.
+    static func roomy() async throws -> SmallDisk { try await SmallDisk(mebibytes: roomyMebibytes) }
 
     /// Shrinks the disk to a little more than it holds, so that filling it takes little memory.
-    private func fill(_ disk: SmallDisk) async throws {
-        let attributes = try FileManager.default.attributesOfFileSystem(forPath: disk.path)
+    func exhaust() async throws {
+        let attributes = try FileManager.default.attributesOfFileSystem(forPath: path)
         let free = (attributes[.systemFreeSize] as? NSNumber)?.intValue ?? 0
-        try await disk.resize(mebibytes: Self.diskMebibytes - free >> 20 + 80)
-        try disk.fill("filler", leavingMebibytes: 0)
+        try await resize(mebibytes: Self.roomyMebibytes - free >> 20 + 80)
+        try fill("filler", leavingMebibytes: 0)
     }
 
-    private func empty(_ disk: SmallDisk) async throws {
-        try await disk.resize(mebibytes: Self.diskMebibytes)
-        try disk.remove("filler")
+    func relieve() async throws {
+        try await resize(mebibytes: Self.roomyMebibytes)
+        try remove("filler")
     }
 }

@@ -1,3 +1,4 @@
+import CairnClient
 import Foundation
 import LedgerCore
 import Synchronization
@@ -33,6 +34,8 @@ final class Workload: Sendable {
 
     var summary: String { state.withLock { "\($0.writes.count) writes, \($0.retries) retries" } }
 
+    var pendingCount: Int { state.withLock { $0.writes.count(where: \.isPending) } }
+
     /// Runs the clients during `body`, then lets each finish its write.
     func run(during body: () async throws -> Void) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -64,6 +67,23 @@ final class Workload: Sendable {
             return (stalled.isEmpty, stalled.isEmpty ? "" : "\(stalled)\n\(network.logs)")
         }
         return start.duration(to: .now)
+    }
+
+    /// Waits until so many more writes were acknowledged as pending.
+    func awaitPending(_ count: Int) async throws {
+        let target = pendingCount + count
+        try await Network.eventually("offline writes", seconds: Self.patienceSeconds) {
+            (pendingCount >= target, "\(state.withLock { $0.lastFailure })\n\(network.logs)")
+        }
+    }
+
+    /// Waits for a proof of each pending write, which gives the position that its answer lacked.
+    func provePending(at member: MemberNode) async throws {
+        for (index, write) in state.withLock({ $0.writes }).enumerated() where write.isPending {
+            guard let version = write.acknowledged else { continue }
+            let position = try await member.provenPosition(of: version)
+            state.withLock { $0.writes[index].position = position }
+        }
     }
 
     private func tick() -> Int {
@@ -109,7 +129,7 @@ final class Workload: Sendable {
         }
         let body = try Corpus.json(resource)
         var write = WriteHistory.Write(
-            value: value, previous: previous ?? 0, began: tick(), ended: 0)
+            value: value, previous: previous ?? 0, began: tick(), ended: 0, member: member.name)
         let answer = try await definiteAnswer(member) {
             try await client.send(
                 previous == nil ? "POST" : "PUT",
@@ -119,6 +139,7 @@ final class Workload: Sendable {
         write.ended = tick()
         if previous == nil || ![409, 412].contains(answer.status) {
             write.acknowledged = try Self.version(answer)
+            write.isPending = answer.headers["cairn-ledger"] == "pending"
             write.position = try answer.headers["cairn-receipt"].map(Self.position)
         }
         state.withLock { state in
@@ -185,7 +206,7 @@ final class Workload: Sendable {
 
 extension MemberNode {
     /// Every version of the member's own Observations.
-    fileprivate func observationVersions() async throws -> [WriteHistory.Stored] {
+    func observationVersions() async throws -> [WriteHistory.Stored] {
         var stored: [WriteHistory.Stored] = []
         var next: String? = "/fhir/Observation/_history?_count=1000"
         while let path = next {
@@ -203,6 +224,24 @@ extension MemberNode {
             next = link?["url"]?.replacingOccurrences(of: url, with: "")
         }
         return stored
+    }
+
+    /// Waits until a version of an Observation is final, and verifies its proof.
+    func provenPosition(of version: WriteHistory.Version) async throws -> WriteHistory.Position {
+        var file: [UInt8] = []
+        try await Network.eventually("\(version) is final") {
+            let answer = try await client().get(
+                "/api/v1/proofs/Observation/\(version.resource)?version=\(version.number)")
+            file = [UInt8](answer.body)
+            return answer.status == 200 ? (true, "") : (false, "\(answer)\n\(log.suffix(3_000))")
+        }
+        let proof = try ProofFile.read(file)
+        _ = try ProofVerifier(trust: .genesis([UInt8](proof.genesis))).verify(file)
+        let header = try Header(bytes: [UInt8](proof.seal.header))
+        return WriteHistory.Position(
+            height: Int(header.height),
+            index: Int(proof.subject.leaf) + header.acceptedCount - Int(header.logSize),
+            blockHash: "\(BlockHash.of(header: header.bytes))")
     }
 
     /// The hashes of its blocks, by height.

@@ -14,6 +14,9 @@ struct WriteHistory: Sendable {
         var acknowledged: Version?
         /// From the write receipt. The answer to a repeated request has none.
         var position: Position?
+        var member = ""
+        /// Whether it was acknowledged before the ledger had it.
+        var isPending = false
     }
 
     struct Version: Sendable, Hashable {
@@ -76,8 +79,16 @@ struct WriteHistory: Sendable {
             }
     }
 
-    /// A write that began after another was acknowledged follows it on the ledger.
+    /// A write that began after another was acknowledged follows it on the ledger. Only another
+    /// member's write may overtake a pending one.
     private var orderAnomalies: [Anomaly] {
+        Self.reordered(writes.filter { !$0.isPending })
+            + Set(writes.filter(\.isPending).map(\.member)).flatMap { member in
+                Self.reordered(writes.filter { $0.member == member })
+            }
+    }
+
+    private static func reordered(_ writes: [Write]) -> [Anomaly] {
         let placed = writes.compactMap { write in write.position.map { (write: write, at: $0) } }
         var found: [Anomaly] = []
         // Of the writes later on the ledger, the one that was acknowledged first.

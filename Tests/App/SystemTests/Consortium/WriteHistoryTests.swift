@@ -48,4 +48,17 @@ struct WriteHistoryTests {
             #expect(history.anomalies.map(\.kind) == damage.kinds, "\(damage.name)")
         }
     }
+
+    @Test(arguments: ["Clinic", "Hospital"]) func onlyOthersOvertakeAPendingWrite(_ member: String)
+    {
+        let history = WriteHistory(writes: [
+            .init(
+                value: "a", began: 1, ended: 2, position: .init(height: 2, index: 0, blockHash: ""),
+                member: "Clinic", isPending: true),
+            .init(
+                value: "b", began: 3, ended: 4, position: .init(height: 1, index: 0, blockHash: ""),
+                member: member),
+        ])
+        #expect(history.anomalies.map(\.kind) == (member == "Clinic" ? [.reordered] : []))
+    }
 }
