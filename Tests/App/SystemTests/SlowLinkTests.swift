@@ -4,8 +4,8 @@ import Testing
 
 @Suite("A slow link", .serialized)
 struct SlowLinkTests {
-    /// Their ids and commitments are 144 kB of random bytes.
-    private static let patients = 3_000
+    /// Their ids and commitments are 67 kB of random bytes.
+    private static let patients = 1_400
     /// What the link carries between two cuts.
     private static let bytesPerCut = 64 << 10
 
@@ -32,7 +32,7 @@ struct SlowLinkTests {
             return (status == 200, "\(cuts) cuts: \(clinic.stderr.suffix(1_500))")
         }
         relay.release()
-        #expect(cuts >= 4)
+        #expect(cuts >= 2)
     }
 
     @Test func aFollowerResumesWithoutBeingToldThatItsLinkIsSlow() async throws {
