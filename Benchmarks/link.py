@@ -80,13 +80,15 @@ class Site:
             sys.exit(f"{path} was answered with {status}: {answer[:500]!r}")
         return json.loads(answer)
 
-    def head(self) -> Any:
-        return self.ask("/api/v1/ledger/main/head")
-
     def transactions(self) -> int:
         """The log has a leaf for each accepted one, and for each block."""
-        head = self.head()
+        head = self.ask("/api/v1/ledger/main/head")
         return head["logSize"] - head["height"]
+
+    def proves(self, patient: str) -> bool:
+        """A proof needs a final checkpoint."""
+        self.enter()
+        return self.node.request(f"/api/v1/proofs/Patient/{patient}")[0] == 200
 
     def write(self, records: int) -> None:
         """One request for each record: a patient, then nine observations."""
@@ -158,7 +160,8 @@ def measure(hospital: Site, clinic: Site, link: Link, options: argparse.Namespac
     link.is_cut = lambda: True
     noticed = until("the cut shows", lambda: clinic.says("reads only") or clinic.says("offline"))
     print(f"cut noticed after {noticed:.0f} s")
-    clinic.write(options.records)
+    clinic.write(options.records - 1)
+    last = clinic.ask("/fhir/Patient", {"resourceType": "Patient"})["id"]
     hospital.write(options.backlog)
 
     before, start = hospital.transactions(), time.monotonic()
@@ -166,10 +169,7 @@ def measure(hospital: Site, clinic: Site, link: Link, options: argparse.Namespac
     link.is_cut = lambda: (time.monotonic() - start) % 60 >= 60 - options.cut_seconds
     until("the writes arrive", lambda: hospital.transactions() >= before + options.records, 3600)
     print(f"ordered after {time.monotonic() - start:.0f} s")
-    if options.records:
-        until("the outbox is empty", lambda: clinic.says("outbox: 0 waiting, 0 held"), 3600)
-    size = hospital.head()["logSize"]
-    until("they are final", lambda: clinic.head().get("finalSize", 0) >= size, 3600)
+    until("the last one has a proof", lambda: clinic.proves(last), 3600)
     seconds, (up, down) = time.monotonic() - start, link.carried
     busy = max(up, down) / link.rate
     bound = busy + busy // (60 - options.cut_seconds) * options.cut_seconds

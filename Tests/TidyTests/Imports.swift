@@ -36,7 +36,7 @@ enum Imports {
         "VaultSharing": ["LedgerCore", "KeyValue", "Vault", "CGFShare"],
         "Identity": ["LedgerCore", "CPKCS11"],
         "ChainStore": ["LedgerCore", "KeyValue"],
-        "SearchIndex": ["LedgerCore", "ChainStore", "CSealedVFS"],
+        "SearchIndex": ["LedgerCore", "ChainStore", "CSealedVFS", "KeyValue"],
         "CairnClient": [
             "LedgerCore", "Contracts", "ReleasesContract", "StandardContracts", "Identity", "FHIR",
         ],
