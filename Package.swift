@@ -337,7 +337,7 @@ let services: [Target] = [
     target(.services, "RecordStore", ["FHIRSearch", "Replication", "VaultSharing"]),
     target(.services, "AccessAudit", ["RecordStore"]),
     target(.services, "AccessPolicy", ["AccessAudit"]),
-    target(.services, "OfflineWrites", ["RecordStore"], settings: sizeOptimised),
+    target(.services, "OfflineWrites", ["RecordStore"]),
     target(.services, "Proofs", ["AccessAudit", "OfflineWrites"], settings: sizeOptimised),
     target(.services, "FeatureKit", ["AccessPolicy", "Proofs"]),
     target(.services, "MemberCalls", ["FeatureKit"]),
@@ -424,7 +424,7 @@ let testing: [Target] = [
     tests(
         "Core", "VaultTests",
         ["IPFSBackend", "S3Backend", "TestSupport", "VaultSharing", cryptoExtras]),
-    tests("Services", "NodeTests", ["LocalEtcd", "NodeTestSupport"]),
+    tests("Services", "NodeTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
     tests("Features/Privacy", "PromiseTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
     tests("Features/FHIR", "ProfilesTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
     tests("API", "GatewayTests", ["CairnServer", "TestSupport"]),

@@ -79,6 +79,10 @@ package final class Outbox: Sendable {
         (engine, indexer) = (records.committer.engine, records.committer.indexer)
         log = OutboxLog(directory, contents, records.committer.engine)
         state = Watched(State(publishedHeight: records.committer.engine.heads.height))
+        // The node may have been online since, without the flag.
+        let tipMs = engine.head.tip.timeMs
+        let sinceMs = contents.newest.offlineSinceMs.map { max($0, tipMs) }
+        state.withLock { $0.offlineSinceMs = sinceMs }
         guard !contents.entries.isEmpty else { return }
         try enqueue(contents.entries)
         // The last record may not have been synced, and a retry is now answered from it.
@@ -86,7 +90,7 @@ package final class Outbox: Sendable {
         // On a full disk the node starts all the same, and the drain tries again.
         await FailureLog.attempt("indexing the outbox") { try await indexPending() }
         state.withLock {
-            $0.offlineSinceMs = $0.queue.waiting.first { $0.released == nil }?.claimedMs
+            $0.offlineSinceMs = sinceMs ?? $0.queue.waiting.first { $0.released == nil }?.claimedMs
         }
         activate()
     }

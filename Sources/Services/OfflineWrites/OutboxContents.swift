@@ -24,6 +24,8 @@ struct OutboxRecord: Codable {
     var counter: UInt64 = 0
     /// Until which block time an erasure or a revocation of this node may still be accepted.
     var commandEndMs: UInt64 = 0
+    /// Since when the node is offline, once that has lasted a minute.
+    var offlineSinceMs: UInt64?
     /// New and changed entries.
     var entries: [OutboxEntry.Stored] = []
     /// The numbers of entries that have left.

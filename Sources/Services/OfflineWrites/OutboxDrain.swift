@@ -58,6 +58,10 @@ package struct OutboxDrain {
 
     private func tidy() async throws {
         try noteRollback()
+        // Every start is a brief outage, and so is every cut of a poor link.
+        let lastingMs = outbox.records.clock() - Duration.minutes(1).ms
+        try outbox.log.noteOffline(
+            sinceMs: outbox.status.offlineSinceMs.flatMap { $0 < lastingMs ? $0 : nil })
         guard outbox.state.withLock({ $0.needsReview || !$0.unindexed.isEmpty }) else { return }
         try await outbox.exclusively {
             try await outbox.destroyDiscarded()

@@ -53,6 +53,13 @@ final class OutboxLog: Sendable {
         state.withLock { $0.next.commandEndMs = max($0.next.commandEndMs, endMs) }
     }
 
+    /// Saves the start or the end of an outage, for the next start.
+    func noteOffline(sinceMs: UInt64?) throws {
+        guard newest.offlineSinceMs != sinceMs else { return }
+        state.withLock { $0.next.offlineSinceMs = sinceMs }
+        try save()
+    }
+
     /// Appends a record and makes it durable.
     func save(_ entries: [OutboxEntry] = [], counter: UInt64 = 0) throws {
         try append(entries, counter: counter)

@@ -1,5 +1,8 @@
+@testable import AdminCLI
 import Backup
+import CLIKit
 import CairnClient
+import CairnServer
 import ChainStore
 import Contracts
 import Etcd
@@ -12,7 +15,8 @@ import LedgerRuntime
 import LocalEtcd
 import NodeSupport
 @testable import NodeTestSupport
-import OfflineWrites
+@testable import OfflineWrites
+import Ordering
 import RecordStore
 import Replication
 import Testing
@@ -27,6 +31,9 @@ struct OutboxTests {
             var ids = [try await stage.put("a", "Online")]
             #expect(try stage.records.reader.accepted(ids[0])?.transaction.deferral == nil)
             try await stage.cut()
+            let sinceMs = try #require(stage.outbox.status.offlineSinceMs)
+            nodes.clocks.pass(3_600_000)
+            try await TwoNodes.eventually("saved") { stage.outbox.log.newest.offlineSinceMs != nil }
             for number in 0..<50 { ids.append(try await stage.put("p\(number % 5)", "N\(number)")) }
             ids.append(try await stage.put("a", "Offline"))
             try await nodes.stopSecond()
@@ -35,6 +42,7 @@ struct OutboxTests {
             FileSystem.removeTree(nodes.directory.index)
             nodes.clocks.pass(29 * 86_400_000)
             try await stage.start()
+            #expect(try #require(stage.outbox.status.offlineSinceMs) < sinceMs + 3_600_000)
             #expect(try await stage.count("Patient", "family=Offline") == 1)
             ids.append(try await stage.put("a", "Late"))
             nodes.clocks.pass(2 * 86_400_000)
@@ -111,6 +119,38 @@ struct OutboxTests {
             try await stage.reconnect()
             #expect(try ids.map { try stage.leaf($0) != nil } == [true, true, false, false])
             #expect(try await stage.leaf(stage.put("b", "After")) != nil)
+        }
+    }
+
+    @Test func aWriteFromTheSessionOfARevokedKeyIsHeld() async throws {
+        try await OutboxStage.with { stage in
+            let nurse = try await stage.enrol(.practitioner)
+            var command = WirePeopleCommand()
+            command.revokeKey.person = nurse.caller.person.bytes.field
+            command.revokeKey.key = try nurse.key.publicKey().id.bytes.field
+            try await stage.orderUnseen("people", Wire.encode(command))
+            try await stage.cut()
+            try await stage.put("a", "Stolen", by: nurse.caller)
+            try await stage.reconnect()
+            #expect(stage.outbox.held.map(\.reason) == ["key-revoked"])
+        }
+    }
+
+    @Test func segmentsGoOnceTheirEntriesHaveLeft() async throws {
+        try await OutboxStage.with { stage in
+            try await stage.cut()
+            try await stage.put("a", "Old")
+            let id = try await stage.put("b", "Large")
+            let entry = try #require(stage.outbox.state.withLock { $0.queue.entries[id] })
+            try stage.outbox.log.save(Array(repeating: entry, count: 2_000))
+            try await stage.put("c", "New")
+            #expect(try FileSystem.names(in: stage.nodes.directory.outbox).count == 2)
+            try await stage.reconnect()
+            try await stage.put("d", "Online")
+            try await TwoNodes.eventually("the first segment is removed") {
+                try stage.outbox.log.save()
+                return try FileSystem.names(in: stage.nodes.directory.outbox).count == 1
+            }
         }
     }
 
@@ -228,6 +268,12 @@ struct OutboxTests {
                 endpoints: etcd.endpoints, authority: etcd.authority,
                 certificate: etcd.certificate, key: etcd.key)
             $0.founding.etcd = etcd.endpoints
+            // A replica can be added only if the fragments lie outside the data directory.
+            let backends = (1...6).map {
+                #"{"name":"s\#($0)","directory":"\#(folder.path)/\#($0)"}"#
+            }
+            let json = #"{"providers":[\#(backends.joined(separator: ","))]}"#
+            try FileSystem.writePrivate(Array(json.utf8), to: $0.directory.providersFile)
         } _: { network in
             let (outbox, person) = (network[0].node.outbox, network[0].administrator)
             try outbox.enable()
@@ -258,6 +304,16 @@ struct OutboxTests {
             let final = try await create("?wait=final", key)
             #expect(final.header("Cairn-Final") == "true" && final.header("Cairn-Ledger") == nil)
             for target in targets { #expect(try await person.get(target).status == 200) }
+
+            let replica = try Installation.$current.withValue(StandardFeatures.all) {
+                try ReplicaDraft(
+                    of: network[0].directory, at: DataDirectory(folder.path + "/other"))
+            }
+            var command = WireMembersCommand()
+            command.addNode.node = replica.description
+            try await person.stamp("members", Wire.encode(command), version: 3)
+            #expect(outbox.status.problem?.message.contains("replicas") == true)
+            #expect(throws: NodeError.self) { try outbox.enable() }
         }
     }
 }
