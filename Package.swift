@@ -258,6 +258,9 @@ let features = [
         .operations, "KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests],
         settings: unoptimised),
     Feature(.operations, "NetworkStatus", [.tests], settings: unoptimised),
+    Feature(
+        .operations, "Offline", uses: ["Consent", "Erasure"], [.assets, .tests],
+        settings: unoptimised),
     Feature(.operations, "Replicas", uses: ["Erasure"]),
     Feature(.operations, "SampleLogin", [.assets], settings: unoptimised),
     Feature(

@@ -20,6 +20,8 @@ final class TestMember: Sendable {
     let name: String
     let clock: HandClock
     private let process: Mutex<Process>
+    /// `--offline-writes`, from its next start on.
+    let takesOfflineWrites = Mutex(false)
 
     /// `--notice-host` for the nodes that start from now on.
     static let noticeHosts = Mutex<Set<String>>([])
@@ -120,7 +122,8 @@ final class TestMember: Sendable {
     // MARK: Running
 
     func start() async throws {
-        let started = try await TestMember.run(node.configuration, clock)
+        let started = try await TestMember.run(
+            node.configuration, clock, offlineWrites: takesOfflineWrites.withLock { $0 })
         process.withLock { $0 = started }
     }
 
@@ -141,10 +144,13 @@ final class TestMember: Sendable {
         try running.party.node.close()
     }
 
-    private static func run(_ configuration: NodeConfiguration, _ clock: HandClock) async throws
+    private static func run(
+        _ configuration: NodeConfiguration, _ clock: HandClock, offlineWrites: Bool = false
+    ) async throws
         -> Process
     {
         let node = try await CairnNode.open(configuration, clock: { clock.now() })
+        if offlineWrites { try node.allowOfflineWrites() }
         var logger = Logger(label: "test")
         logger.logLevel = .error
         let listening = try PeerListening(listen: "127.0.0.1:0", url: nil)

@@ -9,13 +9,19 @@ extension ConsentContractCommand {
     package func submit(
         _ client: CairnHTTPClient, _ wallet: Wallet, witness: String?, _ channel: String
     ) async throws -> Digest {
+        try await receipt(client, wallet, witness: witness, channel).transaction
+    }
+
+    /// The same, but returns the node's receipt.
+    package func receipt(
+        _ client: CairnHTTPClient, _ wallet: Wallet, witness: String?, _ channel: String
+    ) async throws -> WriteReceipt {
         var act = CollectedAct(
             StampedIntent.intent(
                 contract: "basis", command: bytes, channel: channel, wallet: wallet,
                 nowMs: await client.stampClock(channel)(), nonce: Fresh.identifier()))
         try act.stamp(with: wallet)
         if let witness { try act.stamp(with: try WalletOpening.openOther(witness)) }
-        _ = try await client.submit([StampedIntent(act)], channel: channel)
-        return act.id
+        return try await client.submit([StampedIntent(act)], channel: channel)[0]
     }
 }

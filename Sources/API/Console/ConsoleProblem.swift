@@ -55,7 +55,7 @@ package enum ConsoleProblem {
     static func page(
         _ error: any Error, _ answer: Response, _ outcome: Authenticator.Outcome?,
         network: String, accountLink: String?, sections: [PageSection], requestID: String,
-        nowMs: UInt64
+        nowMs: UInt64, notices: [PageSection]
     ) -> Response {
         let problem =
             error as? NodeError
@@ -71,7 +71,7 @@ package enum ConsoleProblem {
                 title: localized("Request failed"), kind: "problem",
                 guardToken: outcome?.session?.guardToken,
                 caller: outcome?.caller, network: network, nowMs: nowMs)
-            let html = page.html { html in
+            let html = page.showing(notices).html { html in
                 html.element("section", [("class", "notice")]) { html in
                     let text = ProblemText(problem)
                     html.element("h1", text.heading)
@@ -144,7 +144,7 @@ extension Handlers {
                 sections: isLogIn
                     ? logInSections(for: request.head)
                     : refusalSections(at: target, for: outcome?.caller),
-                requestID: requestID, nowMs: clock())
+                requestID: requestID, nowMs: clock(), notices: siteNotices(for: outcome?.caller))
         }
     }
 }

@@ -27,11 +27,12 @@ extension ConsoleHandler {
         let served = try ResourceResponse.json(stored)
         let history = try reader.ledgerHistory(of: row.record)
         guard let newest = history.first,
-            let found = try node.reader.accepted(newest.place.transaction)
+            case let pending = records.state.pending.transaction(newest.place.transaction),
+            case let found = try node.reader.accepted(newest.place.transaction),
+            let author = (found?.transaction ?? pending)?.intent.author
         else { throw NodeError(.damaged, "this version is not on the ledger") }
         let document = try JSONDocument(parsing: served)
         let shown = try JSONDocument(parsing: try await reader.forPeople().opened(row).served())
-        let author = found.transaction.intent.author
         let members = try MemberNames(node)
         let sections = try await handlers.content(.record(stored, patient: call.argument(0)), call)
         let panel = RecordPanel(
@@ -39,12 +40,12 @@ extension ConsoleHandler {
             custodian: try memberName(of: author),
             source: members.list([stored.sidecar.origin?.custodian ?? members.own]),
             sections: HTML.fragment { html in for part in sections { part(&html) } },
-            transaction: try TransactionReport(found, node.reader),
-            block: BlockHash.of(header: found.header.bytes),
+            transaction: try found.map { try TransactionReport($0, node.reader) },
+            block: found.map { BlockHash.of(header: $0.header.bytes) },
             versions: history.map {
                 .init(
                     version: Int($0.row.version), timeMs: Int($0.row.lastUpdatedMs),
-                    deleted: $0.row.deleted, height: $0.place.height)
+                    deleted: $0.row.deleted, height: $0.place.isPending ? nil : $0.place.height)
             },
             files: RecordFiles.attachments(document.root).map { RecordPanel.File($0) },
             dosage: Language.current == .english ? nil : DosageText.shown(document.root))
@@ -104,8 +105,9 @@ struct RecordPanel: Codable {
     let title: String
     let record, author: Identifier
     let custodian, source, sections: String
-    let transaction: TransactionReport
-    let block: Digest
+    /// Both are absent while the newest version waits in the outbox.
+    let transaction: TransactionReport?
+    let block: Digest?
     let versions: [Version]
     let files: [File]
     /// A medicine's directions, for a reader of another language than English.
@@ -116,7 +118,7 @@ struct RecordPanel: Codable {
     struct Version: Codable {
         let version, timeMs: Int
         let deleted: Bool
-        let height: UInt64
+        let height: UInt64?
     }
 
     struct File: Codable {

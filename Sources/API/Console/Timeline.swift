@@ -5,6 +5,7 @@ import FHIR
 import HTTPKit
 import Hummingbird
 import LedgerCore
+import LedgerRuntime
 import Localization
 import NodeSupport
 import RecordStore
@@ -155,6 +156,8 @@ struct Timeline {
     private var typeOrder: [String] = []
     private var items = JSONWriter(capacityBytes: 1 << 20)
     private(set) var count = 0
+    /// References of the records whose newest version is not on the ledger yet.
+    var pending: [String] = []
 
     private let members: MemberNames
     /// The members that keep the records, this one first.
@@ -206,12 +209,14 @@ struct Timeline {
         }
         // Omit the sources if all records are this member's.
         let names = sources.count > 1 ? sources.map { members.list([$0]) } : []
-        return JSONObject(members: [
-            ("birthMs", .keeping(birth.flatMap { FHIRTime.range($0) }?.lowMs)),
-            ("lanes", Timeline.lanes.map(\.name).jsonValue), ("types", typeOrder.jsonValue),
-            ("sources", names.jsonValue), ("series", series.jsonValue),
-            ("items", .raw(items.bytes[...])), ("hasOlder", hasOlder.jsonValue),
-        ]).bytes
+        return JSONObject(
+            members: [
+                ("birthMs", .keeping(birth.flatMap { FHIRTime.range($0) }?.lowMs)),
+                ("lanes", Timeline.lanes.map(\.name).jsonValue), ("types", typeOrder.jsonValue),
+                ("sources", names.jsonValue), ("series", series.jsonValue),
+                ("items", .raw(items.bytes[...])), ("hasOlder", hasOlder.jsonValue),
+            ] + (pending.isEmpty ? [] : [("pending", pending.jsonValue)])
+        ).bytes
     }
 
     /// The schema of `json`, which is written by hand to keep the digits of values.
@@ -228,7 +233,7 @@ struct Timeline {
         return APISchema.object([
             ("birthMs", APISchema.nullable(APISchema.signedInteger)), ("lanes", texts),
             ("types", texts), ("sources", texts), ("series", APISchema.list(series)),
-            ("items", APISchema.list(item)), ("hasOlder", APISchema.flag),
+            ("items", APISchema.list(item)), ("hasOlder", APISchema.flag), ("pending?", texts),
         ])
     }
 
@@ -313,6 +318,8 @@ extension ConsoleHandler {
             rows.reverse()
         }
         var timeline = Timeline(try MemberNames(node))
+        let waiting = records.state.pending
+        timeline.pending = rows.filter { waiting.contains(record: $0.record) }.map(\.reference)
         for part in try await points(rows, reader, interpreting(for: stored)) {
             for point in part { timeline.add(point) }
         }

@@ -37,7 +37,7 @@ package struct ConsolePage {
     var links: [PageLink] = []
     /// Of this page, to mark it in the navigation bar.
     var path = ""
-    /// Of the patient whom the page is about.
+    /// Above the content: notices, and the patient whom the page is about.
     var banner: PageSection?
 
     package init(
@@ -58,6 +58,16 @@ package struct ConsolePage {
         self.hasDoubtedKey = hasDoubtedKey
         self.nowMs = nowMs
         self.ledgerMs = ledgerMs
+    }
+
+    /// The same page with notices above its content.
+    package func showing(_ notices: [PageSection]) -> ConsolePage {
+        var page = self
+        page.banner = { [banner] html in
+            for notice in notices { notice(&html) }
+            banner?(&html)
+        }
+        return page
     }
 
     /// The whole document.
@@ -290,7 +300,7 @@ extension RouteHandler {
         case "access", "consents": page.banner = await nameBanner()
         default: page.banner = await banner()
         }
-        return page
+        return page.showing(handlers.siteNotices(for: call.caller))
     }
 
     /// A page whose heading is its title.

@@ -89,3 +89,18 @@ extension Handlers {
         return sections
     }
 }
+
+/// A feature that says something about the whole site, at the top of every page.
+package protocol SiteNoticeContributor: Feature {
+    /// What it tells a caller, or a visitor who is not logged in; `nil` for nothing.
+    static func siteNotice(for caller: Caller?, _ handlers: Handlers) -> PageSection?
+}
+
+extension Handlers {
+    /// What all features say at the top of a page.
+    package func siteNotices(for caller: Caller?) -> [PageSection] {
+        node.features.all((any SiteNoticeContributor.Type).self).compactMap {
+            $0.siteNotice(for: caller, self)
+        }
+    }
+}

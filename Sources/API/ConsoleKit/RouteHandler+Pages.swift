@@ -131,6 +131,6 @@ extension Endpoint {
                 summary: summary, body: [(FormValues.mediaType, APISchema.any)],
                 bodyIsRequired: false,
                 answers: [(200, [("text/html", APISchema.string)]), (204, [])],
-                problems: [404, 409, 410, 412, 413, 415, 422], form: .page), handler: handler)
+                problems: [404, 409, 410, 412, 413, 415, 422, 503], form: .page), handler: handler)
     }
 }

@@ -3,6 +3,7 @@ package import HTTPKit
 package import Hummingbird
 import LedgerCore
 import Localization
+import RecordStore
 
 /// Ledger commands that the server has prepared, for the caller to sign in the browser.
 ///
@@ -100,6 +101,7 @@ package struct SignatureRequest: Sendable {
 extension RouteHandler {
     /// The page that shows what is about to be signed, and signs and submits it.
     package func signaturePage(_ request: SignatureRequest) async throws -> Response {
+        try records.requireOnline()
         let stamping = try Stamping(try handlers.ledgerPerson(call), node)
         let page = await page(title: request.title, kind: "signature")
         return Response.page(

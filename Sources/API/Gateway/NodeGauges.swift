@@ -6,6 +6,7 @@ import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import OfflineWrites
 import RecordStore
 import Replication
 
@@ -25,6 +26,7 @@ enum NodeGauges {
             }
             follower(registry, node, nowMs: clock())
             ordering(registry, node)
+            outbox(registry, node, nowMs: clock())
             cosigners(registry, node)
             outside(registry, node)
             for status in node.services.all((any RetryStatusSource).self).map(\.status) {
@@ -96,6 +98,18 @@ enum NodeGauges {
         registry.gauge("cairn_etcd_recovering").set(etcd.isRecovering ? 1.0 : 0)
         registry.gauge("cairn_etcd_blocks_behind").set(Double(max(etcd.height ?? 0, head) - head))
         registry.gauge("cairn_etcd_clock_offset_seconds").set(Double(etcd.clockOffsetMs) / 1_000)
+    }
+
+    /// Offline writes; nothing at a node that takes none.
+    private static func outbox(_ registry: PrometheusRegistry, _ node: CairnNode, nowMs: UInt64) {
+        guard node.outbox.isActive else { return }
+        let status = node.outbox.status
+        let sinceMs = min(status.offlineSinceMs ?? nowMs, nowMs)
+        registry.gauge("cairn_offline_seconds").set(Double(nowMs - sinceMs) / 1_000)
+        registry.gauge("cairn_outbox_waiting").set(Double(status.waiting))
+        registry.gauge("cairn_outbox_held").set(Double(status.held))
+        let hasFault = status.problem != nil || status.warning != nil
+        registry.gauge("cairn_outbox_failing").set(hasFault ? 1.0 : 0)
     }
 
     /// Each storage backend's health since startup.

@@ -10,6 +10,7 @@ import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import OfflineWrites
 import Replication
 
 /// Health and discovery endpoints. They are unauthenticated, so they reveal nothing private.
@@ -30,8 +31,10 @@ extension LedgerHandler {
         case .stopping: return unready("stopping")
         case .ready: break
         }
-        // If this fails, `warnings` says so.
-        if let status = try? node.timestamps.status(), status.isClosed {
+        // If this fails, `warnings` says so. A site that is offline has no other node to turn to.
+        if let status = try? node.timestamps.status(), status.isClosed,
+            node.outbox.status.offlineSinceMs == nil
+        {
             return unready(FollowWords.timestamps(status))
         }
         // Still ready, because peers must reach this node before it can serve records.
@@ -49,8 +52,15 @@ extension LedgerHandler {
                     + "\(FollowWords.lag(status))")
         }
         return ready(
-            "ready\n\(status.isConnected ? "following" : "not following: reads only"); "
+            "ready\n\(status.isConnected ? "following" : "not following: \(withoutOrdering)"); "
                 + FollowWords.lag(status) + warnings)
+    }
+
+    /// What the node does while it cannot reach the ordering service.
+    private var withoutOrdering: String {
+        let status = node.outbox.status
+        let takesWrites = status.isEnabled && status.problem == nil && status.offlineSinceMs != nil
+        return takesWrites ? "taking offline writes" : "reads only"
     }
 
     private func readyz(_ status: ConsortiumStatus) -> Response {
@@ -59,7 +69,7 @@ extension LedgerHandler {
         // A fault of etcd's hits every node at once, so 503 would end all reads behind a balancer.
         var lines = ["ready"]
         if let problem = status.problem {
-            lines.append("reads only: \(problem)")
+            lines.append("\(withoutOrdering): \(problem)")
         } else {
             let lag = behind == 0 ? "up to date" : "\(FollowWords.blocks(behind)) behind"
             lines.append("ordering on etcd; \(lag)")

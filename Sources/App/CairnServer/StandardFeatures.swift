@@ -32,6 +32,7 @@ import MemberCalls
 import Models
 import NetworkStatus
 package import NodeSupport
+import Offline
 import Orders
 import PatientHome
 import PatientIdentity
@@ -108,6 +109,7 @@ package enum StandardFeatures {
         NetworkStatusFeature.self,
         TerminologyFeature.self,
         ProfilesFeature.self,
+        OfflineFeature.self,
         SampleLoginFeature.self,
         BulkExportFeature.self,
         ViewsFeature.self,

@@ -105,9 +105,12 @@ package final class ShareTable: Sendable {
 
     /// Reloads the shares granted to a removed member, which have ended.
     private func end(with member: Identifier) throws {
-        for (id, _) in all({ Identifier($0.grantee) == member }) {
-            if let share = try ledger.share(id) { keep(share, id) }
-        }
+        for (id, _) in all({ Identifier($0.grantee) == member }) { try reload(id) }
+    }
+
+    /// Reads a share again that has ended without a transaction of its own.
+    package func reload(_ id: Digest) throws {
+        if let share = try ledger.share(id) { keep(share, id) }
     }
 
     /// The share, or the basis, that a transaction opened, ended or spoke of.

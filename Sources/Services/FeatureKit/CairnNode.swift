@@ -298,19 +298,6 @@ package final class CairnNode: Sendable {
             tip: tip, header: try Header(bytes: headerBytes),
             checkpoint: try finality.newest())
     }
-
-    /// Takes intents that authors built and stamped themselves.
-    ///
-    /// - Parameter reader: what the caller may know of records that are there; `nil` hides nothing.
-    package func submit(
-        _ items: [SubmittedItem], caller: Caller, reader: RecordReader? = nil
-    ) async -> [Result<SubmittedOutcome, NodeError>] {
-        await records.submit(items, caller: caller, reader: reader) { [services] intent, stamps in
-            for validator in services.all((any IntentValidator).self) {
-                try await validator.validate(intent, stamps, reader)
-            }
-        }
-    }
 }
 
 /// Where a channel stands.

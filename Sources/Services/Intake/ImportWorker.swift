@@ -145,7 +145,7 @@ package final class ImportWorker: ImportFollower, PrimaryWorker, BlockObserver {
     func author(of record: Identifier) throws -> AccessRequest {
         let people = PeopleDirectory(state: records.state)
         let transaction = try records.index.places(of: record).first?.place.transaction ?? .zero
-        let writer = try records.reader.accepted(transaction)?.transaction.intent.author
+        let writer = try records.reader.written(transaction)?.intent.author
         func mayWrite(_ person: PeopleDirectory.Person) -> Bool {
             person.member == access.member
                 && !person.knownRoles.isDisjoint(with: intake.authors)
@@ -159,4 +159,8 @@ package final class ImportWorker: ImportFollower, PrimaryWorker, BlockObserver {
             key: nil, evidence: transaction)
         return AccessRequest(caller, purpose: intake.purpose(caller), workstation: "intake")
     }
+}
+
+extension ImportWorker: PendingWriteObserver {
+    package func notePending(_ transactions: [UnverifiedTransaction]) { note([]) }
 }

@@ -6,7 +6,9 @@ import Synchronization
 extension LedgerState {
     /// A basis for access, such as a consent or objection, by the id of its opening transaction.
     package func basis(_ id: Digest) throws -> WireBasisState? {
-        try value(.basis(id), as: WireBasisState.self)
+        let local = provisional.bases.objections[id]
+        return try provisional.bases.applied(id) { try value(.basis(id), as: WireBasisState.self) }
+            ?? local
     }
 
     /// Visits all of a custodian's bases, including ended ones, by id. Each entry is read only
@@ -14,11 +16,16 @@ extension LedgerState {
     package func bases(
         of custodian: Identifier, _ body: (_ id: Digest, _ basis: WireBasisState) throws -> Void
     ) throws {
+        var local = provisional.bases.objections
         try entries(prefix: StateKey.basisPrefix) { key, value in
             let basis = try Wire.entry(WireBasisState.self, from: value)
             guard Identifier(basis.custodian) == custodian, let id = Digest(key.dropFirst()) else {
                 return
             }
+            local[id] = nil
+            try body(id, provisional.bases.applied(id) { basis } ?? basis)
+        }
+        for (id, basis) in local where Identifier(basis.custodian) == custodian {
             try body(id, basis)
         }
     }

@@ -6,9 +6,10 @@ extension LedgerState {
     /// A share, by the id of its opening transaction; includes provisional break-glass shares. A
     /// share ends when its grantee is removed from the network.
     package func share(_ id: Digest) throws -> WireShareState? {
-        guard var share = try overlay.value(.share(id), as: WireShareState.self) else {
-            return provisional[id]
+        let found = try provisional.bases.applied(id) {
+            try overlay.value(.share(id), as: WireShareState.self)
         }
+        guard var share = found else { return provisional[id] }
         if let grantee = Identifier(share.grantee), let member = try member(grantee),
             member.isStruck, share.untilMs == 0 || share.untilMs > member.untilMs
         {

@@ -10,9 +10,12 @@ import Synchronization
 package final class PendingWrites: Sendable {
     /// The pending writes on which one response depends.
     package final class Tracker: Sendable {
-        fileprivate let noted = Mutex(Set<Digest>())
+        private let noted = Mutex(Set<Digest>())
 
         package init() {}
+
+        /// Adds one.
+        package func note(_ id: Digest) { noted.withLock { _ = $0.insert(id) } }
 
         /// Their transaction ids.
         package var transactions: Set<Digest> { noted.withLock { $0 } }
@@ -69,7 +72,7 @@ package final class PendingWrites: Sendable {
     /// Tells the request's tracker that its response depends on a transaction, if that is pending.
     package func track(_ id: Digest) {
         guard transaction(id) != nil else { return }
-        PendingWrites.tracker?.noted.withLock { _ = $0.insert(id) }
+        PendingWrites.tracker?.note(id)
     }
 
     /// The same for a record's newest version.

@@ -9,6 +9,8 @@ package final class ProvisionalShares: Sendable {
     private let shares = Mutex<[Digest: WireShareState]>([:])
     /// The record writes that it does not have yet.
     let writes = PendingWrites()
+    /// The withdrawals and objections that it does not have yet.
+    package let bases = LocalBases()
 
     package subscript(id: Digest) -> WireShareState? {
         get { shares.withLock { $0[id] } }

@@ -258,7 +258,9 @@ package final class Outbox: Sendable {
     }
 
     /// Runs the records contract on an overlay, as a block at this time would.
-    func refusal(of verified: VerifiedTransaction, atMs: UInt64, _ overlay: inout StateOverlay)
+    package func refusal(
+        of verified: VerifiedTransaction, atMs: UInt64, _ overlay: inout StateOverlay
+    )
         throws -> RefusalReason?
     {
         let context = BlockContext(

@@ -92,11 +92,19 @@ export class Panel {
     this.check = make("div");
     this.root.replaceChildren(
       this.top(title), stored, fields, this.files, added,
-      make("h3", {}, localized("Proof")), this.stamps(transaction),
+      make("h3", {}, localized("Proof")), ...this.proof(transaction, newest), this.history(versions), this.raw(resource));
+  }
+
+  proof(transaction, newest) {
+    if (!transaction) {
+      return [make("p", { class: "sentence" }, localized("This version is stored only at this site. It is not on the ledger yet, so it cannot be verified."))];
+    }
+    return [
+      this.stamps(transaction),
       make("div", { class: "acts" },
         make("button", { type: "button", class: "first", "data-act": "verify", on: () => this.verify() }, localized("Verify")),
         make("a", { href: `${this.base}/proof`, download: `${this.reference.replace("/", "-")}.proof` }, localized("Download the proof"))),
-      this.check, this.receipt(transaction, newest), this.history(versions), this.raw(resource));
+      this.check, this.receipt(transaction, newest)];
   }
 
   /** A reference to a record of this page leads there. */
@@ -132,8 +140,12 @@ export class Panel {
   }
 
   history(versions) {
-    const lines = versions.map((one) => make("p", {},
-      localized("Version {0}, {1}, block {2}", one.deleted ? localized("{0} (deletion)", one.version) : one.version, time(one.timeMs), one.height)));
+    const lines = versions.map(({ deleted, version, timeMs, height }) => {
+      const name = deleted ? localized("{0} (deletion)", version) : version;
+      return make("p", {}, height === undefined
+        ? localized("Version {0}, {1}, not on the ledger yet", name, time(timeMs))
+        : localized("Version {0}, {1}, block {2}", name, time(timeMs), height));
+    });
     return make("details", {}, make("summary", {}, localizedPlural("One version", "{0} versions", versions.length)), ...lines);
   }
 
@@ -182,7 +194,7 @@ export class Panel {
   }
 
   async verify() {
-    if (this.root.hidden || !this.record || this.running) return;
+    if (this.root.hidden || !this.record?.transaction || this.running) return;
     this.running = true;
     const { reference, record } = this;
     const { version } = record.versions[0];

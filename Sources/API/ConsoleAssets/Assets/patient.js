@@ -51,7 +51,7 @@ function marked(ref, version, state) {
 function paint(mark, state) {
   mark.className = `mark ${state}`;
   mark.setAttribute("aria-label",
-    { half: localized("on the ledger"), full: localized("verified here"), bad: localized("verification failed") }[state]);
+    { hollow: localized("stored here, not on the ledger yet"), half: localized("on the ledger"), full: localized("verified here"), bad: localized("verification failed") }[state]);
 }
 
 function row(item) {
@@ -74,7 +74,7 @@ function row(item) {
   if (source(item)) type.append(Object.assign(document.createElement("span"), { className: "source", textContent: source(item) }));
   const mark = cell("mark", "");
   mark.setAttribute("role", "img");
-  paint(mark, sessionStorage.getItem(`mark ${ref} ${item[3]}`) ?? "half");
+  paint(mark, data.pending?.includes(ref) ? "hollow" : sessionStorage.getItem(`mark ${ref} ${item[3]}`) ?? "half");
   const entry = document.createElement("li");
   entry.append(link);
   return entry;

@@ -38,9 +38,10 @@ export function field(number, value) {
   return concat(varint((number << 3) | 2), varint(content.length), content);
 }
 
-export const post = (place, type, body) => ask(place, {
+export const post = (place, type, body, headers = {}) => ask(place, {
   method: "POST",
   headers: {
+    ...headers,
     "content-type": type,
     "x-cairn-guard": document.querySelector("meta[name=guard]")?.content ?? "",
   },
@@ -61,14 +62,14 @@ async function passkeyID(signer, signature, message) {
   throw new Error(localized("This passkey is not registered to you. Choose another one."));
 }
 
-const asAuthor = 1;
+const [asAuthor, asApprover] = [1, 5];
 
-const stampMessage = (id) => concat(domain("stamp"), [asAuthor], id);
+const stampMessage = (id, purpose) => concat(domain("stamp"), [purpose], id);
 
-/** An author's stamp on what has this id, by a key in this browser. */
-export async function stampedBy({ id: keyID, key }, id) {
-  const { scheme, signature } = await sign(key, stampMessage(id));
-  return concat(field(1, scheme), field(2, asAuthor), field(3, unhex(keyID)), field(4, signature));
+/** A stamp on what has this id, by a key in this browser. */
+export async function stampedBy({ id: keyID, key }, id, purpose = asAuthor) {
+  const { scheme, signature } = await sign(key, stampMessage(id, purpose));
+  return concat(field(1, scheme), field(2, purpose), field(3, unhex(keyID)), field(4, signature));
 }
 
 /** A key in this browser that the ledger has of the signer; null where there is none. */
@@ -82,22 +83,25 @@ async function browserKey(signer) {
   return ids.includes(derived?.id) ? derived : null;
 }
 
-/** An author's stamp by a passkey. */
-async function byPasskey(signer, message) {
+/** A stamp by a passkey. */
+async function byPasskey(signer, message, purpose) {
   if (!signer.passkeys) throw new MissingKey();
   const { data, client, signature } = await answered(await sha256(message));
   const key = await passkeyID(signer, signature, concat(data, await sha256(client)));
   const webauthn = 4;
   return concat(
-    field(1, webauthn), field(2, asAuthor), field(3, key), field(4, signature),
+    field(1, webauthn), field(2, purpose), field(3, key), field(4, signature),
     field(8, concat(field(1, data), field(2, client))));
 }
 
-/** An author's stamp on what has this id. */
-async function stamped(id, signer = own) {
+/** A stamp on what has this id. */
+async function stamped(id, signer = own, purpose = asAuthor) {
   const key = await browserKey(signer);
-  return key ? stampedBy(key, id) : byPasskey(signer, stampMessage(id));
+  return key ? stampedBy(key, id, purpose) : byPasskey(signer, stampMessage(id, purpose), purpose);
 }
+
+/** An approval of a transaction that somebody else wrote. */
+export const approval = (id) => stamped(id, own, asApprover);
 
 /** The header that says by one's own key that a request is one's own, where a session is not enough. */
 export async function byOwnKey(method, path) {

@@ -108,3 +108,8 @@ struct ErasurePages: RecordNoticeSource {
         ErasureFeature.noticeKinds.contains(notice.kind) ? "/erasures/\(notice.about)" : nil
     }
 }
+
+/// Mail about a critical result does not wait for a block.
+extension NoticeDelivery: PendingWriteObserver {
+    func notePending(_ transactions: [UnverifiedTransaction]) { note([]) }
+}

@@ -4,8 +4,14 @@ package import LedgerCore
 import NodeSupport
 
 /// What patients permit and forbid, and what laws demand.
-package enum ConsentFeature: NodeFeature {
-    package static func open(_ context: NodeContext) { context.services.add(Consents(context)) }
+package enum ConsentFeature: NodeFeature, StoreOwner {
+    package static let stores = [OfflineWithdrawals.declaration]
+
+    package static func open(_ context: NodeContext) throws {
+        let consents = Consents(context)
+        context.services.add(consents)
+        context.services.add(try OfflineWithdrawals(context, consents))
+    }
 }
 
 extension AccessControl {

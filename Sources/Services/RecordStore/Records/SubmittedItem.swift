@@ -45,6 +45,8 @@ package struct SubmittedContent: Sendable {
 /// The result of a submitted item, accepted or refused, with its receipt.
 package struct SubmittedOutcome: Sendable {
     package let receipt: WriteReceipt
+
+    package init(receipt: WriteReceipt) { self.receipt = receipt }
 }
 
 /// Items of a request that go through the vault and to the ledger together: enough to share the

@@ -36,6 +36,7 @@ import MemberCalls
 import Models
 import NetworkStatus
 import NodeSupport
+import Offline
 import Orders
 import PatientHome
 import PatientIdentity
@@ -181,7 +182,7 @@ struct Participant: Sendable {
                 "/patients?q=Reed", "/patients/\($0.ada)", "/patients/\($0.ada)/timeline",
             ]
         },
-        .init(ConsentFeature.self) {
+        .init(ConsentFeature.self, stores: ["consent-withdrawals"]) {
             $0.paths += [
                 "/patients/\($0.ada)/consents", "/api/v1/consents?subject=\($0.ada)",
             ]
@@ -217,6 +218,8 @@ struct Participant: Sendable {
         .init(withoutPatientData: ReindexingFeature.self),
         // It has no routes. DICOMNetworkTests hides and erases what it serves.
         .init(withoutPatientData: DICOMNetworkFeature.self),
+        // It shows only writes that were made offline. OfflineTests holds and erases some.
+        .init(withoutPatientData: OfflineFeature.self),
         // Emergency sets need a fourth member. KeyEscrowTests reads and erases them.
         .init(withoutPatientData: KeyEscrowFeature.self),
 

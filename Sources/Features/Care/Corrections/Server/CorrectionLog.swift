@@ -64,7 +64,7 @@ final class CorrectionLog: Sendable {
     private struct State {
         var events: [Key: Event] = [:]
         /// The index's height and the time at the last search for corrections.
-        var searched: (height: UInt64?, atMs: UInt64)?
+        var searched: (revision: UInt64?, atMs: UInt64)?
         /// By member.
         var schedules: [Identifier: QuestionSchedule] = [:]
     }
@@ -134,9 +134,9 @@ final class CorrectionLog: Sendable {
 
     /// Looks for what was corrected here since the last time.
     func discover() async throws {
-        let (now, height) = (access.clock(), try index.appliedHeight)
+        let (now, revision) = (access.clock(), try access.records.revision)
         let last = state.withLock { $0.searched }
-        if let last, last.height == height { return }
+        if let last, last.revision == revision { return }
         let oldest = now - min(now, CorrectionLog.keptMs)
         let since = last.map { $0.atMs - min($0.atMs, QuestionSchedule.overlapMs) } ?? oldest
         func changed(_ type: String, _ clause: IndexClause) throws -> [VersionRow] {
@@ -163,7 +163,7 @@ final class CorrectionLog: Sendable {
                 state.withLock { if $0.events[key] == nil { $0.events[key] = event } }
             } catch { unread = error }
         }
-        state.withLock { $0.searched = (height, now) }
+        state.withLock { $0.searched = (revision, now) }
         await failures.attempt("open") { if let unread { throw unread } }
     }
 

@@ -57,7 +57,7 @@ extension CareDirectory {
         // Read first: what comes meanwhile is in the next ones.
         let source = Source(
             height: records.committer.engine.heads.height,
-            indexed: try records.index.appliedHeight ?? 0,
+            indexed: try records.revision,
             listings: try listings.others().mapValues { $0.height }, address: address)
         let known = listings.entries.withLock { $0 }
         if let known, known.source == source, let entries = known.entries[type] {

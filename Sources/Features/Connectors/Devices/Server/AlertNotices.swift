@@ -25,8 +25,8 @@ extension DevicesFeature: NoticeKindProvider {
 /// Tells the patient and the care team of open alerts. All of it follows from the records.
 final class AlertNotices: UrgentNoticeSource {
     private let access: AccessControl
-    /// The open alerts at a height of the ledger, and the authors of those that were opened.
-    private let known = Mutex((height: UInt64?.none, open: [FoundRecord]()))
+    /// The open alerts at a revision of the index, and the authors of those that were opened.
+    private let known = Mutex((revision: UInt64?.none, open: [FoundRecord]()))
     private let authors = Mutex([Identifier: Identifier]())
 
     /// The newest ones are told.
@@ -45,12 +45,12 @@ final class AlertNotices: UrgentNoticeSource {
 
     /// The newest first.
     func open() throws -> [FoundRecord] {
-        let (height, before) = (try index.appliedHeight, known.withLock { $0 })
-        guard height != before.height else { return before.open }
+        let (revision, before) = (try access.records.revision, known.withLock { $0 })
+        guard revision != before.revision else { return before.open }
         let query = IndexQuery(
             type: "Task", clauses: Self.isOpen, sort: .lastUpdatedDescending, limit: Self.openMax)
         let open = try index.rows(query, in: .whole).filter { $0.data.share == nil }
-        known.withLock { $0 = (height, open) }
+        known.withLock { $0 = (revision, open) }
         authors.withLock { if $0.count > 2 * Self.openMax { $0.removeAll() } }
         return open
     }

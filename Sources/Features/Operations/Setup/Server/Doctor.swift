@@ -8,6 +8,7 @@ import HTTPKit
 import Identity
 import LedgerRuntime
 import NodeSupport
+import OfflineWrites
 import Replication
 import SignIn
 
@@ -27,7 +28,7 @@ struct Doctor: RouteHandler {
                 .run("etcd") { Self.etcd(node.consortium.status) },
                 .run("programs") { Self.programs(in: ChildProcess.searchPath) },
                 .run("writes", writes),
-            ]
+            ] + (node.outbox.isActive ? [Check.run("outbox", outbox)] : [])
         }
     }
 
@@ -143,7 +144,9 @@ struct Doctor: RouteHandler {
             return Check(
                 .failed, "The data directory's disk is nearly full.", remedy: "Free space on it.")
         }
-        if let status = node.followStatus, !status.isConnected {
+        let outbox = node.outbox.status
+        let isDeferring = outbox.isEnabled && outbox.problem == nil && outbox.offlineSinceMs != nil
+        if let status = node.followStatus, !status.isConnected, !isDeferring {
             return Check(
                 .failed, "Ordering is unavailable: \(status.problem ?? "no connection").",
                 remedy: more)
@@ -151,6 +154,27 @@ struct Doctor: RouteHandler {
         guard try node.timestamps.status()?.isClosed != true else {
             return Check(.failed, "A required timestamp is overdue.", remedy: more)
         }
-        return Check(.passed, "Ordering is available, and the disk has space.")
+        let way = isDeferring ? "Writes go to the outbox" : "Ordering is available"
+        return Check(.passed, "\(way), and the disk has space.")
+    }
+
+    private func outbox() -> Check {
+        let status = node.outbox.status
+        let counts = "Writes waiting: \(status.waiting). Held: \(status.held)."
+        if let fault = status.problem?.message ?? status.warning {
+            return Check(
+                .failed, "\(ConsolePage.sentence(fault)) \(counts)",
+                remedy: status.problem?.hint.map(ConsolePage.sentence)
+                    ?? "See docs/guides/offline.md.")
+        }
+        if let sinceMs = status.offlineSinceMs {
+            return Check(
+                .failed, "Offline since \(FHIRTime.minute(Int64(clamping: sinceMs))). \(counts)",
+                remedy: "Restore the link. Until then, back up often: only this site has them.")
+        }
+        guard status.held == 0 else {
+            return Check(.failed, counts, remedy: "Ask a privacy officer to decide at /outbox.")
+        }
+        return Check(.passed, "The site is online. \(counts)")
     }
 }

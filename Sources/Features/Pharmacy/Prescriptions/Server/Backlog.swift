@@ -56,6 +56,7 @@ struct PrescriptionWorker: Sendable {
         switch job {
         case .recover: try recover()
         case .record(let record):
+            try pharmacy.records.requireOnline()
             try await pharmacy.issuer.synchronize(record)
             try followDeath(of: record)
         case .fill(let id):

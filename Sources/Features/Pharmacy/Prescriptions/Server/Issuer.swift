@@ -9,6 +9,7 @@ import LedgerCore
 import LedgerRuntime
 import MemberCalls
 import NodeSupport
+import OfflineWrites
 import PrescriptionsContract
 import RecordStore
 import SearchIndex
@@ -159,13 +160,26 @@ final class Issuer: Sendable {
         { return nil }
     }
 
-    /// Brings the ledger up to a record's newest version.
+    static let notSent = NodeError(
+        .unavailable,
+        "this needs the network: the prescription is saved at its site, but not on the ledger yet",
+        hint: "try again once that site is online and has sent its writes")
+
+    /// Whether the ledger cannot follow a record now, because the site is or was offline.
+    func mustWait(_ record: Identifier) -> Bool {
+        records.outbox?.status.offlineSinceMs != nil
+            || ledger.state.pending.contains(record: record)
+    }
+
+    /// Brings the ledger up to a record's newest version, unless that `mustWait`.
     ///
     /// - Parameter issuing: whether to register a prescription that is not on the ledger yet.
     @discardableResult
     func synchronize(_ record: Identifier, issuing: Bool = false) async throws -> Source? {
         guard let source = try await source(record) else { return nil }
-        guard try command(for: source, issuing: issuing) != nil else { return source }
+        guard try command(for: source, issuing: issuing) != nil, !mustWait(record) else {
+            return source
+        }
         let turn = await turns.take(["\(record)"])
         defer { turn.end() }
         // A fill that comes between can make an amendment a cancellation, and so on.
@@ -240,6 +254,9 @@ final class Issuer: Sendable {
         guard var source = try await synchronize(token.record),
             try source.id == token.id(issuer: access.member), try ledger.entry(source.id) != nil
         else { throw PrescriptionToken.unknown }
+        guard !mustWait(token.record),
+            try command(for: source, issuing: false) == nil || records.outbox == nil
+        else { throw Self.notSent }
         let request = AccessRequest(pharmacist, purpose: .treat, workstation: "prescription token")
         let objects =
             try pharmacist.member != access.member

@@ -68,6 +68,7 @@ final class Pharmacy: Sendable {
         for fill: Identifier? = nil
     ) async throws -> Redeemed {
         try ledger.requireActive()
+        try records.requireOnline()
         let custodian = try await custodian(of: token)
         let question = PrescriptionQuestion(
             token: token.text, pharmacist: "\(pharmacist.person)", version: version,

@@ -5,6 +5,7 @@ import FHIR
 import HTTPKit
 import Identity
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
 import PrescriptionsContract
 import RecordStore
@@ -20,6 +21,8 @@ struct PrescriptionHandler: RouteHandler {
         let report: SafetyReport?
         /// The alerts for which its token is withheld.
         let blocking: OpenAlerts?
+        /// Whether it has yet to reach the ledger, so that no pharmacy can dispense it.
+        let isWaiting: Bool
     }
 
     /// Records in one list: few enough to open while somebody waits.
@@ -97,21 +100,16 @@ struct PrescriptionHandler: RouteHandler {
         }
         let issuing = !draft.isEnded && blocking == nil
         let source = try await issuer.synchronize(stored.row.record, issuing: issuing) ?? draft
-        var entry = WirePrescriptionState()
-        if let known = try ledger.entry(source.id) {
-            entry = known
-        } else if blocking != nil {
-            entry.terms = try issuer.terms(of: source)
-            entry.terms.held = true
-        } else {
-            // It ended before anybody asked for its token.
-            let quantity = source.order.quantity?.digits.flatMap(Amount.init(text:))
-            entry.terms.quantity = quantity?.thousandths ?? 0
-            entry.cancelledMs = UInt64(clamping: source.stored.row.lastUpdatedMs)
-        }
         let (row, author) = (source.stored.row, source.stored.sidecar.author)
-        let signed = try ledger.signature(
-            on: row.record, version: row.version, in: try records.index.transaction(of: row))
+        let isPending = ledger.state.pending.contains(record: row.record)
+        let isWaiting =
+            try !source.isEnded && (isPending || issuing && ledger.entry(source.id) == nil)
+        let entry = try shownEntry(of: source, isHeld: blocking != nil, isWaiting: isWaiting)
+        let signed =
+            isPending
+            ? nil
+            : try ledger.signature(
+                on: row.record, version: row.version, in: try records.index.transaction(of: row))
         let person = try patient.parsed()
         let view = PrescriptionView(
             id: source.id, order: source.order,
@@ -122,7 +120,26 @@ struct PrescriptionHandler: RouteHandler {
                 isVerified: signed != nil, isOwnKey: signed?.isOwnKey ?? false),
             patientName: person["name"]?.humanName, birthDate: person["birthDate"]?.string,
             entry: entry, nowMs: ledger.nowMs, ending: source.ending)
-        return Own(source: source, view: view, report: report, blocking: blocking)
+        return Own(
+            source: source, view: view, report: report, blocking: blocking, isWaiting: isWaiting)
+    }
+
+    /// The ledger's entry, with what the record says and the ledger does not have.
+    private func shownEntry(of source: Issuer.Source, isHeld: Bool, isWaiting: Bool) throws
+        -> WirePrescriptionState
+    {
+        let known = try ledger.entry(source.id)
+        var entry = known ?? WirePrescriptionState()
+        if isWaiting || known == nil && isHeld {
+            entry.terms = try issuer.dispensableTerms(of: source) ?? entry.terms
+            entry.terms.held = true
+        } else if known == nil || source.isEnded && entry.cancelledMs == 0 {
+            // It ended before anybody asked for its token, or while the site is offline.
+            let quantity = source.order.quantity?.digits.flatMap(Amount.init(text:))
+            if known == nil { entry.terms.quantity = quantity?.thousandths ?? 0 }
+            entry.cancelledMs = UInt64(clamping: source.stored.row.lastUpdatedMs)
+        }
+        return entry
     }
 
     /// Cancels what has not been dispensed. The record changes first: the ledger follows it.

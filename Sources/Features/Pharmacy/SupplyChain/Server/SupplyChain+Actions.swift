@@ -17,6 +17,7 @@ extension SupplyChain {
         async throws -> PackOutcome
     {
         try requireActive()
+        try records.requireOnline()
         try await repository.requireAuthor(caller)
         var random = SystemRandomNumberGenerator()
         // Keyed, so that serial numbers cannot be guessed from a client's key.

@@ -111,6 +111,7 @@ extension SupplyChain: CaptureParticipant {
             refusals[position] = try await plan.add(event)
         }
         guard refusals.isEmpty || behaviour == .proceed else { return refusals }
+        if !plan.steps.isEmpty { try records.requireOnline() }
         for note in plan.notes { try await catalogue.write(note, by: caller) }
         if events.count == 1, let step = plan.steps.first.flatMap({ Identifier($0.step.id) }) {
             try pending.keep(events[0], step: PackToken.step(step, of: member), by: caller)

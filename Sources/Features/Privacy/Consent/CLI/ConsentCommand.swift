@@ -3,6 +3,7 @@ package import CLIKit
 import CairnClient
 import Contracts
 import LedgerCore
+import LedgerRuntime
 
 /// `cairn consent`
 struct ConsentCommand: ParsableCommand {
@@ -132,9 +133,16 @@ extension SigningOptions {
         let id = try LedgerArgument.id(text)
         let act = ConsentContractCommand.end(id, reason: reason)
         try await server.withClient { client, wallet in
-            _ = try await act.submit(client, wallet, witness: witness, channel)
-            output.tell("ended \(id)", [(kind, "\(id)")])
+            let receipt = try await act.receipt(client, wallet, witness: witness, channel)
+            tell("ended \(id)", (kind, "\(id)"), receipt)
         }
+    }
+
+    /// Prints a result, and says if the ledger does not have it.
+    func tell(_ line: String, _ field: (String, String), _ receipt: WriteReceipt) {
+        guard receipt.isPending else { return output.tell(line, [field]) }
+        output.tell(line, [field, ("ledger", "pending")])
+        Output.error("this applies at this site only; other members do not know yet\n")
     }
 }
 

@@ -193,10 +193,10 @@ struct ConsentOptions: ParsableArguments {
             }
             let verb = kind == .objection ? "forbidding" : "permitting"
             Output.error(TerminalText.escaped("\(verb) access to \(patient)") + "\n")
-            let id = try await ConsentContractCommand.open(command).submit(
+            let receipt = try await ConsentContractCommand.open(command).receipt(
                 client, wallet, witness: witness, signing.channel)
-            let what = kind == .duty ? "duty" : "consent"
-            signing.output.tell("\(what) \(id)", [(what, "\(id)")])
+            let (what, id) = (kind == .duty ? "duty" : "consent", receipt.transaction)
+            signing.tell("\(what) \(id)", (what, "\(id)"), receipt)
         }
     }
 }

@@ -33,7 +33,7 @@ package final class Consents: Sendable {
 
     let records: Records
     private let rules: RuleTable
-    private let shares: ShareTable
+    let shares: ShareTable
     let clock: @Sendable () -> UInt64
 
     private struct State {
@@ -234,29 +234,29 @@ package final class Consents: Sendable {
 
     /// Takes note of applied blocks.
     package func note(_ blocks: [ExecutedBlock]) throws {
-        var hasObjection = false
-        let now = records.committer.engine.certainMs(clock())
         for outcome in blocks.flatMap(\.outcomes) where outcome.refusal == nil {
-            guard let id = try ShareTable.changed(outcome.transaction), let basis = try own(id)
-            else { continue }
-            // Who treats them elsewhere may read no more, or again. The lookup writes to the
-            // keystore, so a full disk fails it, and that must not stop the node.
-            let patient = FailureLog.attempt("finding an objection's patient") {
-                try self.patient(objectingBy: basis)
-            }
-            if basis.opened.kind == AccessRule.Kind.objection.rawValue { hasObjection = true }
-            defer {
-                if let patient { records.committer.indexer.changes.noteTreatment(of: patient) }
-            }
-            if basis.isOver(atMs: now) {
-                try end(id, basis)
-            } else if try keystore.shareTerms(basis.opened.terms) == nil {
-                try miss(id, basis)
-            } else if let rule = try take(id, basis) {
-                try rules.put([rule])
-            }
+            if let id = try ShareTable.changed(outcome.transaction) { try note(changed: id) }
         }
-        if hasObjection { objectionChanged.store(true, ordering: .releasing) }
+    }
+
+    /// Puts a basis into force, or takes it out.
+    func note(changed id: Digest) throws {
+        guard let basis = try own(id) else { return }
+        // Who treats them elsewhere may read no more, or again. The lookup writes to the keystore,
+        // so a full disk fails it, and that must not stop the node.
+        let patient = FailureLog.attempt("finding an objection's patient") {
+            try self.patient(objectingBy: basis)
+        }
+        if basis.isOver(atMs: records.committer.engine.certainMs(clock())) {
+            try end(id, basis)
+        } else if try keystore.shareTerms(basis.opened.terms) == nil {
+            try miss(id, basis)
+        } else if let rule = try take(id, basis) {
+            try rules.put([rule])
+        }
+        if let patient { records.committer.indexer.changes.noteTreatment(of: patient) }
+        guard basis.opened.kind == AccessRule.Kind.objection.rawValue else { return }
+        objectionChanged.store(true, ordering: .releasing)
     }
 
     /// Whether, since the last call, a patient has objected to somebody who may have something
@@ -326,7 +326,7 @@ package final class Consents: Sendable {
         known.withLock { _ = $0.ended[opener, default: []].insert(id) }
     }
 
-    private func end(_ id: Digest, _ basis: WireBasisState) throws {
+    func end(_ id: Digest, _ basis: WireBasisState) throws {
         noteEnd(id, basis)
         shares.lose(id, false)
         let others = known.withLock { known -> [Digest] in

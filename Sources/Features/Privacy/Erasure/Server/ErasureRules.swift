@@ -54,7 +54,7 @@ extension Records {
         let subjects = Set(try rows.compactMap { try index.subject(of: $0.record) })
         for row in rows {
             for (_, place) in try index.places(of: row.record) {
-                let author = try reader.accepted(place.transaction)?.transaction.intent.author
+                let author = try reader.written(place.transaction)?.intent.author
                 guard let author, try isPatient(author, of: subjects) else {
                     throw NodeError(
                         .conflict, "author: \(row.reference) was not written by its patient alone",

@@ -83,7 +83,9 @@ final class Orders: Sendable {
                     Contracts.Name.basis.rawValue, Contracts.version, ledger.overlay)
         else { return }
         var problem: (any Error)?
-        for row in found.filter({ !seen.contains($0) }) + completed {
+        // A write that may yet be held opens nothing.
+        let accepted = found.filter { !ledger.pending.contains(record: $0.record) }
+        for row in accepted.filter({ !seen.contains($0) }) + completed {
             do {
                 switch row.mark {
                 case .performer: try await carryOut(row)
@@ -95,8 +97,8 @@ final class Orders: Sendable {
             } catch { problem = problem ?? error }
         }
         if problem == nil {
-            fromMs = Orders.never
-            seen = Set(found)
+            if accepted.count == found.count { fromMs = Orders.never }
+            seen = Set(accepted)
         }
         state.withLock { [fromMs, seen, early] in
             ($0.fromMs, $0.seen, $0.early) = (fromMs, seen, early)

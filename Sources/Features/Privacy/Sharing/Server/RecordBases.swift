@@ -61,6 +61,7 @@ final class RecordBases: Sendable {
         guard try ledger.member(grantee)?.isStruck == false,
             let terms = try fresh(meant, cause, mayFollow)
         else { return nil }
+        try records.requireOnline()
         var command = WireBasisCommand()
         command.open.kind = kind.rawValue
         command.open.capacity = Capacity.node.rawValue

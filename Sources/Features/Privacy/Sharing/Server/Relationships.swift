@@ -145,6 +145,8 @@ final class Relationships: Sendable {
             // All who work there have it already, or get it now.
             let all = Party(member: party.member, who: .anybody)
             guard let patient, party == all || permitted[all] == nil else { continue }
+            // A write that may yet be held opens nothing. Its block brings the patient back here.
+            if ground.records.allSatisfy(ledger.pending.contains(record:)) { continue }
             try access.requireAllObjections(for: "relationship-based", atMs: now)
             try await open(patient.record, to: party, since: ground.records)
         }

@@ -56,7 +56,8 @@ extension ShareSender {
         let barred = try barredIssues(namedBy: given, of: subject)
         let found = try records.index.versions(
             ofSubject: subject, records: given.records + barred.causes, after: place,
-            limit: ShareSender.versionsMax)
+            limit: ShareSender.versionsMax
+        ).filter { !$0.place.isPending }
         guard let first = found.first else { return .nothing }
         guard first.place.height <= height else { return .later }
         var batch = WireShareBatch()

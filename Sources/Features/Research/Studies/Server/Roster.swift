@@ -69,9 +69,14 @@ final class Roster: Sendable {
         try contents.withLock { contents in
             try update(&contents)
             let isOptOut = try state.overlay.research().isOptOut
+            let offline = try state.provisional.bases.objections.compactMap {
+                try ResearchObjection($0, $1, access)
+            }
             let objectors = Set(
-                contents.objections.values.filter { $0.holds(against: study, atMs: nowMs) }
-                    .map(\.subject))
+                (offline + contents.objections.values).filter {
+                    $0.holds(against: study, atMs: nowMs)
+                }
+                .map(\.subject))
             let known = contents.selected[study.id].flatMap {
                 $0.isOptOut == isOptOut && $0.objectors == objectors ? $0.selection : nil
             }

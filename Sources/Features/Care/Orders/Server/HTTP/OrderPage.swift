@@ -5,6 +5,7 @@ import HTTPKit
 import Hummingbird
 import Identity
 import LedgerCore
+import LedgerRuntime
 import RecordStore
 
 /// GET /orders/{id}: an order, its result and who acknowledged it, at either member.
@@ -30,6 +31,13 @@ extension OrderHandler {
         )
         return await page(title: order.title) { html in
             heading(&html)
+            if records.state.pending.contains(record: order.stored.row.record) {
+                html.paragraph(
+                    "Not sent: this version of the order is only on this site's worklists. Other "
+                        + "members and laboratory or imaging systems, also those on site, get it "
+                        + "once the connection is back. If it is urgent, telephone them.",
+                    style: "alert")
+            }
             if result.unacknowledged.contains(where: \.isCritical) {
                 html.criticalAlert(mayAcknowledge ? nil : "Telephone the requester.")
             }

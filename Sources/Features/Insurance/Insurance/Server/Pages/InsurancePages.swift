@@ -17,9 +17,7 @@ enum InsurancePages {
     static let insured: Set<Role> = [.patient, .guardian]
     private static let everyone = officers.union(billing).union(insured)
 
-    static let endpoints: [Endpoint] = pages + forms.joined()
-
-    private static let pages: [Endpoint] = [
+    static let pages: [Endpoint] = [
         .page(
             "/claims", name: "claimsPage", permission: .roles(officers.union(billing)),
             summary: "Claims by state."
@@ -58,7 +56,7 @@ enum InsurancePages {
         ) { try await InsuranceHandler($0).billingPage() },
     ]
 
-    private static let forms: [[Endpoint]] = [
+    static let forms: [[Endpoint]] = [
         Endpoint.form(
             "/claims/{id}/decide", name: "decideClaimForm", permission: .roles(officers),
             summary: "Decide on a claim."

@@ -44,13 +44,13 @@ extension PrescriptionsFeature: EndpointProvider {
         Endpoint(
             PrescriptionAPI.dispense, name: "dispensePrescription", permission: pharmacists,
             traits: .onRecords, documentation: dispensing
-        ) { try await PrescriptionHandler($0).dispense() },
+        ) { try await PrescriptionHandler($0).dispense() }.needingNetwork,
         Endpoint(
             PrescriptionAPI.undo, name: "undoDispense", permission: pharmacists, traits: .onRecords,
             documentation: .json(
                 "Undoes a dispense, or this member's newest one for a token.", PrescriptionAPI.undo,
                 problems: problems)
-        ) { try await PrescriptionHandler($0).undo() },
+        ) { try await PrescriptionHandler($0).undo() }.needingNetwork,
     ]
 
     private static var dispensing: APIOperation {
@@ -89,7 +89,7 @@ extension PrescriptionsFeature: EndpointProvider {
         Endpoint.post(
             "/pharmacy/dispenses/{id}/undo", name: "undoDispenseSubmit", permission: pharmacists,
             summary: "Undoes a dispense."
-        ) { try await PrescriptionHandler($0).undoSubmit() },
+        ) { try await PrescriptionHandler($0).undoSubmit() }.needingNetwork,
     ].translated
 
     private static let forms =
@@ -100,5 +100,5 @@ extension PrescriptionsFeature: EndpointProvider {
         + Endpoint.form(
             "/pharmacy", name: "pharmacyForm", permission: pharmacists,
             summary: "Shows the prescription behind a token, and dispenses from it."
-        ) { try await PrescriptionHandler($0).pharmacyPage() }.translated
+        ) { try await PrescriptionHandler($0).pharmacyPage() }.translated.needingNetwork
 }

@@ -49,6 +49,7 @@ extension PrescriptionHandler {
             throw isDoctor ? open.refusal("no token was issued") : Self.awaitsReview
         }
         if try ledger.entry(own.source.id) == nil { _ = try issuer.terms(of: own.source) }
+        if own.isWaiting { throw Issuer.notSent }
         var reply = own.view.reply
         (reply.token, reply.prescription) = (own.source.token.text, stored.row.reference)
         if isDoctor, let report = own.report {

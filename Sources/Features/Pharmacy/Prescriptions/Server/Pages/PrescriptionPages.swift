@@ -121,6 +121,7 @@ extension PrescriptionHandler {
                 entry.cancelledMs = UInt64(clamping: stored.row.lastUpdatedMs)
             } else if let terms = try issuer.dispensableTerms(of: source) {
                 entry.terms = terms
+                if issuer.mustWait(stored.row.record) { entry.terms.held = true }
             } else {
                 continue
             }
@@ -186,10 +187,11 @@ extension PrescriptionHandler {
         let overrides = try await overrides(of: own.source)
         let isOpen = ![.dispensed, .cancelled, .expired].contains(view.status)
         let token =
-            isOpen && own.blocking == nil && mayHoldToken(of: own.source.found)
+            isOpen && own.blocking == nil && !own.isWaiting && mayHoldToken(of: own.source.found)
             ? own.source.token.text : nil
         return await page(title: view.medicine) { html in
             html.styleSheet("prescriptions.css")
+            if isOpen, issuer.mustWait(row.record) || own.isWaiting { html.alert(Self.offline) }
             html.overrides(dispenses.flatMap(\.overrides))
             if isDoctor, isOpen, let report = own.report {
                 html.safetyReport(report, with: overrides)
@@ -229,6 +231,14 @@ extension PrescriptionHandler {
                     ? localized("Nothing has been dispensed yet.")
                     : localized("The pharmacy's record goes to the prescriber and the patient."))
         }
+    }
+
+    private static var offline: String {
+        localized(
+            """
+            No pharmacy can dispense this prescription until this site is online and has sent its \
+            changes. Open this page again then for the code.
+            """)
     }
 
     func cancelSubmit() async throws -> Response {

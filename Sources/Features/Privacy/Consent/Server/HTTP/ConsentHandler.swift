@@ -7,6 +7,7 @@ import Hummingbird
 import Identity
 import LedgerCore
 import NodeSupport
+import RecordStore
 
 /// A command of the basis contract, in hex, and the patient whom it is about.
 struct PreparedConsent: Codable {
@@ -46,6 +47,7 @@ struct ConsentHandler: RouteHandler {
             }
             return try ConsentDocument.read(document.root) { try consents.actor($0, for: reader) }
         }
+        if isDuty || !draft.forbids { try records.requireOnline() }
         try node.access.requireRoom(forQuestionOf: caller)
         try reader.named(subject, type: "Patient")
         for record in draft.patientsRecords { try reader.named(record) }

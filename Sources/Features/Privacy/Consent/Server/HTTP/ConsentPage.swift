@@ -3,13 +3,14 @@ import ConsoleKit
 import Contracts
 package import Directory
 import FHIR
-import FeatureKit
+package import FeatureKit
 import HTTPKit
 import Hummingbird
 import LedgerCore
 package import LedgerRuntime
 import Localization
 import NodeSupport
+import OfflineWrites
 
 /// GET /patients/{id}/consents: what a patient permits and forbids, and where they say it.
 extension ConsentHandler {
@@ -28,17 +29,19 @@ extension ConsentHandler {
         let stamping = try Stamping(person, node)
         // Staff writes down what a patient says before a witness, and that takes two keys.
         let speaks = [Role.patient, .guardian].contains { person.knownRoles.contains($0) }
+        let offline = ConsentWords.whileOffline(node)
         let page = await page(title: localized("Consent"), kind: "consents")
         return Response.page(
             page.html { html in
                 html.element("h1", localized("Who may see these records"))
                 html.paragraph(
-                    localized(
-                        """
-                        Changes take effect immediately. If you forbid access, the only \
-                        exceptions are emergencies, legal duties, and orders with their results.
-                        """
-                    ),
+                    offline
+                        ?? localized(
+                            """
+                            Changes take effect immediately. If you forbid access, the only \
+                            exceptions are emergencies, legal duties, and orders with their results.
+                            """
+                        ),
                     style: "lead")
                 html.element("ul", [("id", "known")]) { html in
                     for consent in known {
@@ -109,6 +112,16 @@ package enum ConsentWords {
             remains.
             """
         )
+    }
+
+    /// What a patient can change at a site that is offline; `nil` while it is online.
+    package static func whileOffline(_ node: CairnNode) -> String? {
+        guard node.outbox.status.offlineSinceMs != nil else { return nil }
+        return localized(
+            """
+            While this site is offline, you can only block access or withdraw a consent. That \
+            applies here at once, and at other providers when the connection is back.
+            """)
     }
 
     /// A role's code, or a department, in words.

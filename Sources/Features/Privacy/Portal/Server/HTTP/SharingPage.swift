@@ -42,12 +42,13 @@ extension PortalHandler {
         let title = try await title(localized("Sharing"), of: account)
         return await page(title: title) { html in
             html.paragraph(
-                localized(
-                    """
-                    Changes take effect immediately. If you block access, the only exceptions are \
-                    emergencies, legal duties, and orders with their results.
-                    """
-                ), style: "lead")
+                ConsentWords.whileOffline(node)
+                    ?? localized(
+                        """
+                        Changes take effect immediately. If you block access, the only exceptions \
+                        are emergencies, legal duties, and orders with their results.
+                        """
+                    ), style: "lead")
             html.signingTools(stamping)
             for holding in holdings { holding.write(&html, audiences) }
             html.paragraph(ConsentWords.end, style: "quiet footnote")

@@ -1,0 +1,115 @@
+package import ArgumentParser
+package import CLIKit
+import CairnClient
+import FHIR
+import Identity
+import LedgerCore
+import NodeSupport
+
+extension OfflineFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .privacy: [OutboxCommand.self]
+    ]
+}
+
+/// `cairn outbox`
+struct OutboxCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "outbox", abstract: "Decide on offline writes that are held.",
+        discussion: """
+            A write made offline is held if its author was revoked or its patient erased before \
+            it reached the ledger. Needs a privacy officer's wallet. See docs/guides/offline.md.
+
+            """,
+        examples: """
+              cairn outbox list
+              cairn outbox release 07be… 90d1…
+            """,
+        subcommands: [
+            OutboxListCommand.self, OutboxReleaseCommand.self, OutboxDiscardCommand.self,
+        ])
+}
+
+/// `cairn outbox list`
+struct OutboxListCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list", abstract: "List the held writes, oldest first.",
+        examples: "  cairn outbox list")
+
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
+
+    func run() async throws {
+        try await server.show(OutboxRoutes.report.call(), output) { report in
+            let link = report.offlineSinceMs.map { "offline since \(Self.time($0))" } ?? "online"
+            let withdrawals = report.withdrawals.map {
+                "\($0.isObjection ? "objection" : "withdrawal of consent") \($0.consent): "
+                    + ($0.refusal.map { "refused (\($0)); sign it again" } ?? "waiting")
+            }
+            return ["\(link); \(report.waiting) waiting, \(report.held) held"] + withdrawals
+                + report.writes.flatMap(Self.lines)
+        }
+    }
+
+    private static func time(_ ms: UInt64) -> String { FHIRTime.minute(Int64(clamping: ms)) }
+
+    private static func lines(_ write: ListedWrite) -> [String] {
+        [
+            "", "\(write.id)", "  \(write.explanation)",
+            "  written \(time(write.writtenMs)) by \(write.authorName ?? "\(write.author)")",
+            "  " + (write.patients + write.records).joined(separator: ", "),
+        ] + (write.dependents == 0 ? [] : ["  dependents: \(write.dependents)"])
+    }
+}
+
+/// `cairn outbox release`
+struct OutboxReleaseCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "release", abstract: "Sign held writes, so that they go to the ledger.",
+        examples: "  cairn outbox release 07be… 90d1…")
+
+    @Argument(help: "The writes' ids, from `cairn outbox list`.")
+    var ids: [String]
+
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
+
+    func validate() throws { _ = try ids.map(LedgerArgument.id) }
+
+    func run() async throws {
+        try await server.withClient { client, wallet in
+            for id in try ids.map(LedgerArgument.id) {
+                let stamp = try wallet.defaultKey.stamp(intent: id, purpose: .approve)
+                let body = WriteApproval(approval: Hex.encode(Wire.encode(stamp.wire)))
+                try await client.answer(to: OutboxRoutes.release.call("\(id)", body: body))
+                output.tell("released \(id)", [("released", "\(id)")])
+            }
+        }
+    }
+}
+
+/// `cairn outbox discard`
+struct OutboxDiscardCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "discard", abstract: "Destroy a held write. This cannot be undone.",
+        examples: "  cairn outbox discard 07be… --dependents 2")
+
+    @Argument(help: "The write's id, from `cairn outbox list`.")
+    var id: String
+
+    @Option(help: "Confirms the number of later writes that are destroyed with it.")
+    var dependents = 0
+
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
+
+    func validate() throws { _ = try LedgerArgument.id(id) }
+
+    func run() async throws {
+        let body = DiscardedDependents(dependents: dependents)
+        try await server.withClient { client, _ in
+            try await client.answer(to: OutboxRoutes.discard.call(id, body: body))
+            output.tell("discarded \(id)", [("discarded", id)])
+        }
+    }
+}

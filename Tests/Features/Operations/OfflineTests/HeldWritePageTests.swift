@@ -1,0 +1,53 @@
+import CairnClient
+import FHIR
+import FeatureKit
+import Identity
+import LedgerCore
+@testable import NodeTestSupport
+import OfflineWrites
+import Testing
+
+@Suite("The privacy officer's decisions on held writes")
+struct HeldWritePageTests {
+    @Test func releasesOneAndDiscardsAnotherWithItsDependent() async throws {
+        try await OfflineSite.with { site in
+            let (officer, colleague) = (site.officer, site.clinic.administrator)
+            try await site.cut()
+            try await site.write("Condition", "kept", #","code":{"text":"Asthma"}"#)
+            try await site.write("Condition", "wrong")
+            try await site.write("Condition", "wrong", #","code":{"text":"Gout"}"#)
+            try await site.reconnect(unseen: [
+                .revokeRole(person: site.doctor.id, role: "practitioner")
+            ])
+            let page = try await officer.get("/outbox")
+            #expect(page.shows("Dr Vale", "Ada Reed", "lost the role") && !page.shows("Asthma"))
+            #expect(try await colleague.get("/").shows("privacy officer: 3"))
+            #expect(try await !site.ada.get("/").shows("site-notice"))
+
+            let ids = site.clinic.node.outbox.held.map(\.id)
+            try #require(ids.count == 3)
+            func release(signedBy signer: TestPerson, for id: Digest) async throws -> Int {
+                let stamp = try signer.wallet.defaultKey.stamp(intent: id, purpose: .approve)
+                return try await officer.post(
+                    "/api/v1/outbox/\(ids[0])/release",
+                    json: #"{"approval":"\#(Hex.encode(Wire.encode(stamp.wire)))"}"#
+                ).status
+            }
+            #expect(try await release(signedBy: colleague, for: ids[0]) == 403)
+            #expect(try await release(signedBy: officer, for: ids[1]) / 100 == 4)
+            #expect(try await release(signedBy: officer, for: ids[0]) == 204)
+            try await colleague.wait("/patients/ada/records/Condition/kept", for: #""block":"#)
+
+            for (person, count, status) in [
+                (officer, 1, 403), (officer.byOwnKey, 0, 409), (officer.byOwnKey, 1, 204),
+                (officer.byOwnKey, 1, 404),
+            ] {
+                let reply = try await person.post(
+                    "/api/v1/outbox/\(ids[1])/discard", json: #"{"dependents":\#(count)}"#)
+                #expect(reply.status == status, "\(reply.text)")
+            }
+            #expect(try await colleague.find("Condition").map { $0.at("id") } == ["kept"])
+            #expect(try await officer.get("/outbox").shows("Nothing is held"))
+        }
+    }
+}
