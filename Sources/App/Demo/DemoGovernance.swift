@@ -15,9 +15,11 @@ struct DemoGovernance {
     private static let activationBlocks: UInt64 = 3
 
     /// A `URL#INVITATION` link for one member.
-    func invite() async throws -> String {
+    ///
+    /// - Parameter relay: The address that leads it to the hospital, if not the hospital's own.
+    func invite(through relay: String?) async throws -> String {
         let (url, invitation, _) = try await layout.client(.hospital).with { try await $0.invite() }
-        return "\(url)#\(invitation.text)"
+        return (relay.map { "https://\($0)" } ?? "\(url)") + "#\(invitation.text)"
     }
 
     /// Admits a member if its node has asked to join.

@@ -43,7 +43,7 @@ struct DemoLayout: Sendable {
     /// Where the hospital takes HL7 v2 messages and DICOM, unless the demo is basic.
     private(set) var connectorPorts: (mllp: Int, dicom: Int)?
     private var ports: [DemoMember: Int] = [:]
-    private var peerPorts: [DemoMember: Int] = [:]
+    private(set) var peerPorts: [DemoMember: Int] = [:]
 
     /// How many consecutive ports must be free: the basic members', then their peer listeners'.
     static func portCount(usingEtcd: Bool) -> Int { usingEtcd ? 6 : 3 }
@@ -93,7 +93,7 @@ struct DemoLayout: Sendable {
 
     /// Where a member listens for other members' nodes; `nil` if it does not.
     func peerAddress(_ member: DemoMember) -> String? {
-        peerPorts[member].map { "localhost:\($0)" }
+        peerPorts[member].map { "\(usesEtcd ? "localhost" : "127.0.0.1"):\($0)" }
     }
 
     func address(_ member: DemoMember) -> String { "localhost:\(ports[member] ?? 0)" }

@@ -20,6 +20,7 @@ final class DemoNetwork {
     /// In starting order.
     private var nodes: [(member: DemoMember, process: DemoProcess)] = []
     private var etcd: LocalEtcd?
+    private let clinicLink: DemoLink?
 
     /// How often the members are checked once the demo is ready.
     private static let watchMs = 200
@@ -29,6 +30,7 @@ final class DemoNetwork {
     /// Creates the data folder if it is missing.
     init(_ layout: DemoLayout) throws {
         self.layout = layout
+        clinicLink = try DemoLink(layout)
         do {
             try FileManager.default.createDirectory(
                 atPath: layout.browserWallets, withIntermediateDirectories: true)
@@ -65,12 +67,14 @@ final class DemoNetwork {
             if FileManager.default.fileExists(atPath: layout.genesis(member)) {
                 try launch(member, arguments(member))
             } else {
-                let link = try await governance.invite()
+                let link = try await governance.invite(
+                    through: clinicLink?.address(of: .hospital, from: member))
                 applicants.append((member, try launch(member, arguments(member, joining: link))))
             }
         }
         for (member, node) in applicants { try await admit(member, node, governance) }
         for node in nodes { try await waitUntilReady(node.process) }
+        try clinicLink?.offer()
     }
 
     private func startEtcd() async throws {
@@ -107,16 +111,20 @@ final class DemoNetwork {
         if let etcd {
             return arguments + (link == nil ? etcd.serveArguments : etcd.certificateArguments)
         }
+        if member == .clinic { arguments.append("--offline-writes") }
         // The hospital's port may differ from the previous run.
-        if link == nil { arguments += peerOption("--leader", .hospital) }
+        if link == nil { arguments += peerOption("--leader", .hospital, from: member) }
         // A follower knows only the ordering node, so it is told the followers before it. One
         // connection serves both directions.
         let partners = layout.members.dropFirst().prefix { $0 != member }
-        return arguments + partners.flatMap { peerOption("--partner", $0) }
+        return arguments + partners.flatMap { peerOption("--partner", $0, from: member) }
     }
 
-    private func peerOption(_ name: String, _ member: DemoMember) -> [String] {
-        layout.peerAddress(member).map { [name, "https://\($0)"] } ?? []
+    private func peerOption(_ name: String, _ target: DemoMember, from caller: DemoMember)
+        -> [String]
+    {
+        let address = clinicLink?.address(of: target, from: caller) ?? layout.peerAddress(target)
+        return address.map { [name, "https://\($0)"] } ?? []
     }
 
     private func waitUntilReady(_ node: DemoProcess) async throws {
@@ -150,6 +158,7 @@ final class DemoNetwork {
             // Ctrl-C reaches the members too. Pausing here lets the cancellation arrive first, so
             // that an orderly shutdown is not reported as a failure.
             try await Task.sleep(for: .milliseconds(Self.watchMs))
+            clinicLink?.follow()
             for (member, process) in ended {
                 let ending = "\(member.name) \(process.ending)."
                 // The report invites a kill, and a log would scroll its next steps away.

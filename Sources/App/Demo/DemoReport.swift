@@ -1,5 +1,6 @@
 import CLIKit
 import FHIR
+import SampleLogin
 
 /// What the demo prints once it is ready.
 struct DemoReport {
@@ -37,6 +38,8 @@ struct DemoReport {
         }
         lines += ["", "Open \(layout.url(.hospital)) and choose a person to log in as."]
         if layout.usesEtcd { return lines + failures }
+        lines.append(
+            "Cut and restore the clinic's link at \(layout.url(.clinic))\(SampleLink.path)")
         return lines + searches + dispensing + [
             "", "Ctrl-C stops \(layout.isBasic ? "both" : "all").",
         ]

@@ -92,6 +92,27 @@ struct SampleNetworkTests {
         let loaded = network.output.components(separatedBy: "\n").filter { $0.contains("created") }
         #expect(loaded.count == 2 && loaded.allSatisfy { $0.contains(" 0 failed") }, "\(loaded)")
         try await expectWholeTimeline(network)
+        try await expectTheLinkCanBeCut(network)
+    }
+
+    private func expectTheLinkCanBeCut(_ network: SampleNetwork) async throws {
+        func set(_ link: String, at url: String, _ headers: [String: String] = [:]) async throws
+            -> Int
+        {
+            try await HTTPClient(url: url).send(
+                "POST", "/console/sample/link", Data("link=\(link)".utf8),
+                type: "application/x-www-form-urlencoded", headers: headers
+            ).status
+        }
+        #expect(try await set("cut", at: network.hospital) == 404)
+        #expect(try await set("cut", at: network.clinic, ["Sec-Fetch-Site": "cross-site"]) == 403)
+        for (link, state) in [("cut", "\noffline since"), ("connected", "\nfollowing")] {
+            #expect(try await set(link, at: network.clinic) == 204)
+            try await Network.eventually("the clinic's link is \(link)") {
+                let ready = try await HTTPClient(url: network.clinic).get("/readyz")
+                return (ready.status == 200 && ready.text.contains(state), ready.text)
+            }
+        }
     }
 
     /// The files of one patient arrive side by side; whichever is first, all of it is theirs.

@@ -23,6 +23,17 @@ extension SampleLoginFeature: EndpointProvider {
                 "Starts a session as a sample person; only in a demo.", logIn,
                 problems: [403, 404, 429, 503])
         ) { try await SampleLoginHandler($0).logInAsSamplePerson() },
+        .page(
+            SampleLink.path, name: "sampleLink", permission: .open, traits: [],
+            summary: "The switch for the clinic's link; only in a demo.", problems: [404]
+        ) { try await SampleLinkHandler($0).switchLink() },
+        Endpoint(
+            .post, SampleLink.path, name: "switchSampleLink", permission: .open,
+            documentation: APIOperation(
+                summary: "Cuts or restores the clinic's link; only in a demo.",
+                body: [("application/x-www-form-urlencoded", APISchema.map(APISchema.string))],
+                answers: [(204, [])], problems: [403, 404, 413, 415])
+        ) { try await SampleLinkHandler($0).switchLink() },
     ]
 
     private static let logIn = Route<ChosenPerson, BrowserKeys>(.post, path)

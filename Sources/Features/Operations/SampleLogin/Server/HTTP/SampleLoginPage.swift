@@ -1,7 +1,9 @@
 package import ConsoleAssets
 package import ConsoleKit
+import FeatureKit
 package import HTTPKit
 package import HTTPTypes
+import LedgerRuntime
 import Localization
 import NodeSupport
 import SignIn
@@ -18,6 +20,9 @@ extension SampleLoginFeature: PageContributor, LogInPageContributor {
             try self.logins(for: head, handlers)
         }
         guard let logins = all, !logins.isEmpty else { return nil }
+        let clinic = FailureLog.attempt("reading the sample link") {
+            try SampleLink.read(fromDirectory: handlers.node.configuration.directory.path)
+        }
         return { html in
             html.styleSheet("sample.css")
             html.script("sample.js")
@@ -28,6 +33,14 @@ extension SampleLoginFeature: PageContributor, LogInPageContributor {
                     This is a demo, and everyone in it is invented. Choose a person to log in \
                     as, and log out to choose another.
                     """))
+            if let clinic {
+                let base = if case .remote(let url) = clinic { url } else { "" }
+                html.element("p") {
+                    $0.link(
+                        localized("Cut the clinic's link, and see it work offline"),
+                        base + SampleLink.path)
+                }
+            }
             html.element("ul", [("class", "sample-people")]) { html in
                 for login in logins { html.element("li") { link(login, &$0) } }
             }
