@@ -7,7 +7,7 @@ import Testing
 /// one during reconnection. The seed fixes the faults, not the timing of the processes.
 @Suite("An offline clinic under faults", .enabled(if: EtcdNetwork.isPossible, "needs etcd"))
 struct OfflineFaultTests {
-    enum Fault { case kill, fullDisk, cut }
+    enum Fault { case kill, fullDisk, killOnFullDisk, cut }
 
     struct Outage {
         /// Whether the link keeps the bytes and delivers them late, instead of closing.
@@ -46,7 +46,10 @@ struct OfflineFaultTests {
     /// Each fault occurs once in each phase.
     private static func plan(_ item: SeededCase) -> [Outage] {
         var random = item.random
-        let faults: [Fault] = [.kill, .cut] + (SmallDisk.isPossible ? [.fullDisk] : [])
+        var faults: [Fault] = [.kill, .cut]
+        if SmallDisk.isPossible {
+            faults += Soak.isOn ? [.fullDisk, .killOnFullDisk] : [.fullDisk]
+        }
         return zip(faults.shuffled(using: &random), faults.shuffled(using: &random)).map {
             Outage(
                 // A node takes ten seconds to notice silence.
@@ -76,10 +79,12 @@ struct OfflineFaultTests {
         case .kill:
             try await site.clinic.kill()
             try await site.clinic.start()
-        case .fullDisk:
+        case .fullDisk, .killOnFullDisk:
             try await site.disk?.exhaust()
             try await Task.sleep(for: .milliseconds(500))
+            if fault == .killOnFullDisk { try await site.clinic.kill() }
             try await site.disk?.relieve()
+            if fault == .killOnFullDisk { try await site.clinic.start() }
         case .cut:
             site.cut()
             try await workload.awaitPending(2)
