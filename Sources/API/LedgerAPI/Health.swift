@@ -11,6 +11,7 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import OfflineWrites
+import Ordering
 import Replication
 
 /// Health and discovery endpoints. They are unauthenticated, so they reveal nothing private.
@@ -118,7 +119,10 @@ extension LedgerHandler {
         for hold in node.holds {
             if let reason = hold.reason { lines.append("not \(hold.what): \(reason)") }
         }
-        if let problem = node.access.log.problem { lines.append("audit log: \(problem)") }
+        if let problem = node.access.log.problem {
+            let isOutage = problem == OrderingProblem.error(.unreachable).message
+            lines.append("audit log: \(isOutage ? "its root waits for the ledger" : problem)")
+        }
         lines += node.services.all((any HealthSource).self).flatMap { $0.healthWarnings }
         for state in node.publication.states {
             if let problem = state.problem { lines.append("witness \(state.name): \(problem)") }

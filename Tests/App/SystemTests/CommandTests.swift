@@ -42,6 +42,7 @@ struct CommandTests {
         ["client"], ["client", "add"], ["client", "list"], ["client", "remove"],
         ["guest"], ["guest", "add"], ["guest", "list"], ["guest", "link"], ["guest", "stop"],
         ["guest", "start"], ["guest", "hand-over"], ["guest", "remove"],
+        ["outbox"], ["outbox", "list"], ["outbox", "release"], ["outbox", "discard"],
         ["epcis"], ["epcis", "capture"], ["epcis", "events"],
         ["pack"], ["pack", "verify"], ["pack", "journey"], ["pack", "stock"],
         ["pack", "shipments"],

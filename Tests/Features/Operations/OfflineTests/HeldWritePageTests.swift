@@ -1,14 +1,44 @@
 import CairnClient
+import Erasure
 import FHIR
 import FeatureKit
 import Identity
 import LedgerCore
+import LedgerRuntime
+import NodeSupport
 @testable import NodeTestSupport
 import OfflineWrites
+import RecordStore
 import Testing
 
 @Suite("The privacy officer's decisions on held writes")
 struct HeldWritePageTests {
+    @Test func anErasureIsNotReportedBeforeTheDecision() async throws {
+        try await OfflineSite.with { site in
+            let erasure = ErasureContractCommand.request(
+                records: try await site.clinic.node.records.erasureScope(.subject("ada")).map(
+                    \.record),
+                ground: "unlawful", reason: "checked")
+            try await site.cut()
+            try await site.write("Condition", "late")
+            try await site.reconnect(unseen: [erasure.bytes], to: "erasure", by: site.officer)
+            let node = site.clinic.node
+            try await site.network.eventually("the erasure waits") {
+                node.services[Eraser.self].problem?.contains("/outbox") == true
+            }
+            #expect(try node.engine.state.openErasures().count == 1)
+            let list = try await site.officer.get("/api/v1/outbox")
+            #expect(list.shows("patient-erased") && !list.shows("Reed"), "\(list.text)")
+            let id = try #require(try list.json.at("writes.id"))
+            let reply = try await site.officer.byOwnKey.post(
+                "/api/v1/outbox/\(id)/discard", json: #"{"dependents":0}"#)
+            try #require(reply.status == 204, "\(reply.text)")
+            try await site.network.eventually("it is reported") {
+                try node.engine.state.openErasures().isEmpty
+            }
+        }
+    }
+
     @Test func releasesOneAndDiscardsAnotherWithItsDependent() async throws {
         try await OfflineSite.with { site in
             let (officer, colleague) = (site.officer, site.clinic.administrator)

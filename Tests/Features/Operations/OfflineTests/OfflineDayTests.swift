@@ -17,6 +17,7 @@ struct OfflineDayTests {
             let pharmacist = try await site.clinic.enrol(.pharmacist)
             try await site.hospital.put("Patient", "eve", #","name":[{"family":"Frost"}]"#)
             try await site.hospital.share(patient: "eve", with: site.clinic)
+            _ = try await site.sign("permit", to: site.hospital)
             try await doctor.wait("/fhir/Patient", for: "Frost")
             let earlier = try #require(try await prescribe("earlier", site).json.at("token"))
             #expect(try await !doctor.get("/").shows("site-notice"))
@@ -37,6 +38,7 @@ struct OfflineDayTests {
                 "/api/v1/prescriptions/dispense", json: #"{"token":"\#(earlier)","quantity":"1"}"#)
             #expect(dispense.status == 409 && dispense.shows("cancelled"), "\(dispense.text)")
             try await site.hospital.administrator.wait("/fhir/ServiceRequest", for: "4548-4")
+            try await site.hospital.administrator.wait("/fhir/AllergyIntolerance", for: "Latex")
         }
     }
 

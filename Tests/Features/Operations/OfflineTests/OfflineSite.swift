@@ -43,14 +43,18 @@ struct OfflineSite {
     /// - Parameter unseen: a command about people that the clinic's administrator sent just before
     ///   the cut, and whose block the clinic gets only now.
     func reconnect(unseen: [PeopleCommand] = []) async throws {
+        try await reconnect(unseen: unseen.map(\.bytes), to: "people", by: clinic.administrator)
+    }
+
+    func reconnect(unseen: [[UInt8]], to contract: String, by author: TestPerson) async throws {
         let engine = clinic.node.engine
         let key = engine.stampKey
         try await network.stop(clinic)
         try await network.start(hospital)
         for command in unseen {
             let intent = try StampedIntent(
-                contract: "people", command: command.bytes, channel: engine.channel,
-                wallet: clinic.administrator.wallet, nowMs: network.nowMs, nonce: Fresh.identifier()
+                contract: contract, command: command, channel: engine.channel,
+                wallet: author.wallet, nowMs: network.nowMs, nonce: Fresh.identifier()
             )
             let transaction = try UnverifiedTransaction(
                 intentBytes: intent.intentBytes, stamps: intent.stamps, attachment: Attachment())

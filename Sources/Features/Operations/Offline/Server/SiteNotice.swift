@@ -49,7 +49,10 @@ private struct SiteNotice {
         }
         guard let caller else { return }
         let own = withdrawals.filter { $0.people.contains(caller.person) }
-        if !own.isEmpty { notice("withdrawn") { $0.text(Self.words(for: own)) } }
+        // Staff who signed for a patient would take it to be about each chart that they open.
+        if !own.isEmpty, caller.holds(.patient) || caller.holds(.guardian) {
+            notice("withdrawn") { $0.text(Self.words(for: own)) }
+        }
         let held = status.held + withdrawals.count { $0.refusal != nil }
         guard isStaff, held > 0 else { return }
         notice("held") { html in
