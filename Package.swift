@@ -148,7 +148,7 @@ struct Feature {
                 swiftSettings: settings)
         ]
         if let contract {
-            let below = ["Contracts"] + uses.filter { $0.hasSuffix("Contract") }
+            let below = ["Contracts"] + uses.filter { $0.hasSuffix("Contract") || $0 == "Wasm" }
             targets.append(
                 .target(
                     name: contract, dependencies: below.map { .target(name: $0) },
@@ -261,6 +261,7 @@ let features = [
     Feature(
         .operations, "Offline", uses: ["Consent", "Erasure"], [.assets, .tests],
         settings: unoptimised),
+    Feature(.operations, "Programs", uses: ["Wasm"], [.contract, .tests], settings: unoptimised),
     Feature(.operations, "Replicas", uses: ["Erasure"]),
     Feature(.operations, "SampleLogin", [.assets], settings: unoptimised),
     Feature(
@@ -284,6 +285,7 @@ let system: [Target] = [
         name: "CSealedVFS", path: "Sources/System/CSealedVFS",
         linkerSettings: [.linkedLibrary("sqlite3")]),
     .target(name: "CCatalogs", path: "Sources/System/CCatalogs", exclude: ["po"]),
+    .target(name: "CWasmtime", path: "Sources/System/CWasmtime"),
     .target(name: "CPKCS11", path: "Sources/System/CPKCS11"),
     .target(
         name: "CDCMTK", path: "Sources/System/CDCMTK",
@@ -312,6 +314,7 @@ let core: [Target] = [
     target(
         .core, "Identity",
         ["CPKCS11", "CivilTime", "LedgerCore", asn1, cryptoExtras, httpTypes, jwt, x509]),
+    target(.core, "Wasm", ["CWasmtime", "Contracts"]),
     target(.core, "VaultJournal", ["LedgerCore"], settings: alwaysOptimised),
     target(
         .core, "Vault",

@@ -6,3 +6,5 @@ cd "$(dirname "$0")/.."
 Scripts/check-swift.sh
 Scripts/install-packages.sh
 tuned_swift build "${build_flags[@]}" --product cairn
+Scripts/wasmtime.sh .build/release ||
+    echo "warning: without wasmtime, this build cannot run members' programs" >&2

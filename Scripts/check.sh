@@ -7,6 +7,7 @@ cd "$(dirname "$0")/.."
 Scripts/check-swift.sh
 Scripts/install-packages.sh --tests
 swift build "${debug_flags[@]}" --build-tests --disable-xctest
+Scripts/wasmtime.sh "$debug_folder/debug"
 report=$debug_folder/test-report.xml
 rm -f "$report"
 swift test "${debug_flags[@]}" --skip-build --disable-xctest --enable-swift-testing \

@@ -19,6 +19,7 @@ declare -A homes=(
     [claims]=Features/Insurance/Insurance/Contract
     [packs]=Features/Pharmacy/SupplyChain/Contract
     [prescriptions]=Features/Pharmacy/Prescriptions/Contract
+    [programs]=Features/Operations/Programs/Contract
     [release]=Features/Privacy/Releases/Contract
     [studies]=Features/Research/Studies/Contract
 )

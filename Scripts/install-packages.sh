@@ -80,8 +80,8 @@ for entry in "${needed[@]}"; do
     file=${entry#*:}
     [ -e "/usr/$file" ] || [ -e "/usr/local/$file" ] || missing+=("${entry%%:*}")
 done
-# For Python's packages that tests install below .build; where it lies depends on Python's version.
-[ "${1:-}" != --tests ] || python3 -c 'import ensurepip, venv' 2>/dev/null || missing+=(python3-venv)
+# For wasmtime and the tests' tools, from PyPI; where it lies depends on Python's version.
+python3 -c 'import ensurepip, venv' 2>/dev/null || missing+=(python3-venv)
 [ ${#missing[@]} -gt 0 ] || exit 0
 
 command -v apt-get >/dev/null || fail \

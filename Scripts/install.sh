@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the built program, the Swift runtime libraries it needs, its manual page and its shell
+# Installs the built program, the Swift runtime libraries, wasmtime, its manual page and its shell
 # completions. The result runs without a Swift toolchain and can be moved as a whole.
 #
 # usage: Scripts/install.sh PREFIX
@@ -35,6 +35,9 @@ while read -r library; do
     strip --strip-unneeded -o "$stage/$name" "$library"
     install -D -m 644 "$stage/$name" "$prefix/lib/cairn/$name"
 done <<<"$libraries"
+
+# Not stripped: the program checks its digest.
+"$root/Scripts/wasmtime.sh" "$prefix/lib/cairn"
 
 strip -o "$stage/cairn" "$cairn"
 patchelf --set-rpath '$ORIGIN/../lib/cairn' "$stage/cairn"

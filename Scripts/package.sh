@@ -30,7 +30,7 @@ echo /etc/cairn.json >"$tree/DEBIAN/conffiles"
 printf 'Source: cairn\n\nPackage: cairn\nArchitecture: any\n' >"$scratch/debian/control"
 # Its messages are shown only if it fails: it warns that each Swift library has no version number.
 depends=$(cd "$scratch" && dpkg-shlibdeps -O --warnings=0 -l"$tree/usr/lib/cairn" \
-    "$tree/usr/bin/cairn" "$tree"/usr/lib/cairn/* 2>"$scratch/log") ||
+    "$tree/usr/bin/cairn" "$tree"/usr/lib/cairn/*.so* 2>"$scratch/log") ||
     { cat "$scratch/log" >&2; exit 1; }
 version=$("$tree/usr/bin/cairn" --version)
 architecture=$(dpkg --print-architecture)

@@ -47,6 +47,7 @@ step "build"
 tuned_swift build "${build_flags[@]}" --build-tests --disable-xctest \
     --disable-build-manifest-caching || exit 1
 wait "$installing" || [ -z "${CI:-}" ] || exit 1
+Scripts/wasmtime.sh .build/release || exit 1
 
 step "deployment files"
 wait "$checking"

@@ -67,6 +67,11 @@ let package = Package(
             "PrescriptionsContract",
             ["CivilTime", "LedgerCore", "Contracts", "SupplyChainContract", protobuf],
             path: "Features/Pharmacy/Prescriptions/Contract"),
+        .target(name: "CWasmtime", path: sources + "System/CWasmtime"),
+        shared("Wasm", ["CWasmtime", "LedgerCore", "Contracts"]),
+        shared(
+            "ProgramsContract", ["LedgerCore", "Contracts", "Wasm", protobuf],
+            path: "Features/Operations/Programs/Contract"),
         shared(
             "InsuranceContract", ["LedgerCore", "Contracts", protobuf],
             path: "Features/Insurance/Insurance/Contract"),
@@ -76,7 +81,8 @@ let package = Package(
         shared(
             "StandardContracts",
             [
-                "LedgerCore", "Contracts", "ReleasesContract", "SupplyChainContract",
+                "LedgerCore", "Contracts", "ProgramsContract", "ReleasesContract",
+                "SupplyChainContract",
                 "PrescriptionsContract", "InsuranceContract", "StudiesContract", protobuf,
             ]),
         shared("FHIR", ["CivilTime"]),

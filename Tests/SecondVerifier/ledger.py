@@ -263,7 +263,9 @@ class Ledger:
             people.apply(self, intent, command, signers)
 
     def declared(self, intent):
-        """The policy of a command about members or people, and the member that it concerns."""
+        """The policy of a proposed command, and the member that it concerns."""
+        if intent.contract == "programs":
+            return majority(self.roll()), self.people[intent.author].member
         command = read_command(intent)
         if intent.contract == "members":
             member = self.people[intent.author].member

@@ -17,6 +17,7 @@ enum Imports {
         "CivilTime": [],
         "SampleData": ["FHIR", "LedgerCore"],
         "Contracts": ["LedgerCore"],
+        "Wasm": ["CWasmtime", "Contracts", "LedgerCore"],
         "Etcd": ["Ordering"],
         "EtcdOrdering": ["Etcd", "LedgerCore", "Ordering"],
         "FHIRXML": ["FHIR", "CLibXML2"],
@@ -39,6 +40,7 @@ enum Imports {
         "SearchIndex": ["LedgerCore", "ChainStore", "CSealedVFS", "KeyValue"],
         "CairnClient": [
             "LedgerCore", "Contracts", "ReleasesContract", "StandardContracts", "Identity", "FHIR",
+            "ProgramsContract",
         ],
     ]
 
@@ -61,6 +63,7 @@ enum Imports {
     static let wrapped: [String: Set<String>] = [
         "GRDB": ["SearchIndex", "Terminology"],
         "GRDBSQLite": ["SearchIndex"],
+        "Wasm": ["ProgramsContract", "Programs", "Bench"],
         "JWTKit": ["Identity"],
         "X509": ["Identity"],
         "SwiftASN1": ["Identity"],
@@ -127,7 +130,7 @@ enum Imports {
             let pointsDown = layers.prefix { $0 != layer }.contains(other) || other == layer
             let isAllowed =
                 isContract(target)
-                ? ["LedgerCore", "Contracts"].contains(module) || isContract(module)
+                ? ["LedgerCore", "Contracts", "Wasm"].contains(module) || isContract(module)
                 : arrows[target]?.contains(module) ?? pointsDown
             guard isAllowed || module == "CivilTime" else {
                 return "\(target) must not import \(module)"

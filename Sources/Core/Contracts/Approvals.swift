@@ -80,15 +80,16 @@ package enum Approvals {
         try settle(&proposal, id, reason: nil, by: transaction.id, context, &state)
     }
 
-    /// Whether an intent may be proposed: by its author, about members or people, and within
-    /// windows.
+    /// Whether an intent may be proposed: by its author, about members or people or of a
+    /// `GovernedContract`, and within windows.
     private static func check(
         _ intent: Intent, _ outer: Intent, _ context: BlockContext, _ state: StateOverlay
     ) throws {
         guard intent.network == outer.network else { throw Refusal(.wrongNetwork) }
         guard intent.channel == outer.channel else { throw Refusal(.wrongChannel) }
         guard intent.author == outer.author else { throw Refusal(.stampMissing) }
-        guard try ContractVersions.active(intent, state).isProposable else {
+        let name = try ContractVersions.active(intent, state)
+        guard name.isProposable || state.governed(intent) != nil else {
             throw Refusal(.notProposable)
         }
         // `Recovery` picks trusted people by the intent's start, so limit how far it is backdated.

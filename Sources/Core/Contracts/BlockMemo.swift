@@ -20,6 +20,9 @@ final class BlockMemo {
     private var recordWriters: [RecordWriter: Bool] = [:]
     private var active: (contract: String, version: UInt32, name: Contracts.Name)?
     var decoder: (any EntryDecoder)?
+    /// Whether the state has only what membership transactions wrote.
+    var isMembershipOnly = false
+    var fuel = 0
 
     /// The cache key for a transaction signed only by its author, or on their behalf.
     private struct AuthorityKey: Hashable {

@@ -138,7 +138,7 @@ package enum Contracts {
         }
     }
 
-    /// Carries out a command about members or people.
+    /// Carries out a command about members or people, or an approved proposal.
     static func govern(
         _ intent: Intent, as name: Name, _ authority: Authority, _ context: BlockContext,
         state: inout StateOverlay
@@ -149,11 +149,14 @@ package enum Contracts {
                 intent.command, version: intent.contractVersion, authority, context, state: &state)
         case .people:
             try People.apply(intent, authority, state: &state)
-        default: throw Refusal(.notProposable)
+        default:
+            guard let contract = state.governed(intent) else { throw Refusal(.notProposable) }
+            if state.memo.isMembershipOnly { return }
+            try contract.govern(intent, authority, context, state: &state)
         }
     }
 
-    /// The policy of a `members` or `people` command, whether or not its version is active.
+    /// The policy of a command that can be proposed, whether or not its version is active.
     static func declared(
         by intent: Intent, author member: Identifier, _ state: StateOverlay
     ) throws -> DeclaredPolicy {
@@ -168,7 +171,9 @@ package enum Contracts {
             return try People.declared(
                 by: command(intent.command), version: intent.contractVersion,
                 atMs: intent.notBeforeMs, author: member, state)
-        default: throw Refusal(.notProposable)
+        default:
+            guard state.governed(intent) != nil else { throw Refusal(.notProposable) }
+            return DeclaredPolicy(policy: try VoterSet.majority(state), member: member)
         }
     }
 

@@ -34,6 +34,12 @@ package struct StateOverlay {
         baseMembers = members
     }
 
+    /// The fuel that programs have used in this block. A refusal does not undo it.
+    package var blockFuel: Int {
+        get { memo.fuel }
+        nonmutating set { memo.fuel = newValue }
+    }
+
     /// All members, sorted.
     func members() throws -> [Identifier] {
         let here = written.keys.compactMap { StateKey.memberID(inKey: $0.bytes) }

@@ -1,6 +1,7 @@
 package import Contracts
 import InsuranceContract
 import PrescriptionsContract
+import ProgramsContract
 import ReleasesContract
 import StudiesContract
 import SupplyChainContract
@@ -18,6 +19,7 @@ extension ContractRegistry {
         ReleaseContract.self,
         Packs.self,
         PrescriptionContract.self,
+        ProgramContract.self,
         ClaimsContract.self,
         StudyContract.self,
     ])

@@ -79,6 +79,8 @@ package struct Recovery {
     {
         do { return try execute() } catch let lacked as LackedVersion {
             throw lacked.halt(before: height)
+        } catch let failure as ExecutionFailure {
+            throw failure.halt(before: height)
         }
     }
 

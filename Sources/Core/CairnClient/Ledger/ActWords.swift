@@ -1,7 +1,8 @@
 import Identity
 package import LedgerCore
+import ProgramsContract
 
-/// Describes a `members` or `people` intent, for a person to read before signing it.
+/// Describes an intent that can be proposed, for a person to read before signing it.
 package enum ActWords {
     /// One line; commands that are not known here are named by contract and version.
     package static func text(_ intent: Intent) -> String {
@@ -9,6 +10,7 @@ package enum ActWords {
             switch intent.contract {
             case "members": members(intent.command)
             case "people": people(intent.command)
+            case "programs": ProgramCommand(bytes: intent.command)?.summary
             default: nil
             }
         return said ?? "a command of \(intent.contract) \(intent.contractVersion)"

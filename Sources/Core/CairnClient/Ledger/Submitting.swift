@@ -1,5 +1,7 @@
+import Contracts
 package import Identity
 package import LedgerCore
+import ProgramsContract
 
 /// A signed intent, ready to submit to a node.
 package struct StampedIntent: Sendable {
@@ -218,7 +220,7 @@ enum PeopleHint {
                 + "can add a key with `cairn person add-key`"
         case "key-not-yet": "this key is not valid yet; use another key until it is"
         case "proposal-expired", "proposal-closed": "`cairn network proposals` shows its status"
-        default: ""
+        default: RefusalReason(reason).programExplanation ?? ""
         }
     }
 }

@@ -24,7 +24,7 @@ struct MembershipReplay {
         self.channel = channel.name
         self.log = log
         self.activations = activations[...]
-        state = .empty
+        state = .empty.replayingMembership()
         timeMs = genesis.body.createdMs
         do {
             try Directory.found(genesis, channel: channel.name, state: &state)

@@ -180,6 +180,15 @@ extension LackedVersion {
     }
 }
 
+extension ExecutionFailure {
+    /// The error for halting before a block that this machine cannot execute.
+    package func halt(before height: UInt64) -> NodeError {
+        NodeError(
+            .halted, "halted before height \(height): \(message)",
+            hint: hint + ", then restart the node")
+    }
+}
+
 /// This node's block differs from the ordering node's.
 struct Divergence: Error {
     let error: NodeError

@@ -12,14 +12,18 @@ extension LedgerEngine {
     func hasVersions() throws -> Bool {
         let next = head.tip.height + 1
         guard let lacked = try ContractVersions.lacked(at: next, state.overlay) else { return true }
+        takeNoMore(because: lacked.halt(before: next))
+        return false
+    }
+
+    func takeNoMore(because error: NodeError) {
         shared.withLock { shared in
-            if shared.stopped == nil { shared.stopped = lacked.halt(before: next) }
+            if shared.stopped == nil { shared.stopped = error }
         }
         arrivals.close()
         gate.close()
         ordering.close()
         reconfigurations.step()
-        return false
     }
 
     /// Times out callers waiting for another node's decision, which may still come, and forgets

@@ -252,7 +252,9 @@ package final class LedgerEngine: Sendable {
         while try hasVersions(), let prepared = try await nextBatch() {
             CrashPoint.afterOrdering.pass()
             if halted != nil { return }
-            try await apply(prepared)
+            do { try await apply(prepared) } catch let failure as ExecutionFailure {
+                return takeNoMore(because: failure.halt(before: heads.height + 1))
+            }
         }
     }
 
