@@ -250,6 +250,7 @@ let features = [
     Feature(.fhir, "Views", [.tests], settings: strict),
     Feature(.operations, "Accounts", uses: ["Governance"], [.assets], settings: unoptimised),
     Feature(.operations, "Backup", [.tests]),
+    Feature(.operations, "Channels", [.contract, .tests], settings: unoptimised),
     Feature(.operations, "Governance", [.assets], settings: unoptimised),
     Feature(
         .operations, "Hosting", uses: ["Backup", "ChildProcess", "NetworkStatus"],

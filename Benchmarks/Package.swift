@@ -64,9 +64,13 @@ let package = Package(
             path: "Features/Pharmacy/Prescriptions/Contract"),
         shared("InsuranceContract", ["Contracts"], path: "Features/Insurance/Insurance/Contract"),
         shared("StudiesContract", ["Contracts"], path: "Features/Research/Studies/Contract"),
+        shared("ChannelsContract", ["Contracts"], path: "Features/Operations/Channels/Contract"),
         shared(
             "StandardContracts",
-            ["InsuranceContract", "PrescriptionsContract", "ReleasesContract", "StudiesContract"]),
+            [
+                "ChannelsContract", "InsuranceContract", "PrescriptionsContract",
+                "ReleasesContract", "StudiesContract",
+            ]),
         shared("FHIR", ["CivilTime"]),
         shared("FHIRPath", ["FHIR"]),
         shared("Compression", ["CZstd"]),

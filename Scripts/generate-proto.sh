@@ -16,6 +16,7 @@ declare -A homes=(
     [vault]=Core/Vault
     [sidecar]=Services/NodeSupport [notice]=Services/NodeSupport [directory]=Services/NodeSupport
     [backup]=Features/Operations/Backup [escrow]=Features/Operations/Backup
+    [channels]=Features/Operations/Channels/Contract
     [claims]=Features/Insurance/Insurance/Contract
     [packs]=Features/Pharmacy/SupplyChain/Contract
     [prescriptions]=Features/Pharmacy/Prescriptions/Contract

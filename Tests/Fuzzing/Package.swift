@@ -79,10 +79,13 @@ let package = Package(
             "StudiesContract", ["CivilTime", "LedgerCore", "Contracts", protobuf],
             path: "Features/Research/Studies/Contract"),
         shared(
+            "ChannelsContract", ["CivilTime", "LedgerCore", "Contracts", protobuf],
+            path: "Features/Operations/Channels/Contract"),
+        shared(
             "StandardContracts",
             [
                 "LedgerCore", "Contracts", "ProgramsContract", "ReleasesContract",
-                "SupplyChainContract",
+                "ChannelsContract", "SupplyChainContract",
                 "PrescriptionsContract", "InsuranceContract", "StudiesContract", protobuf,
             ]),
         shared("FHIR", ["CivilTime"]),

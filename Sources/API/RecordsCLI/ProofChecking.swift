@@ -12,7 +12,7 @@ enum ProofChecking {
         let trusted = try SnapshotChecking.trust(trust)
         let bytes = try FileWriting.read(proof, bytesMax: WireLimit.proofBytes)
         let report = try ProofVerifier(trust: trusted, known: known, witnesses: witnesses)
-            .verify(bytes, notBeforeMs: notBeforeMs)
+            .verify(ofAnyChannel: bytes, notBeforeMs: notBeforeMs)
         guard record == nil || record == report.record else {
             throw CommandFailure(
                 .checkFailed, "another-record",

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CLIKit
 import CairnClient
+import ChannelsContract
 import Contracts
 import FHIR
 import FeatureKit
@@ -58,6 +59,7 @@ struct ProofCommand: AsyncParsableCommand {
         help: "Prove that the log extends this checkpoint: a file or a number of leaves.")
     var since: String?
 
+    @OptionGroup var ledger: ChannelOptions
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
@@ -70,6 +72,10 @@ struct ProofCommand: AsyncParsableCommand {
         }
         guard height == nil || !state.isEmpty else {
             throw ValidationError("--height requires --state")
+        }
+        guard ledger.channel == CairnNode.channel || record == nil && height == nil && since == nil
+        else {
+            throw ValidationError("a private channel takes --state, without --height or --since")
         }
         guard target != nil else {
             throw ValidationError(
@@ -105,7 +111,7 @@ struct ProofCommand: AsyncParsableCommand {
             kind.key(id) != nil
         else { return nil }
         let query = height.map { "?height=\($0)" } ?? ""
-        return "/api/v1/ledger/\(CairnNode.channel)/state-proof/\(state[0])/\(state[1])\(query)"
+        return ledger.target("state-proof/\(state[0])/\(state[1])\(query)")
     }
 
     /// The path and query, with the size of the checkpoint that `--since` names.
@@ -124,7 +130,8 @@ struct ProofCommand: AsyncParsableCommand {
         guard let target = try request() else { return }
         try await server.withClient { client, _ in
             let answer = try await client.send(ClientRequest(.get, target))
-            guard (try? ProofFile.read(answer.body)) != nil else {
+            let isOfMain = (try? ProofFile.read(answer.body)) != nil
+            guard isOfMain || WireChannelProof(file: answer.body) != nil else {
                 throw ClientError.unexpected(what: "the body is not a valid proof")
             }
             try FileWriting.write(answer.body, to: out, isPrivate: withContent)

@@ -123,7 +123,8 @@ struct VerifyCommand: AsyncParsableCommand {
             Output.json(ProofChecking.json(report))
         } else {
             for step in report.steps { Output.line("ok  \(step.name): \(step.value)") }
-            Output.line("the proof is valid")
+            let scope = report.channel == "main" ? "" : " for the channel \(report.channel)"
+            Output.line("the proof is valid\(scope)")
         }
     }
 }

@@ -4,6 +4,7 @@ import Backup
 import BreakGlass
 import BulkExport
 import Care
+import Channels
 import ClinicalDocuments
 import Cohorts
 import Consent
@@ -84,6 +85,7 @@ package enum StandardFeatures {
         CareFeature.self,
         CorrectionsFeature.self,
         PatientIdentityFeature.self,
+        ChannelsFeature.self,
         EPCISFeature.self,
         SupplyChainFeature.self,
         FormularyFeature.self,

@@ -73,6 +73,9 @@ package struct ExecutedBlock: Sendable {
 
 /// Turns an ordered batch into a block: the same for every node, the same in replay.
 package struct Execution {
+    /// The name of the ledger that all members share.
+    package static let main = "main"
+
     package let network: Digest
     package let channel: String
     /// What headers name until the state says that etcd orders.
@@ -119,11 +122,20 @@ package struct Execution {
 
     /// Builds block 0 from the genesis file, with its state root.
     package func genesis(_ genesis: Genesis) throws -> ExecutedBlock {
+        try first(timeMs: genesis.body.createdMs) {
+            try Directory.found(genesis, channel: channel, state: &$0)
+        }
+    }
+
+    /// Builds block 0 from the entries that `found` writes.
+    package func first(
+        timeMs: UInt64, _ found: (inout StateOverlay) throws -> Void
+    ) throws -> ExecutedBlock {
         var state = StateOverlay(contracts: contracts, base: entry, members: members)
-        try Directory.found(genesis, channel: channel, state: &state)
-        let batch = Batch(timeMs: genesis.body.createdMs, seal: .now, submissions: [])
+        try found(&state)
+        let batch = Batch(timeMs: timeMs, seal: .now, submissions: [])
         return try seal(
-            height: 0, timeMs: genesis.body.createdMs, previous: .zero,
+            height: 0, timeMs: timeMs, previous: .zero,
             before: LedgerTip(height: 0, hash: .zero, timeMs: 0, log: LogTree()),
             batch: batch, outcomes: [], state: state)
     }
@@ -153,6 +165,11 @@ package struct Execution {
             context: context, verified: verified, refused: refused, isAccepted: isAccepted,
             lookUp: lookUp)
         for submission in submissions { try run.apply(submission, state: &state) }
+        if channel != Execution.main, try state.isChannel(),
+            let last = run.outcomes.last(where: { $0.refusal == nil })
+        {
+            state.set(.salt, encoded: last.transaction.id.bytes)
+        }
         return try seal(
             height: height, timeMs: timeMs, previous: tip.hash, before: tip, batch: batch,
             outcomes: run.outcomes, state: state)

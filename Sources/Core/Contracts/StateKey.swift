@@ -16,6 +16,9 @@ package struct StateKey: Hashable, Sendable {
         key = ByteKey(bytes)
     }
 
+    /// A key as the store or a proof has it.
+    package init(bytes: [UInt8]) { key = ByteKey(bytes) }
+
     /// A key in a contract's own namespace: `z`, the length of its name, the name, then `id`.
     package init(contract: Contracts.Name, _ id: [UInt8]) {
         let name = Array(contract.rawValue.utf8)
@@ -52,6 +55,9 @@ package struct StateKey: Hashable, Sendable {
     package static let etcd = StateKey(contract: .members, Array("etcd".utf8))
     /// The finality quorums that the members have voted for.
     package static let quorum = StateKey(contract: .members, Array("quorum".utf8))
+    /// Only on a private channel: the id of its last accepted transaction. Its headers become
+    /// public, and this keeps outsiders from testing guesses against their hashes.
+    package static let salt = StateKey(contract: .members, Array("salt".utf8))
     /// Who vouches for attributes of people.
     package static let authorities = StateKey("u", [])
     package static func member(_ id: Identifier) -> StateKey { StateKey("m", id.bytes) }

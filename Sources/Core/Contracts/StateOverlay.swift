@@ -94,6 +94,14 @@ package struct StateOverlay {
         write(key, Written(value: Wire.encode(message), applied: nil))
     }
 
+    /// Writes an entry that is already encoded.
+    package mutating func set(_ key: StateKey, encoded value: [UInt8]) {
+        write(key, Written(value: value, applied: nil))
+    }
+
+    /// Whether this is the state of a private channel, and not of main.
+    package func isChannel() throws -> Bool { try value(.salt) != nil }
+
     /// Writes an entry where what the applied state holds was read already.
     mutating func set(
         _ key: StateKey, _ message: some SwiftProtobuf.Message, applied: [UInt8]?

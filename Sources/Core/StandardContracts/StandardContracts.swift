@@ -1,3 +1,4 @@
+import ChannelsContract
 package import Contracts
 import InsuranceContract
 import PrescriptionsContract
@@ -16,6 +17,7 @@ extension ContractRegistry {
         Emergencies.self,
         AccessRoots.self,
         LedgerSettings.self,
+        ChannelRules.self,
         ReleaseContract.self,
         Packs.self,
         PrescriptionContract.self,

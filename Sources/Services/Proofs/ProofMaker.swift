@@ -152,18 +152,7 @@ package struct ProofMaker: Sendable {
     private func wire(
         _ made: StateProofMaker.Made, key: [UInt8], _ tiles: TileReader
     ) throws -> WireProvenState {
-        var wire = WireProvenState()
-        wire.key = key.field
-        switch made.proof.place {
-        case .present(let value):
-            wire.present = true
-            wire.value = value.field
-        case .empty: break
-        case .other(let path, let value):
-            wire.otherPath = path.bytes.field
-            wire.otherValue = value.field
-        }
-        wire.path = made.proof.siblings.map { $0.bytes.field }
+        var wire = WireProvenState(key: key, proof: made.proof)
         wire.seal = try proven(
             Seal(headerBytes: made.headerBytes, leaf: made.header.logSize), tiles)
         return wire

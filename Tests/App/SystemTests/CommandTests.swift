@@ -19,6 +19,8 @@ struct CommandTests {
         ["network", "keys"], ["network", "strike"], ["network", "role"],
         ["network", "ordering"], ["network", "ordering", "etcd"], ["network", "quorum"],
         ["network", "add-node"], ["network", "retire-node"],
+        ["channel"], ["channel", "create"], ["channel", "list"], ["channel", "add-member"],
+        ["channel", "close"],
         ["proof"], ["disclose"], ["verify"], ["sample"], ["bench"], ["snapshot"],
         ["snapshot", "export"],
         ["snapshot", "verify"], ["backup"], ["restore"], ["audit"], ["audit", "diff"],

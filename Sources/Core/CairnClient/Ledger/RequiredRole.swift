@@ -32,6 +32,7 @@ enum RequiredRole {
                 ? officer : administrator
         case ("release", 2): "the release policy does not name you as an approver"
         case ("release", 4): administrator
+        case ("channels", _): "\(administrator) at a member of the channel"
         case ("claims", _): patient
         case ("studies", 1): "this requires the researcher role"
         case ("studies", 2): officerOrAdministrator

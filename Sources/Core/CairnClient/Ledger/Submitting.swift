@@ -218,6 +218,8 @@ enum PeopleHint {
         case "no-recovery":
             "this person has no recovery plan in effect; an administrator "
                 + "can add a key with `cairn person add-key`"
+        case "unknown-channel", "channel-closed", "terms-differ":
+            "`cairn channel list` shows each channel's status, members and challenge period"
         case "key-not-yet": "this key is not valid yet; use another key until it is"
         case "proposal-expired", "proposal-closed": "`cairn network proposals` shows its status"
         default: RefusalReason(reason).programExplanation ?? ""

@@ -23,10 +23,20 @@ package struct ProvenEntry: Hashable, Sendable {
         guard let root = header.stateRoot else {
             throw ProofRefusal(.stateSealInvalid, "the state proof's header has no state root")
         }
+        let height = header.height - header.stateLag
+        try self.init(
+            wire, root: root, height: height, sealedMs: header.timeMs,
+            place: "after block \(height), committed in block \(header.height)")
+    }
+
+    /// Verifies the path to a state root that is already trusted.
+    init(
+        _ wire: WireProvenState, root: Digest, height: UInt64, sealedMs: UInt64, place: String
+    ) throws(ProofRefusal) {
         let key = [UInt8](wire.key)
         let mismatch = ProofRefusal(
             .stateMismatch, "the state entry does not match the state root")
-        guard let proof = ProvenEntry.proof(wire), !key.isEmpty else { throw mismatch }
+        guard let proof = wire.proof, !key.isEmpty else { throw mismatch }
         guard proof.holds(key: key, root: root) else {
             guard proof.showsInnerNode(key: key, root: root) else { throw mismatch }
             throw ProofRefusal(
@@ -34,12 +44,11 @@ package struct ProvenEntry: Hashable, Sendable {
         }
         self.key = key
         value = wire.present ? [UInt8](wire.value) : nil
-        height = header.height - header.stateLag
-        sealedMs = header.timeMs
+        (self.height, self.sealedMs) = (height, sealedMs)
         let what = StateEntryText.name(key)
         let found =
-            value.map { StateEntryText.value($0, key: key, atMs: header.timeMs) } ?? "none existed"
-        words = "\(what): \(found), after block \(height), committed in block \(header.height)"
+            value.map { StateEntryText.value($0, key: key, atMs: sealedMs) } ?? "none existed"
+        words = "\(what): \(found), \(place)"
     }
 
     private static func header(
@@ -63,26 +72,5 @@ package struct ProvenEntry: Hashable, Sendable {
             )
         }
         return header
-    }
-
-    /// Decodes the state proof; `nil` if it is malformed.
-    private static func proof(_ wire: WireProvenState) -> StateProof? {
-        guard wire.path.count <= StateProof.siblingsMax else { return nil }
-        var siblings = [Digest]()
-        for field in wire.path {
-            guard let digest = Digest(field) else { return nil }
-            siblings.append(digest)
-        }
-        if wire.present {
-            guard wire.otherPath.isEmpty, wire.otherValue.isEmpty else { return nil }
-            return StateProof(place: .present(value: [UInt8](wire.value)), siblings: siblings)
-        }
-        guard wire.value.isEmpty else { return nil }
-        if wire.otherPath.isEmpty {
-            return wire.otherValue.isEmpty ? StateProof(place: .empty, siblings: siblings) : nil
-        }
-        guard let other = Digest(wire.otherPath) else { return nil }
-        return StateProof(
-            place: .other(path: other, value: [UInt8](wire.otherValue)), siblings: siblings)
     }
 }

@@ -4,6 +4,7 @@ import Backup
 import BreakGlass
 import BulkExport
 import Care
+import Channels
 import ClinicalDocuments
 import Cohorts
 import Consent
@@ -226,6 +227,7 @@ struct Participant: Sendable {
         .init(withoutPatientData: SignInEndpoints.self),
         .init(withoutPatientData: SampleLoginFeature.self),
         .init(withoutPatientData: DirectoryFeature.self),
+        .init(withoutPatientData: ChannelsFeature.self),
         .init(withoutPatientData: GovernanceFeature.self, stores: ["roster"]),
         .init(withoutPatientData: NetworkStatusFeature.self),
         .init(withoutPatientData: SetupFeature.self),

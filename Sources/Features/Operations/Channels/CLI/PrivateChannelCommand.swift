@@ -1,0 +1,176 @@
+package import ArgumentParser
+package import CLIKit
+import CairnClient
+import ChannelsContract
+import Contracts
+import FHIR
+import LedgerCore
+import NodeSupport
+
+extension ChannelsFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .members: [PrivateChannelCommand.self]
+    ]
+}
+
+/// `cairn channel`
+struct PrivateChannelCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "channel", abstract: "Manage ledgers that only some members see.",
+        discussion: """
+            A change takes effect once an administrator of each member concerned has run the same \
+            command. See docs/guides/private-channels.md.
+
+            """,
+        examples: """
+              cairn channel create trade --member Maker --member Pharmacy
+              cairn channel list
+            """,
+        subcommands: [
+            ChannelCreateCommand.self, ChannelListCommand.self, ChannelAddMemberCommand.self,
+            ChannelCloseCommand.self,
+        ])
+}
+
+/// What the commands that change a channel share.
+struct AgreementOptions: ParsableArguments {
+    @Argument(help: "The channel's name.")
+    var name: String
+
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
+
+    func validate() throws {
+        guard ChannelRules.isName(name) else {
+            throw ValidationError(
+                "a channel name has up to 64 lower-case letters, digits and hyphens, and is not "
+                    + "main")
+        }
+    }
+
+    /// Signs and submits a command, and prints where the channel stands.
+    func submit(_ command: @escaping @Sendable (PrivateChannelList) throws -> [UInt8]) async throws
+    {
+        try await server.withClient { client, wallet in
+            let call = try PrivateChannelRoutes.list.call()
+            let id = try await client.submit(
+                command(client.answer(to: call)), to: ChannelRules.name.rawValue, wallet,
+                channel: Execution.main)
+            let list = try await client.answer(to: call)
+            let status = list[name]?.status.rawValue ?? "declined"
+            let pending = (list[name]?.pending ?? []).map { "; " + list.words($0) }.joined()
+            output.tell(
+                "channel \(name): \(status)\(pending)",
+                [("channel", name), ("status", status), ("transaction", "\(id)")])
+        }
+    }
+}
+
+extension PrivateChannelList {
+    /// The member with this id or exact name.
+    func id(of text: String) throws -> Identifier {
+        let found = members.filter { "\($0.id)" == text || $0.name == text }
+        guard found.count == 1 else {
+            throw CommandFailure.usage(
+                "\(found.isEmpty ? "no member" : "more than one member") is called \(text)",
+                hint: "give one of: "
+                    + members.map { "\($0.id) (\($0.name))" }.joined(separator: ", "))
+        }
+        return found[0].id
+    }
+}
+
+/// `cairn channel create`
+struct ChannelCreateCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "create", abstract: "Propose a channel, or agree to a proposed one.",
+        examples: "  cairn channel create trade --member Maker --member Pharmacy")
+
+    @OptionGroup var agreement: AgreementOptions
+
+    @Option(help: "A member's name or id; repeat it for each. Your own is always included.")
+    var member: [String] = []
+
+    @Option(help: "How long an exit from the stopped channel can be challenged.")
+    var challengeSeconds = UInt32(ChannelCommand.challengeMsDefault / 1_000)
+
+    private var challengeMs: UInt64 { UInt64(challengeSeconds) * 1_000 }
+
+    func validate() throws {
+        guard !member.isEmpty, member.count <= ChannelRules.membersMax else {
+            throw ValidationError("give 1 to \(ChannelRules.membersMax) members with --member")
+        }
+        guard ChannelRules.challengesMs.contains(challengeMs) else {
+            throw ValidationError(
+                "--challenge-seconds must be 1 to \(ChannelRules.challengesMs.upperBound / 1_000)")
+        }
+    }
+
+    func run() async throws {
+        try await agreement.submit { [name = agreement.name, member, challengeMs] list in
+            ChannelCommand.create(
+                name, members: try member.map(list.id) + [list.member], challengeMs: challengeMs)
+        }
+    }
+}
+
+/// `cairn channel list`
+struct ChannelListCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list", abstract: "List your member's channels and their pending changes.",
+        examples: "  cairn channel list")
+
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
+
+    func run() async throws {
+        try await server.show(PrivateChannelRoutes.list.call(), output) { list in
+            guard !list.channels.isEmpty else { return ["no private channels"] }
+            let rows: [[String]] = list.channels.map { channel in
+                [
+                    channel.name, channel.status.rawValue,
+                    channel.anchoredHeight.map { "block \($0)" } ?? "-",
+                    PrivateChannel.period(channel.challengeMs), list.names(channel.members),
+                ]
+            }
+            let pending = list.channels.flatMap { channel in
+                channel.pending.map { "\(channel.name): \(list.words($0))" }
+            }
+            let heading = ["channel", "status", "anchored", "challenge", "members"]
+            return TextTable.lines([heading] + rows) + pending
+        }
+    }
+}
+
+/// `cairn channel add-member`
+struct ChannelAddMemberCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "add-member",
+        abstract: "Agree to a new member, who will see the channel's whole history.",
+        examples: "  cairn channel add-member trade Wholesaler")
+
+    @OptionGroup var agreement: AgreementOptions
+
+    @Argument(help: "The new member's name or id.")
+    var member: String
+
+    func run() async throws {
+        try await agreement.submit { [name = agreement.name, member] list in
+            ChannelCommand.add(name, member: try list.id(of: member))
+        }
+    }
+}
+
+/// `cairn channel close`
+struct ChannelCloseCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "close",
+        abstract: "Agree to make a channel read-only for good, or decline a proposed one.",
+        examples: "  cairn channel close trade")
+
+    @OptionGroup var agreement: AgreementOptions
+
+    func run() async throws {
+        try await agreement.submit { [name = agreement.name] _ in ChannelCommand.close(name) }
+    }
+}

@@ -1,0 +1,67 @@
+package import Contracts
+import LedgerCore
+import SwiftProtobuf
+
+/// Main's record of a channel's history. Each anchor's log extends the one before, from block 0 on.
+enum Anchors {
+    static func add(
+        _ anchor: WireAnchorChannel, of channel: WireChannelState, _ context: BlockContext,
+        _ state: inout StateOverlay
+    ) throws {
+        let final = try state.validators(among: channel.memberIDs)
+            .verify(anchor.head, network: context.network, channel: channel.name)
+        guard let last = try state.lastAnchor(of: channel.name), let root = Digest(last.root),
+            anchor.since.size == last.size, final.height > last.height
+        else { throw Refusal(.proofStale) }
+        let log = final.checkpoint
+        guard let path = [Digest](fields: anchor.since.path),
+            LogConsistency.holds(
+                oldSize: last.size, oldRoot: root, newSize: log.size, newRoot: log.root, path: path)
+        else { throw Refusal(.historyDiffers) }
+        record(final.header, size: log.size, root: log.root, context, &state)
+    }
+
+    static func record(
+        _ header: Header, size: UInt64, root: Digest, _ context: BlockContext,
+        _ state: inout StateOverlay
+    ) {
+        var anchor = WireAnchorState()
+        (anchor.channel, anchor.size, anchor.root) = (header.channel, size, root.bytes.field)
+        anchor.height = header.height - header.stateLag
+        anchor.stateRoot = (header.stateRoot?.bytes ?? []).field
+        (anchor.timeMs, anchor.sealedMs) = (context.timeMs, header.timeMs)
+        state.set(.anchor(header.channel, height: anchor.height), anchor)
+        state.set(.lastAnchor(header.channel), anchor)
+    }
+}
+
+extension StateOverlay {
+    /// On main: checks entries of a channel against the anchor that the proof names, of any age.
+    package func proven(_ bytes: [UInt8], inChannel name: String) throws -> ProvenEntries {
+        guard let proof = WireEntriesProof(command: bytes), !proof.hasHead,
+            let anchor = try anchor(of: name, height: proof.height),
+            let root = Digest(anchor.stateRoot)
+        else { throw Refusal(.proofInvalid) }
+        return try ProvenEntries(proof.entries, root: root, height: anchor.height)
+    }
+}
+
+extension WireChannelProof {
+    /// The first line of its file.
+    package static let magic = Array("cairn-channel-proof-1\n".utf8)
+
+    /// The proof as a file.
+    package var file: [UInt8] {
+        let body = Self.magic + Wire.encode(self)
+        return body + Digest.sha256(body).bytes
+    }
+
+    /// Reads a file; `nil` if any byte is altered.
+    package init?(file: [UInt8]) {
+        let body = Array(file.dropFirst(Self.magic.count).dropLast(Digest.size))
+        let proof = try? Wire.decode(
+            Self.self, from: body, what: "proof", limitBytes: WireLimit.proofBytes)
+        guard let proof, proof.file == file, !proof.entry.hasSeal else { return nil }
+        self = proof
+    }
+}
