@@ -115,6 +115,14 @@ groups:
           summary: Work for another member or system keeps failing
           description: The queue label says which work, and the node's log says why.
 
+      - alert: CairnChannelStuck
+        expr: cairn_channels_stuck > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A private channel takes no transactions, or makes none final
+          description: The node's log names the channel and the cause.
+
       # A member with one node never had two in sync.
       - alert: CairnNoReplicaInSync
         expr: >-

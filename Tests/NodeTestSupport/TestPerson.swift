@@ -182,10 +182,20 @@ struct TestPerson: Sendable {
         _ contract: String, _ command: [UInt8], version: UInt32 = 1,
         approvedBy others: [TestPerson] = []
     ) async throws -> Digest {
+        try await stamp(
+            contract, command, on: CairnNode.channel, version: version, approvedBy: others)
+    }
+
+    /// The same on any channel.
+    @discardableResult
+    func stamp(
+        _ contract: String, _ command: [UInt8], on channel: String, version: UInt32 = 1,
+        approvedBy others: [TestPerson] = []
+    ) async throws -> Digest {
         var random = SystemRandomNumberGenerator()
         let now = member.clock.now()
         let intent = Intent(
-            network: wallet.network, channel: CairnNode.channel, author: id,
+            network: wallet.network, channel: channel, author: id,
             notBeforeMs: now - 30_000, notAfterMs: now + 120_000, nonce: Identifier(using: &random),
             contract: contract, contractVersion: version, command: command
         ).bytes
@@ -201,7 +211,7 @@ struct TestPerson: Sendable {
         var request = WireSubmitRequest()
         request.items = [item]
         let reply = try await send(
-            "POST", "/api/v1/ledger/\(CairnNode.channel)/transactions", body: Wire.encode(request),
+            "POST", "/api/v1/ledger/\(channel)/transactions", body: Wire.encode(request),
             type: "application/x-protobuf")
         guard reply.status == 200 else { throw SharingParty.Refused(reason: reply.text) }
         let result = try required(

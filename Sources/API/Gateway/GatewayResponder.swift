@@ -132,8 +132,11 @@ package final class GatewayResponder: HTTPResponder {
                     throw error
                 }
             }
-            record.person = outcome?.caller.person
+        } else if GatewayResponder.namesPrivateChannel(match) {
+            // Without valid credentials, the channel is not found.
+            outcome = try? authenticate(request.head, channel, origin)
         }
+        record.person = outcome?.caller.person
         let tenant = outcome?.caller.tenant(at: authenticator.home)
         if let tenant, origin == nil { try connections.keep(channel, for: tenant) }
         guard (request.head.path ?? "").utf8.count <= GatewayLimits.targetBytesMax else {
@@ -243,6 +246,11 @@ package final class GatewayResponder: HTTPResponder {
     private static func isOpen(_ match: RouteTable.Match) -> Bool {
         guard case .found(let route, _) = match else { return false }
         return route.permission == .open
+    }
+
+    private static func namesPrivateChannel(_ match: RouteTable.Match) -> Bool {
+        guard case .found(let route, let arguments) = match else { return false }
+        return route.channel(in: arguments).map { $0 != CairnNode.channel } ?? false
     }
 
     private static func announcesBody(_ head: HTTPRequest) -> Bool {

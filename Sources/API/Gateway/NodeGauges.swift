@@ -28,6 +28,7 @@ enum NodeGauges {
             ordering(registry, node)
             outbox(registry, node, nowMs: clock())
             cosigners(registry, node)
+            channels(registry, node.ledgers.statuses)
             outside(registry, node)
             for status in node.services.all((any RetryStatusSource).self).map(\.status) {
                 let label = [("queue", status.name)]
@@ -98,6 +99,12 @@ enum NodeGauges {
         registry.gauge("cairn_etcd_recovering").set(etcd.isRecovering ? 1.0 : 0)
         registry.gauge("cairn_etcd_blocks_behind").set(Double(max(etcd.height ?? 0, head) - head))
         registry.gauge("cairn_etcd_clock_offset_seconds").set(Double(etcd.clockOffsetMs) / 1_000)
+    }
+
+    private static func channels(_ registry: PrometheusRegistry, _ all: [ChannelStatus]) {
+        registry.gauges(
+            "cairn_channel_height", by: "channel", all.map { ($0.name, Double($0.height)) })
+        registry.gauge("cairn_channels_stuck").set(Double(all.count { $0.problem != nil }))
     }
 
     /// Offline writes; nothing at a node that takes none.

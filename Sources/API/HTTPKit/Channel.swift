@@ -1,13 +1,30 @@
-import FeatureKit
+package import FeatureKit
 import NodeSupport
 
-extension Handlers {
-    /// Refuses channels that this node does not hold.
-    package func requireChannel(_ call: Call) throws {
-        guard call.argument(0) == CairnNode.channel else {
-            throw NodeError(
-                .notFound, "channel not found on this node",
-                hint: "GET /.well-known/cairn returns the channel name")
+extension Endpoint {
+    /// The channel that a request's path names, if this route has `{channel}`: it comes first.
+    package func channel(in arguments: [String]) -> String? {
+        !arguments.isEmpty && pattern.contains("{channel}") ? arguments[0] : nil
+    }
+}
+
+extension RouteHandler {
+    /// The ledger that the path names, or else the query's `channel`, or else `main`.
+    package var ledger: ChannelLedger {
+        get throws {
+            try ledger(
+                named: call.endpoint.channel(in: call.arguments) ?? parameters.value("channel")
+                    ?? CairnNode.channel)
         }
+    }
+
+    /// A ledger that the caller may use; any other is not found.
+    package func ledger(named name: String) throws -> ChannelLedger {
+        try node.ledgers.require(name, for: call.caller)
+    }
+
+    /// `main`, and the open private channels that the caller may use.
+    package var visibleLedgers: [ChannelLedger] {
+        [node.main] + node.ledgers.channels.filter { node.ledgers.admits(call.caller, to: $0.name) }
     }
 }

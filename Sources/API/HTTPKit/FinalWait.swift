@@ -44,7 +44,7 @@ enum FinalWait {
         if waits, !isAccepted {
             isAccepted = try await node.outbox.wait(for: pending, atMost: .milliseconds(waitMs))
         }
-        if isAccepted { return waits ? try await finish(response, node) : response }
+        if isAccepted { return waits ? try await finish(response, node.main) : response }
         response.headers[.cairnLedger] = "pending"
         if waits { (response.status, response.headers[.cairnFinal]) = (.accepted, "false") }
         return response
@@ -52,11 +52,11 @@ enum FinalWait {
 
     /// Waits for finality and reports it in `Cairn-Final`. A timeout changes only the status, to
     /// 202: the write is still durable and accepted.
-    static func finish(_ response: Response, _ node: CairnNode) async throws -> Response {
+    static func finish(_ response: Response, _ ledger: ChannelLedger) async throws -> Response {
         guard (200..<300).contains(response.status.code) else { return response }
         // All that was written lies below the log's size of this moment.
-        let size = node.engine.head.tip.log.size
-        let final = try await node.finality.wait(covering: size - 1, atMostMs: waitMs)
+        let size = ledger.engine.head.tip.log.size
+        let final = try await ledger.finality.wait(covering: size - 1, atMostMs: waitMs)
         var response = response
         response.headers[.cairnFinal] = final == nil ? "false" : "true"
         if final == nil { response.status = .accepted }

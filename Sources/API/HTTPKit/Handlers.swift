@@ -60,13 +60,18 @@ package final class Handlers: Sendable {
             throw sealed
         }
         let (call, waitsForFinal) = try FinalWait.split(call)
+        if waitsForFinal, let name = call.endpoint.channel(in: call.arguments),
+            name != CairnNode.channel
+        {
+            return try await FinalWait.finish(handle(call), node.ledgers.require(name))
+        }
         if node.outbox.isActive {
             return try await FinalWait.trackPending(node, isAsked: waitsForFinal) {
                 try await handle(call)
             }
         }
         let response = try await handle(call)
-        return waitsForFinal ? try await FinalWait.finish(response, node) : response
+        return waitsForFinal ? try await FinalWait.finish(response, node.main) : response
     }
 
     private func handle(_ call: Call) async throws -> Response {

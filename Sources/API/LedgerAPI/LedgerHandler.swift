@@ -1,15 +1,26 @@
+import FeatureKit
 package import HTTPKit
 import NodeSupport
 
 /// Answers the routes of the ledger, its log, its people and the node's storage.
 struct LedgerHandler: RouteHandler {
     let context: RouteContext
+    /// The one that the path names, or `main`.
+    let ledger: ChannelLedger
 
-    /// Refuses a path that names a channel which this node does not hold.
+    /// Refuses a path that names a channel which the caller may not use here.
     init(context: RouteContext) throws {
         self.context = context
-        guard !call.arguments.isEmpty, call.endpoint.pattern.contains("{channel}") else { return }
-        try handlers.requireChannel(call)
+        let named = context.call.endpoint.channel(in: context.call.arguments)
+        ledger = try context.ledger(named: named ?? CairnNode.channel)
+    }
+
+    /// Refuses what a private channel does not have.
+    func requireMain(for what: String) throws {
+        guard !ledger.isMain else { return }
+        throw NodeError(
+            .notFound, "a private channel has no \(what)",
+            hint: "its checkpoints are anchored on main: docs/design/channels.md")
     }
 }
 

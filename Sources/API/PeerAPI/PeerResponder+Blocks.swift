@@ -32,30 +32,38 @@ extension PeerResponder {
     /// A peer can decode only whole flushes, and one takes at most a second at 64 kbit/s.
     private static let flushBytes = 8 << 10
 
-    func blocks(_ request: BlockRequest, to peer: PeerDirectory.Node) throws -> Response {
-        guard !request.isProxied || node.consortium.canProxy else {
+    func blocks(_ request: BlockRequest, of ledger: ChannelLedger, to peer: PeerDirectory.Node)
+        throws -> Response
+    {
+        guard !request.isProxied || ledger.consortium.canProxy else {
             throw NodeError(.unavailable, "the peer is not connected to etcd itself")
         }
-        node.noteFollower(peer, from: request.height)
+        node.noteFollower(peer, from: request.height, on: ledger)
         logger.info(
             "a follower connected", metadata: ["node": "\(peer.id)", "from": "\(request.height)"])
         let isOver: @Sendable (UInt64) -> Bool = { [node, closing] next in
-            if request.isProxied, !node.consortium.canProxy { return true }
+            if request.isProxied, !ledger.consortium.canProxy { return true }
+            if !ledger.isMain {
+                // A channel that was opened again has another feed.
+                guard node.ledgers[ledger.name] === ledger,
+                    node.ledgers.isMember(peer.member, of: ledger.name)
+                else { return true }
+            }
             let state = node.engine.state
             return FailureLog.attempt("checking a follower's membership") { () -> Bool? in
                 guard !closing.isClosing, let member = try state.member(peer.member) else {
                     return true
                 }
                 // A removed member still gets the block that removes it.
-                if member.isStruck { return member.until < next }
+                if member.isStruck { return !ledger.isMain || member.until < next }
                 return try state.node(peer.id)?.retired != false
             } ?? true
         }
         return Response(
             status: .ok, headers: [.contentType: Response.octets, .cacheControl: "no-store"],
-            body: ResponseBody { [node] writer in
+            body: ResponseBody { writer in
                 let compressor = request.isCompressed ? StreamCompressor() : nil
-                try await node.feed.run(
+                try await ledger.feed.run(
                     from: request.height, tailBytes: request.tailBytes, isOver: isOver
                 ) { bytes in
                     guard let compressor else {

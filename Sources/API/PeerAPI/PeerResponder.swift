@@ -44,10 +44,9 @@ package struct PeerResponder: HTTPResponder {
         case blocks(BlockRequest), submission, checkpoint, cosignature, lost, fragments
         case head, cosign(isSlow: Bool), part(SubmissionPart)
 
-        init?(_ method: HTTPRequest.Method, _ target: RequestTarget) {
-            let parts = target.path.split(separator: "/").map(String.init)
+        /// - Parameter parts: of the path, without `channels/NAME`.
+        init?(_ method: HTTPRequest.Method, _ parts: [String], _ query: PeerQuery) {
             guard parts.count >= 3, parts[0] == "peer", parts[1] == "v1" else { return nil }
-            let query = PeerQuery(target.query)
             switch (method, parts[2], parts.count) {
             case (.get, "genesis", 3): self = .genesis
             case (.post, "joining", 3): self = .knock
@@ -62,7 +61,7 @@ package struct PeerResponder: HTTPResponder {
                 guard let part = SubmissionPart(query) else { return nil }
                 self = .part(part)
             case (.post, "submissions", 3): self = .submission
-            case (.get, "checkpoint", 3): self = .checkpoint
+            case (.get, "checkpoint", 3), (.post, "checkpoint", 3): self = .checkpoint
             case (.post, "cosignatures", 3): self = .cosignature
             case (.post, "lost", 3): self = .lost
             case (.post, "fragments", 3): self = .fragments
@@ -105,43 +104,65 @@ package struct PeerResponder: HTTPResponder {
         for provider in providers {
             if let response = try await provider.answer(call, self) { return response }
         }
-        guard let route = Route(request.method, RequestTarget(request.head.path ?? "/")) else {
+        let target = RequestTarget(request.head.path ?? "/")
+        var parts = target.path.split(separator: "/").map(String.init)
+        let name = parts.count > 4 && parts[2] == "channels" ? parts[3] : nil
+        if name != nil { parts.removeSubrange(2...3) }
+        guard let route = Route(request.method, parts, PeerQuery(target.query)) else {
             throw NodeError(.notFound, "no peer endpoint exists at this path")
         }
-        if route.isForGuests { return try await guest(route, der, request) }
+        if route.isForGuests, name == nil { return try await guest(route, der, request) }
         let peer = try await peer(der, on: context.channel)
+        if case .fragments = route, name == nil {
+            return try await fragments(request, of: peer, on: context.channel)
+        }
+        let ledger = try name.map { try channel($0, for: peer) } ?? node.main
+        return try await answer(route, request, from: peer, on: ledger)
+    }
+
+    /// A private channel, if the peer's member is in it. The refusal is the same for one that does
+    /// not exist, and temporary: this node may not have the block that adds the member yet.
+    package func channel(_ name: String, for peer: PeerDirectory.Node) throws -> ChannelLedger {
+        guard node.ledgers.isMember(peer.member, of: name) else {
+            throw NodeError(.unavailable, "the two nodes' members share no channel of this name")
+        }
+        return try node.ledgers.require(name)
+    }
+
+    private func answer(
+        _ route: Route, _ request: Request, from peer: PeerDirectory.Node, on ledger: ChannelLedger
+    ) async throws -> Response {
         switch route {
-        case .blocks(let wanted): return try blocks(wanted, to: peer)
-        case .part(let part): return try await take(part, request, from: peer)
+        case .blocks(let wanted): return try blocks(wanted, of: ledger, to: peer)
+        case .part(let part): return try await take(part, request, from: peer, on: ledger)
         case .submission:
             let limitBytes = WireLimit.submissionBytes
             let announced = request.headers[.contentLength].flatMap { Int($0) } ?? limitBytes
             try await submissionRoom.budget(of: peer.member).holding(announced) {
                 let bytes = try await body(request, limitBytes: limitBytes)
-                try await node.take(submission: bytes, from: peer)
+                try await node.take(submission: bytes, from: peer, on: ledger)
             }
             return Response.empty(.accepted)
-        case .checkpoint: return try checkpoint()
+        case .checkpoint: return try checkpoint(of: ledger)
         case .cosignature:
             let bytes = try await body(request, limitBytes: Checkpoint.noteBytesMax)
             guard let note = String(validating: bytes, as: UTF8.self) else {
                 throw MalformedBytes("checkpoint", .badField)
             }
-            try node.take(note: note)
+            try ledger.finality.add(Checkpoint(note: note))
             return Response.empty(.noContent)
         case .head:
-            return Response.bytes(node.engine.head.headerBytes, mediaType: Response.protobuf)
+            return Response.bytes(ledger.engine.head.headerBytes, mediaType: Response.protobuf)
         case .cosign(let isSlow):
             let bytes = try await body(request, limitBytes: Checkpoint.noteBytesMax)
             let offered = try Checkpoint(note: String(decoding: bytes, as: UTF8.self))
-            let answer = try await node.consortium.cosign(offered, from: peer.id, isSlow: isSlow)
+            let answer = try await ledger.consortium.cosign(offered, from: peer.id, isSlow: isSlow)
             return Response.bytes(Wire.encode(answer), mediaType: Response.protobuf)
         case .lost:
             let block = try await body(request, limitBytes: CairnNode.signedHeaderBytesMax)
-            try node.take(lost: block, from: peer)
+            try node.take(lost: block, from: peer, on: ledger)
             return Response.empty(.noContent)
-        case .fragments: return try await fragments(request, of: peer, on: context.channel)
-        case .genesis, .knock, .joining:
+        case .genesis, .knock, .joining, .fragments:
             throw NodeError(.notFound, "no peer endpoint exists at this path")
         }
     }
@@ -203,20 +224,23 @@ package struct PeerResponder: HTTPResponder {
     // MARK: Members
 
     private func take(
-        _ part: SubmissionPart, _ request: Request, from peer: PeerDirectory.Node
+        _ part: SubmissionPart, _ request: Request, from peer: PeerDirectory.Node,
+        on ledger: ChannelLedger
     ) async throws -> Response {
         try await submissionRoom.budget(of: peer.member).holding(part.sizeBytes) {
             let bytes = try await body(request, limitBytes: part.totalBytes - part.offset)
             let (arrived, submission) = try parts.add(bytes, as: part, of: peer.member)
-            if let submission { try await node.take(submission: submission, from: peer) }
+            if let submission {
+                try await node.take(submission: submission, from: peer, on: ledger)
+            }
             return Response.bytes(Array("\(arrived)".utf8), mediaType: "text/plain")
         }
     }
 
-    private func checkpoint() throws -> Response {
+    private func checkpoint(of ledger: ChannelLedger) throws -> Response {
         var answer = WireCheckpointAnswer()
-        answer.newest = Array(try node.finality.toCosign().note.utf8).field
-        if let final = try node.finality.final() { answer.final = Array(final.note.utf8).field }
+        answer.newest = Array(try ledger.finality.toCosign().note.utf8).field
+        if let final = try ledger.finality.final() { answer.final = Array(final.note.utf8).field }
         return Response.bytes(Wire.encode(answer), mediaType: Response.protobuf)
     }
 }

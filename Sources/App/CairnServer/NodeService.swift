@@ -116,6 +116,9 @@ struct NodeService: Service {
                 keysDue = .now + .seconds(2)
                 problems.report(
                     "cannot rotate a key", node.secrets.problem ?? node.unknownKeys?.message)
+                for channel in node.ledgers.statuses {
+                    problems.report("channel \(channel.name) is stuck", channel.problem)
+                }
             }
             problems.report("record sharing is delayed", node.sharing.problem)
             problems.report("the token index is behind", node.tokens?.problem)

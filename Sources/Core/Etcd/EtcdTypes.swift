@@ -44,6 +44,11 @@ package struct EtcdEntry: Sendable {
     package let revision: Int64
 
     package var text: String { String(decoding: value, as: UTF8.self) }
+
+    /// The entry with another value, such as the decrypted one.
+    package func with(_ value: [UInt8]) -> EtcdEntry {
+        EtcdEntry(key: key, value: value, revision: revision)
+    }
 }
 
 /// What a range holds, in the order of the keys.

@@ -59,6 +59,8 @@ struct EtcdLog: Sendable {
     let client: EtcdClient
     /// Ends with a slash.
     let prefix: String
+    /// `nil` on `main`.
+    var cipher: LogCipher?
 
     /// etcd refuses requests above 1.5 MiB; the largest submission has a little over one.
     static let batchBytesMax = 1_280 << 10
@@ -80,6 +82,13 @@ struct EtcdLog: Sendable {
         batches + String(repeating: "0", count: 20 - "\(height)".count) + "\(height)"
     }
 
+    /// A batch's or a submission's entry, decrypted.
+    func opened(_ entry: EtcdEntry) -> EtcdEntry { cipher?.open(entry) ?? entry }
+
+    private func put(_ key: String, _ value: [UInt8]) throws -> EtcdOperation {
+        .put(key, try cipher?.seal(value, as: key) ?? value)
+    }
+
     func readHead() async throws -> (entry: EtcdEntry?, revision: Int64) {
         let page = try await client.range(EtcdRange(head))
         return (page.entries.first, page.revision)
@@ -92,7 +101,7 @@ struct EtcdLog: Sendable {
 
     /// Queues a submission, and gives the revision at which it was.
     func enqueue(_ bytes: [UInt8]) async throws -> Int64 {
-        try await client.transact(then: [.put("\(queue)\(Digest.sha256(bytes))", bytes)]).revision
+        try await client.transact(then: [put("\(queue)\(Digest.sha256(bytes))", bytes)]).revision
     }
 
     /// Appends a batch and takes its submissions off the queue, unless the head has moved.
@@ -103,7 +112,7 @@ struct EtcdLog: Sendable {
         try await client.transact(
             if: [.value(head, logged.previous.value)],
             then: [
-                .put(key(ofBatch: logged.position.height), logged.value),
+                put(key(ofBatch: logged.position.height), logged.value),
                 .put(head, logged.position.value),
             ] + keys.map { .delete(EtcdRange($0)) }
         ).succeeded
@@ -113,7 +122,7 @@ struct EtcdLog: Sendable {
     func read(_ heights: ClosedRange<UInt64>) async throws -> [EtcdEntry] {
         let range = EtcdRange(
             key(ofBatch: heights.lowerBound), to: key(ofBatch: heights.upperBound + 1))
-        return try await client.range(range, limit: EtcdLog.pageEntries).entries
+        return try await client.range(range, limit: EtcdLog.pageEntries).entries.map(opened)
     }
 
     /// The queue as it was at a revision, the oldest first.
@@ -122,7 +131,7 @@ struct EtcdLog: Sendable {
         var entries = [EtcdEntry]()
         while true {
             let page = try await client.range(range, limit: EtcdLog.pageEntries, revision: revision)
-            entries += page.entries
+            entries += page.entries.map(opened)
             guard page.hasMore, let last = page.entries.last else {
                 return entries.sorted { $0.revision < $1.revision }
             }

@@ -8,9 +8,11 @@ extension EtcdOrdering {
     private static let takeoverMs = 500...750
     /// How much longer a node waits whose clock disagrees with etcd's and most members'.
     private static let skewedMs = 1_500
-    private static let probePause = Duration.milliseconds(500)
+    private static let resendPause = Duration.milliseconds(500)
+    /// Longer on a private channel: a node may have many, and `main` probes the same cluster.
+    private var probePause: Duration { .milliseconds(log.cipher == nil ? 500 : 2_000) }
     /// Longer, because etcd syncs each such probe to its log.
-    private static let writeProbePause = Duration.seconds(5)
+    private var writeProbePause: Duration { .seconds(log.cipher == nil ? 5 : 60) }
     /// Batches and history stay at least so long, for nodes that are a moment behind.
     private static let compactionPause = Duration.seconds(5)
 
@@ -36,7 +38,7 @@ extension EtcdOrdering {
                 if event.isDeletion {
                     shared.mirror?.dequeue(event.entry.key)
                 } else {
-                    shared.mirror?.enqueue(event.entry)
+                    shared.mirror?.enqueue(log.opened(event.entry))
                 }
             }
             shared.mirror?.revision = revision
@@ -59,7 +61,8 @@ extension EtcdOrdering {
             throw Waiting(description: "another node found etcd restored or rewritten")
         }
         let position = try mirror().position
-        guard puts.count == 1, let logged = LoggedBatch(puts[0].entry), logged.previous == position,
+        guard puts.count == 1, let logged = LoggedBatch(log.opened(puts[0].entry)),
+            logged.previous == position,
             head?.entry.value == logged.position.value
         else { throw rewritten(at: position.height) }
         return logged
@@ -110,7 +113,7 @@ extension EtcdOrdering {
         var before: (seen: Int64, expected: Int64) = (0, 0)
         var stalls = 0
         while true {
-            await shared.wait(atMost: EtcdOrdering.probePause) { $0.failure == nil }
+            await shared.wait(atMost: probePause) { $0.failure == nil }
             if let failure = shared.withLock({ $0.failure }) { throw failure }
             let mirror = try mirror()
             let entry = try await log.readHead().entry
@@ -137,7 +140,7 @@ extension EtcdOrdering {
     /// Fails when etcd still serves reads but no writes, as under its NOSPACE alarm.
     func probeWrites() async throws {
         while true {
-            try await Task.sleep(for: EtcdOrdering.writeProbePause)
+            try await Task.sleep(for: writeProbePause)
             try await log.client.requireWritable(log.head)
         }
     }
@@ -147,7 +150,7 @@ extension EtcdOrdering {
         while true {
             try await queue.waitForOutstanding()
             await queue.caughtUp()
-            try await Task.sleep(for: EtcdOrdering.probePause)
+            try await Task.sleep(for: EtcdOrdering.resendPause)
         }
     }
 

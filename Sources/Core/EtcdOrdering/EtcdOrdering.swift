@@ -46,13 +46,14 @@ package final class EtcdOrdering: Sendable {
 
     /// - Parameters:
     ///   - prefix: of the channel's keys; it ends with a slash.
+    ///   - secret: encrypts the values of a private channel.
     ///   - queue: takes the batches, and keeps submissions until a batch holds them.
     ///   - clock: milliseconds since 1970.
     package init(
-        client: EtcdClient, prefix: String, queue: FollowedOrdering, ledger: any OrderedLedger,
-        clock: @escaping @Sendable () -> UInt64
+        client: EtcdClient, prefix: String, secret: [UInt8]?, queue: FollowedOrdering,
+        ledger: any OrderedLedger, clock: @escaping @Sendable () -> UInt64
     ) {
-        log = EtcdLog(client: client, prefix: prefix)
+        log = EtcdLog(client: client, prefix: prefix, cipher: secret.map(LogCipher.init))
         self.queue = queue
         self.ledger = ledger
         self.clock = clock

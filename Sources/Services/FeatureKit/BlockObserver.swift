@@ -48,3 +48,13 @@ struct OrphanObserver: BlockObserver {
 
     func note(_ blocks: [ExecutedBlock]) { collector.note(blocks, from: node) }
 }
+
+extension ExecutedBlock {
+    /// Whether it accepted a transaction of one of these contracts.
+    package func accepts(anyOf contracts: [Contracts.Name]) -> Bool {
+        outcomes.contains {
+            $0.refusal == nil
+                && contracts.contains(Contracts.Name(rawValue: $0.transaction.intent.contract))
+        }
+    }
+}

@@ -15,12 +15,15 @@ package protocol OfflineCommandHandler: Sendable {
 }
 
 extension CairnNode {
-    /// Takes intents that authors built and stamped themselves.
+    /// Takes intents that authors built and stamped themselves, all for the same channel.
     ///
     /// - Parameter reader: what the caller may know of records that are there; `nil` hides nothing.
     package func submit(
         _ items: [SubmittedItem], caller: Caller, reader: RecordReader? = nil
     ) async -> [Result<SubmittedOutcome, NodeError>] {
+        if let name = items.lazy.compactMap(\.channel).first(where: { $0 != Self.channel }) {
+            return await submit(items, to: name, caller, reader)
+        }
         var results = await records.submit(items, caller: caller, reader: reader) {
             [records, services] intent, stamps in
             try records.requireOnline()

@@ -1,10 +1,10 @@
 import AccessAudit
 package import AccessPolicy
 import ChainStore
-package import Contracts
+import Contracts
 import Crypto
 package import Identity
-package import LedgerCore
+import LedgerCore
 package import LedgerRuntime
 package import NodeSupport
 package import OfflineWrites
@@ -74,12 +74,15 @@ package final class CairnNode: Sendable {
     package let tokens: TokenIndex?
     private let index: RecordIndex
     private let indexer: Indexer
-    private let forwarding = Forwarding()
+    /// `main`, and the private channels of this member.
+    package let ledgers: Ledgers
     /// Record writes that the ledger does not have yet.
     package let outbox: Outbox
 
-    /// The channel of an embedded network.
+    /// The channel that all members share.
     package static let channel = NodeIdentity.channel
+    /// Its ledger, of which `engine`, `reader` and `finality` are parts.
+    package var main: ChannelLedger { ledgers.main }
 
     /// Opens the node of a data directory; founds a network where there is none.
     ///
@@ -116,10 +119,9 @@ package final class CairnNode: Sendable {
             replays: ReplayGuard(
                 startSeconds: start, remembered: table.remembered, keep: table.keep),
             clock: clock)
-        if let problem = node.restored.problem ?? node.secrets.lacked {
+        if let problem = node.engine.held ?? node.secrets.lacked {
             node.engine.hold(because: problem)
         }
-        CheckpointFile(directory, node.finality).load()
         return node
     }
 
@@ -148,29 +150,17 @@ package final class CairnNode: Sendable {
         reader = LedgerReader(state: state, chain: chain)
         role = try await CairnNode.role(features, configuration, identity, recovery, indexer, tip)
         try await recovery.applyIndex(tip: tip, index: index, indexer: indexer, reader: reader)
-        restored = try RestoredLedger(directory, identity, PeerDirectory(state: state))
-        let (ordering, queue) = try CairnNode.ordering(
-            identity, tip: tip, state: state, forwarding: forwarding, clock: clock,
-            isHeld: restored.isHeld)
-        engine = LedgerEngine(
-            network: network, channel: channel, node: identity.node, state: state, chain: chain,
-            ordering: ordering, keys: OwnKeys(identity: identity, ledger: state), tip: tip,
-            headerBytes: headerBytes, stateHistoryBlocks: configuration.stateHistoryBlocks,
-            passkeys: PasskeyTable(directory.passkeys),
-            hasSpace: CairnNode.hasSpaceForBlocks(configuration, clock))
-        checkpoints = CheckpointSigner(channel: channel, keys: engine.keys, clock: clock)
-        finality = Finality(
-            signer: checkpoints, reader: reader, engine: engine,
-            hearing: try QuorumLease(directory, state, clock))
+        let main = try ChannelLedger(
+            configuration, identity, reader, head: (tip, headerBytes), name: channel,
+            passkeys: PasskeyTable(directory.passkeys), parent: nil, clock: clock)
+        (engine, checkpoints, finality) = (main.engine, main.checkpoints, main.finality)
+        (peers, feed, restored) = (main.peers, main.feed, main.restored)
+        (consortium, leaderFollower) = (main.consortium, main.leaderFollower)
+        ledgers = Ledgers(main)
+        services.add(ledgers)
         (publication, timestamps, witness) = try CairnNode.outside(
             configuration, finality, reader, checkpoints, clock)
-        (peers, feed) = (PeerDirectory(state: state), BlockFeed(reader: reader, engine: engine))
         invitations = try CairnNode.invitations(identity, directory, state, clock)
-        consortium = Consortium(
-            configuration, engine: engine, reader: reader, finality: finality, queue: queue,
-            clock: clock)
-        leaderFollower = try CairnNode.follower(
-            identity, directory, ordering: queue, engine: engine, reader: reader, clock: clock)
         secrets = try CairnNode.secrets(identity, directory, state, features, clock)
         let committer = Committer(
             network: network, channel: channel, node: identity.node, member: identity.member,
@@ -205,11 +195,6 @@ package final class CairnNode: Sendable {
         partners: [SharingTransport] = [], dialer: PeerDialer? = nil
     ) async throws {
         consortium.connect(dialer)
-        forwarding.set { [consortium] bytes in
-            if consortium.isOrdering { return await consortium.forward(bytes) }
-            return await transport?.submit(bytes) ?? .unreachable
-        }
-        defer { forwarding.set(nil) }
         let environment = WorkerEnvironment(
             outside: outside, partners: partners, consortium: consortium
         ) {
@@ -217,14 +202,23 @@ package final class CairnNode: Sendable {
         }
         let workers = services.all((any BackgroundWorker).self)
         for worker in workers { worker.prepare(environment) }
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            if let outside {
+        try await main.run(transport) {
+            await self.work(workers, environment)
+        } publish: { [outbox, observers, role] blocks in
+            guard await role?.mayPublish(blocks) ?? true else { return }
+            try await outbox.publish(blocks) {
+                for observer in observers { try observer.note(blocks) }
+            }
+            try role?.didPublish(blocks)
+        }
+    }
+
+    /// Runs all that works beside the ledger, until it is cancelled.
+    private func work(_ workers: [any BackgroundWorker], _ environment: WorkerEnvironment) async {
+        await withTaskGroup(of: Void.self) { group in
+            if let outside = environment.outside {
                 group.addTask { [publication] in await publication.run(outside) }
                 group.addTask { [timestamps] in await timestamps.run(outside) }
-            }
-            group.addTask { await self.consortium.run(following: self.following(transport)) }
-            group.addTask(executorPreference: SerialThread("cairn.final")) {
-                await CheckpointFile(self.configuration.directory, self.finality).run()
             }
             group.addTask { await self.tendVault() }
             group.addTask { await self.drainOutbox() }
@@ -241,14 +235,6 @@ package final class CairnNode: Sendable {
                 }
             }
             for worker in workers { group.addTask { await self.run(worker, environment) } }
-            try await engine.run { [outbox, observers, role] blocks in
-                guard await role?.mayPublish(blocks) ?? true else { return }
-                try await outbox.publish(blocks) {
-                    for observer in observers { try observer.note(blocks) }
-                }
-                try role?.didPublish(blocks)
-            }
-            group.cancelAll()
         }
     }
 
@@ -267,15 +253,14 @@ package final class CairnNode: Sendable {
     /// Takes nothing more; `run` ends when all that was accepted is done.
     package func stop() {
         role?.stop()
-        engine.stop()
+        for ledger in ledgers.channels + [main] { ledger.engine.stop() }
     }
 
     /// Closes the stores after `run` has ended.
     package func close() throws {
         access.log.close()
         for service in services.all((any ClosableService).self) { service.close() }
-        try engine.state.store.flush()
-        engine.state.store.close()
+        try main.close()
         try index.close()
         vault.close()
         lock.release()
@@ -292,17 +277,5 @@ package final class CairnNode: Sendable {
     }
 
     /// The channel's head with its newest checkpoint.
-    package func head() throws -> ChannelHead {
-        let (tip, headerBytes) = engine.head
-        return ChannelHead(
-            tip: tip, header: try Header(bytes: headerBytes),
-            checkpoint: try finality.newest())
-    }
-}
-
-/// Where a channel stands.
-package struct ChannelHead: Sendable {
-    package let tip: LedgerTip
-    package let header: Header
-    package let checkpoint: Checkpoint
+    package func head() throws -> ChannelHead { try main.head() }
 }

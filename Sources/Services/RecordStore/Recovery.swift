@@ -25,8 +25,15 @@ package struct Recovery {
     /// - Throws: `NodeError.damaged` if a block does not follow from the one before and the state.
     package func applyChain() async throws -> (tip: LedgerTip, headerBytes: [UInt8], replayed: Int)
     {
+        try await applyChain { try $0.genesis(identity.genesis) }
+    }
+
+    /// The same for a private channel, whose block 0 does not come from the genesis file.
+    package func applyChain(founding: (Execution) throws -> ExecutedBlock) async throws
+        -> (tip: LedgerTip, headerBytes: [UInt8], replayed: Int)
+    {
         var tip = try LedgerTip(readFrom: state.store)
-        if chain.last == nil { return try foundChain() }
+        if chain.last == nil { return try foundChain(founding) }
         var headerBytes = [UInt8]()
         if let tip {
             guard let place = try state.store.block(tip.height) else {
@@ -48,7 +55,7 @@ package struct Recovery {
             &records, state: state, submission: submission, verified: verified)
         {
             for entry in blocks.entries {
-                let executed = try apply(entry, of: blocks, after: tip)
+                let executed = try apply(entry, of: blocks, after: tip, founding)
                 try state.store.commit(executed.commit(at: entry.record.position))
                 try BlockWriter.prune(
                     state.store, at: executed.tip.height, keeping: stateHistoryBlocks)
@@ -65,8 +72,10 @@ package struct Recovery {
         return tip
     }
 
-    private func foundChain() throws -> (tip: LedgerTip, headerBytes: [UInt8], replayed: Int) {
-        let executed = try halting(before: 0) { try execution.genesis(identity.genesis) }
+    private func foundChain(_ founding: (Execution) throws -> ExecutedBlock) throws
+        -> (tip: LedgerTip, headerBytes: [UInt8], replayed: Int)
+    {
+        let executed = try halting(before: 0) { try founding(execution) }
         let position = try chain.append(height: 0, payload: executed.block.bytes)
         try chain.sync()
         try state.store.commit(executed.commit(at: position))
@@ -85,11 +94,12 @@ package struct Recovery {
     }
 
     private func apply(
-        _ entry: ReplayBatch.Entry, of blocks: ReplayBatch, after tip: LedgerTip?
+        _ entry: ReplayBatch.Entry, of blocks: ReplayBatch, after tip: LedgerTip?,
+        _ founding: (Execution) throws -> ExecutedBlock
     ) throws -> ExecutedBlock {
         let height = entry.record.height
         let executed = try halting(before: tip == nil ? 0 : height) {
-            guard let tip else { return try execution.genesis(identity.genesis) }
+            guard let tip else { return try founding(execution) }
             return try execution.apply(
                 entry.batch, submissions: entry.submissions, verified: blocks.verified,
                 refused: blocks.refused, after: tip)

@@ -17,12 +17,14 @@ package final class RestoredLedger: Sendable {
     /// Whether the node may not order yet, as of the start.
     package let isHeld: Bool
 
+    /// - Parameter creator: the node that proposed a private channel.
     package init(
-        _ directory: DataDirectory, _ identity: NodeIdentity, _ members: PeerDirectory
+        _ directory: DataDirectory, _ identity: NodeIdentity, _ members: PeerDirectory,
+        creator: Identifier? = nil
     ) throws {
         path = directory.restored
         var others = Set<Identifier>()
-        let orders = try identity.membership == nil && !members.isOrderedByEtcd()
+        let orders = try identity.isLeader(creator: creator) && !members.isOrderedByEtcd()
         if FileSystem.exists(path), orders {
             // Only active members with a node in service can be ahead and report it.
             let active = try members.members().filter { $0.until == nil }.map(\.id)

@@ -11,6 +11,7 @@ import Replication
 /// checkpoint.
 extension LedgerHandler {
     func audit() throws -> Response {
+        try requireMain(for: "audit stream")
         let parameters = try parameters
         try parameters.requireOnly(["from", "fromSize", "to", "toSize"])
         func place(_ height: String, _ size: String) throws -> AuditSource.Place? {

@@ -17,8 +17,8 @@ extension LedgerHandler {
 
     /// The channel's newest block and checkpoint.
     func head() throws -> HeadReport {
-        let head = try node.head()
-        let cosigned = try node.finality.cosignedTime()
+        let head = try ledger.head()
+        let cosigned = try ledger.finality.cosignedTime()
         return HeadReport(
             height: head.header.height, timeMs: head.header.timeMs, logSize: head.tip.log.size,
             hash: BlockHash.of(header: head.header.bytes), logRoot: head.tip.log.root,
@@ -32,17 +32,17 @@ extension LedgerHandler {
     func blocks() throws -> BlockList {
         let query = try LedgerQuery(call, ["before", "count"])
         let count = try query.count(usual: 20, atMost: GatewayLimits.pageItemsMax)
-        let newest = node.engine.head.tip.height
+        let newest = ledger.engine.head.tip.height
         let end = min(try query.number("before") ?? .max, newest + 1)
         let start = end - min(end, UInt64(count))
         return BlockList(
-            blocks: try (start..<end).reversed().map { try BlockSummary($0, node.reader) },
+            blocks: try (start..<end).reversed().map { try BlockSummary($0, ledger.reader) },
             before: start > 0 ? start : nil)
     }
 
     /// One block's header: its fields, and its exact bytes, of which the hash is made.
     func block() throws -> BlockReport {
-        let bytes = try node.reader.requireHeaderBytes(try height(of: call.argument(1)))
+        let bytes = try ledger.reader.requireHeaderBytes(try height(of: call.argument(1)))
         let header = try Header(bytes: bytes)
         return BlockReport(
             height: header.height, timeMs: header.timeMs, logSize: header.logSize + 1,
@@ -60,9 +60,9 @@ extension LedgerHandler {
         let query = try LedgerQuery(call, ["from", "count"])
         let count = try query.count(usual: 100, atMost: GatewayLimits.pageTransactionsMax)
         let from = Int(clamping: try query.number("from") ?? 0)
-        let block = try node.reader.whole(try height(of: call.argument(1)))
+        let block = try ledger.reader.whole(try height(of: call.argument(1)))
         let header = try Header(bytes: block.headerBytes)
-        let all = try node.reader.transactions(of: block)
+        let all = try ledger.reader.transactions(of: block)
         let reasons = Dictionary(
             block.refusals.map { ($0.index, $0.reason) }, uniquingKeysWith: { first, _ in first })
         let start = min(from, all.count)
@@ -83,7 +83,7 @@ extension LedgerHandler {
     /// The height of the block that a height or a hash names.
     private func height(of text: String) throws -> UInt64 {
         if let height = UInt64(text), String(height) == text {
-            guard height <= node.engine.head.tip.height else {
+            guard height <= ledger.engine.head.tip.height else {
                 throw NodeError(.notFound, "the chain has no block at height \(height)")
             }
             return height
@@ -93,7 +93,7 @@ extension LedgerHandler {
                 .badRequest, "invalid block height or hash",
                 hint: "specify a height, or a hash of 64 lowercase hex digits")
         }
-        guard let height = try node.reader.height(ofBlock: hash) else {
+        guard let height = try ledger.reader.height(ofBlock: hash) else {
             throw NodeError(.notFound, "the chain has no block with this hash")
         }
         return height

@@ -10,15 +10,15 @@ import StandardContracts
 /// The channel's contract versions, any pending activation, and the attribute authorities.
 extension LedgerHandler {
     func contracts() throws -> ContractsReport {
-        let table = try node.engine.state.contracts()
-        let members = try node.peers.members().filter { $0.until == nil }
+        let table = try ledger.engine.state.contracts()
+        let members = try ledger.peers.members().filter { $0.until == nil }
         let pending = ContractsReport.Activation(
             height: Int(clamping: table.pending.height), release: table.pending.release,
             versions: table.pending.versions.map {
                 .init(name: $0.contract, oldest: Int($0.oldest), newest: Int($0.version))
             })
         return ContractsReport(
-            height: try node.head().header.height, members: members.count,
+            height: try ledger.head().header.height, members: members.count,
             roll: members.map { .init(id: $0.id, name: $0.name) },
             contracts: table.contracts.map {
                 .init(
@@ -29,7 +29,7 @@ extension LedgerHandler {
             program: ContractRegistry.standard.versions.map {
                 .init(name: $0.contract, newest: Int($0.version))
             },
-            authorities: try node.engine.state.authorities().names.map {
+            authorities: try ledger.engine.state.authorities().names.map {
                 .init(attribute: $0.attribute, members: $0.members.map { Hex.encode([UInt8]($0)) })
             })
     }

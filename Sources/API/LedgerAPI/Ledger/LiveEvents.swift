@@ -26,7 +26,7 @@ extension LedgerHandler {
             throw NodeError(.badRequest, "blocks must be a positive integer")
         }
         let missed = try query.number("missed")
-        let newest = try node.head().header.height
+        let newest = try ledger.head().header.height
         var next = newest + 1 - min(newest + 1, missed ?? 1)
         if let last = call.header(.lastEventID) {
             guard let height = UInt64(last) else {
@@ -39,7 +39,8 @@ extension LedgerHandler {
             throw NodeError(.busy, "too many live streams are open", hint: "try again later")
         }
         let follower = LiveFollower(
-            node: node, lifecycle: handlers.lifecycle, place: place, next: next, blocksLeft: blocks,
+            node: node, ledger: ledger, lifecycle: handlers.lifecycle, place: place, next: next,
+            blocksLeft: blocks,
             caller: try caller, session: call.session, clock: handlers.clock)
         return Response(
             status: .ok,
@@ -60,6 +61,7 @@ extension HTTPField.Name {
 /// One stream.
 struct LiveFollower: Sendable {
     let node: CairnNode
+    let ledger: ChannelLedger
     let lifecycle: GatewayLifecycle
     let place: LiveStreams.Place
     let next: UInt64
@@ -86,9 +88,10 @@ struct LiveFollower: Sendable {
         let endMs = min(clock() + LiveFollower.lifetimeMs, session?.endsMs ?? .max)
         try await write("retry: 1000\n\n", to: &writer)
         while left > 0, lifecycle.phase != .stopping, clock() < endMs,
-            try node.people.canAct(caller.person, by: caller.key)
+            try node.people.canAct(caller.person, by: caller.key),
+            node.ledgers.admits(caller, to: ledger.name)
         {
-            let head = try node.head()
+            let head = try ledger.head()
             let end = min(head.header.height + 1, next + min(left, LiveFollower.pageBlocks))
             while next < end {
                 try await write(try event(next), to: &writer)
@@ -118,15 +121,15 @@ struct LiveFollower: Sendable {
     }
 
     private func event(_ height: UInt64) throws -> String {
-        let data = try Response.jsonBytes(BlockSummary(height, node.reader))
+        let data = try Response.jsonBytes(BlockSummary(height, ledger.reader))
         return "event: block\nid: \(height)\ndata: \(String(decoding: data, as: UTF8.self))\n\n"
     }
 
     private func checkpoint(_ head: ChannelHead) throws -> String {
         let checkpoint = head.checkpoint
-        let cosigners = checkpoint.cosigners(try node.reader.directory.members())
-        let behind = try node.finality.blocksBehind()
-        let quorum = try Consensus.quorum(node.engine.state.overlay)
+        let cosigners = checkpoint.cosigners(try ledger.reader.directory.members())
+        let behind = try ledger.finality.blocksBehind()
+        let quorum = try Consensus.quorum(ledger.engine.state.overlay)
         let members = cosigners.map { cosigner in
             JSONObject([
                 "id": "\(cosigner.member.id)", "name": JSONValue.keeping(cosigner.member.name),

@@ -11,13 +11,19 @@ import Proofs
 import Replication
 
 /// The channel's log as C2SP tlog-tiles, plus ready-made proofs. Hashes and signatures over hashes
-/// are public; transaction digests require authentication.
+/// are public on `main`; transaction digests require authentication.
 extension LedgerHandler {
     /// The newest published checkpoint, with the cosignatures of members and outside witnesses.
     func logCheckpoint() throws -> Response {
         try requireNoQuery()
         return Response.bytes(
-            Array(try node.publication.newest().note.utf8), mediaType: Response.text)
+            Array(try published().note.utf8), mediaType: Response.text)
+    }
+
+    /// A private channel has no outside witnesses, so it publishes what is final.
+    private func published() throws -> Checkpoint {
+        guard !ledger.isMain else { return try node.publication.newest() }
+        return try ledger.finality.final() ?? ledger.finality.newest()
     }
 
     /// A tile of the tree: leaf hashes at level 0, hashes of full lower tiles above that.
@@ -26,10 +32,11 @@ extension LedgerHandler {
         guard let level = UInt8(call.argument(1)), String(level) == call.argument(1), level < 64,
             let path = TilePath(segments: LogPath.segments(call.argument(2)))
         else { throw LogPath.malformed }
-        let hashes = try node.reader.tile(
-            level: level, index: path.index, width: path.width, size: node.engine.head.tip.log.size)
+        let hashes = try ledger.reader.tile(
+            level: level, index: path.index, width: path.width,
+            size: ledger.engine.head.tip.log.size)
         guard let hashes else { throw LogPath.absent }
-        return LogPath.immutable(hashes.flatMap(\.bytes), shared: true)
+        return LogPath.immutable(hashes.flatMap(\.bytes), shared: ledger.isMain)
     }
 
     /// What the leaves are: digests of transactions and hashes of blocks.
@@ -39,11 +46,11 @@ extension LedgerHandler {
             throw LogPath.malformed
         }
         let width = UInt64(LogTree.tileWidth)
-        let size = node.engine.head.tip.log.size
+        let size = ledger.engine.head.tip.log.size
         guard path.index <= size / width, size - path.index * width >= UInt64(path.width) else {
             throw LogPath.absent
         }
-        let entries = try node.reader.leaves(from: path.index * width, atMost: path.width)
+        let entries = try ledger.reader.leaves(from: path.index * width, atMost: path.width)
         guard entries.count == path.width else {
             throw NodeError(.damaged, "the log's entries cannot be read")
         }
@@ -54,13 +61,13 @@ extension LedgerHandler {
     func logConsistency() throws -> ConsistencyReport {
         let query = try LedgerQuery(call, ["from", "to"])
         let from = try query.required("from")
-        let to = try query.number("to") ?? node.publication.newest().size
+        let to = try query.number("to") ?? published().size
         guard from <= to else {
             throw NodeError(
                 .badRequest, "from is greater than to", hint: "specify the smaller size as from")
         }
         let root = try root(to)
-        guard let path = try node.reader.tiles(size: to).consistency(from: from) else {
+        guard let path = try ledger.reader.tiles(size: to).consistency(from: from) else {
             throw NodeError(.damaged, "a tile of the log is missing")
         }
         return ConsistencyReport(
@@ -72,7 +79,7 @@ extension LedgerHandler {
     func logInclusion() throws -> InclusionReport {
         let query = try LedgerQuery(call, ["leaf", "size"])
         let leaf = try query.required("leaf")
-        let size = try query.number("size") ?? node.publication.newest().size
+        let size = try query.number("size") ?? published().size
         let root = try root(size)
         guard leaf < size else {
             throw NodeError(.notFound, "a log of \(size) leaves has no leaf \(leaf)")
@@ -90,7 +97,8 @@ extension LedgerHandler {
             throw NodeError(
                 .badRequest, "invalid transaction id", hint: "expected 64 lowercase hex digits")
         }
-        guard let leaf = try node.reader.leaf(of: node.reader.state.requireNotPending(id)) else {
+        guard let leaf = try ledger.reader.leaf(of: ledger.reader.state.requireNotPending(id))
+        else {
             throw NodeError(.notFound, "the channel has no accepted transaction with this id")
         }
         let checkpoint = try await checkpoint(covering: leaf)
@@ -102,9 +110,9 @@ extension LedgerHandler {
 
     /// The published checkpoint, or, for a newer leaf, the next one that a quorum cosigns.
     private func checkpoint(covering leaf: UInt64) async throws -> Checkpoint {
-        let newest = try node.publication.newest()
-        if newest.size > leaf { return newest }
-        let final = try await node.finality.wait(covering: leaf, atMostMs: ProofMaker.waitMs)
+        let newest = try published()
+        if ledger.isMain, newest.size > leaf { return newest }
+        let final = try await ledger.finality.wait(covering: leaf, atMostMs: ProofMaker.waitMs)
         guard let final else {
             throw NodeError(
                 .unavailable, "no final checkpoint covers this entry yet",
@@ -116,7 +124,7 @@ extension LedgerHandler {
     /// The digest of an accepted transaction; `nil` where its bytes are not here.
     private func digest(of id: Digest) throws -> Digest? {
         do {
-            return try node.reader.accepted(id)?.transaction.digest
+            return try ledger.reader.accepted(id)?.transaction.digest
         } catch let error as NodeError where error.code == .gone {
             return nil
         }
@@ -125,8 +133,8 @@ extension LedgerHandler {
     /// A leaf's hash, and its path to the root of the log of `size` leaves.
     private func place(of leaf: UInt64, in size: UInt64) throws -> (hash: Digest, path: [Digest]) {
         let width = UInt64(LogTree.tileWidth)
-        guard let path = try node.reader.tiles(size: size).inclusion(of: leaf),
-            let hash = try node.reader.tile(
+        guard let path = try ledger.reader.tiles(size: size).inclusion(of: leaf),
+            let hash = try ledger.reader.tile(
                 level: 0, index: leaf / width, width: Int(leaf % width) + 1, size: size)?.last
         else { throw NodeError(.damaged, "a tile of the log is missing") }
         return (hash, path)
@@ -134,7 +142,7 @@ extension LedgerHandler {
 
     private func root(_ size: UInt64) throws -> Digest {
         if size == 0 { return TreeHash.empty }
-        guard let root = try node.finality.root(size: size) else {
+        guard let root = try ledger.finality.root(size: size) else {
             throw NodeError(.notFound, "the log has fewer than \(size) leaves")
         }
         return root

@@ -45,6 +45,13 @@ extension LedgerHandler {
                     ? "use parameters/network" : "expected \(2 * kind.idBytes) lowercase hex digits"
             )
         }
+        if !ledger.isMain, height == nil, since == nil,
+            let source = services.all((any ChannelProofSource).self).first
+        {
+            let proof = try await source.proof(ofState: key, on: ledger, main: node.proofs)
+            return Response.bytes(proof, mediaType: Response.octets)
+        }
+        try requireMain(for: "proofs with height or since")
         return Response.bytes(
             try await node.proofs.proof(ofState: key, height: height, since: since),
             mediaType: Response.octets)

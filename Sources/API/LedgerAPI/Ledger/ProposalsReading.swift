@@ -11,7 +11,7 @@ import NodeSupport
 extension LedgerHandler {
     /// Pending proposals, and decided ones that are still in the ledger's state.
     func proposals() throws -> ProposalList {
-        ProposalList(proposals: try node.engine.state.proposals().map { try report($0.1, $0.0) })
+        ProposalList(proposals: try ledger.engine.state.proposals().map { try report($0.1, $0.0) })
     }
 
     func proposal() throws -> ProposalReport {
@@ -20,7 +20,7 @@ extension LedgerHandler {
                 .badRequest, "invalid proposal id",
                 hint: "expected the id of the proposed intent: 64 lowercase hex digits")
         }
-        guard let proposal = try node.engine.state.proposal(id) else {
+        guard let proposal = try ledger.engine.state.proposal(id) else {
             throw NodeError(
                 .notFound, "proposal not found on the ledger",
                 hint: "proposals are removed some time after their deadline")
@@ -54,8 +54,8 @@ extension LedgerHandler {
         case .refused: .refused
         case .pending, .unspecified, .UNRECOGNIZED:
             // Use the clock too, because an idle ledger makes no blocks.
-            try node.engine.state.isOpen(
-                proposal, atMs: max(clock(), try node.head().header.timeMs))
+            try ledger.engine.state.isOpen(
+                proposal, atMs: max(clock(), try ledger.head().header.timeMs))
                 ? .waiting : .expired
         }
     }

@@ -9,6 +9,7 @@ import Replication
 extension LedgerHandler {
     func snapshot() async throws -> Response {
         try requireNoQuery()
+        try requireMain(for: "snapshots")
         let prepared = try await node.snapshots.prepare()
         return Response(
             status: .ok, headers: [.contentType: Response.octets, .cacheControl: "no-store"],

@@ -40,7 +40,11 @@ extension LedgerHandler {
     private func carryOut(
         _ items: [SubmittedItem], _ caller: Caller, _ reader: RecordReader
     ) async -> [Result<SubmittedOutcome, NodeError>] {
-        let refusals = items.map { SubmissionReader.refusal($0, caller) }
+        let refusals = items.map { item -> NodeError? in
+            // A chain keeps what it refuses, so an intent must never reach another channel's.
+            item.channel ?? ledger.name == ledger.name
+                ? SubmissionReader.refusal(item, caller) : LedgerProblem.error("wrong-channel")
+        }
         let permitted = zip(items, refusals).filter { $0.1 == nil }.map(\.0)
         var results =
             permitted.isEmpty

@@ -15,14 +15,15 @@ extension LedgerHandler {
             throw NodeError(
                 .badRequest, "invalid transaction id", hint: "expected 64 lowercase hex digits")
         }
-        guard let found = try node.reader.accepted(node.reader.state.requireNotPending(id)) else {
+        guard let found = try ledger.reader.accepted(ledger.reader.state.requireNotPending(id))
+        else {
             throw NodeError(.notFound, "the channel has no accepted transaction with this id")
         }
         let accept = call.header(.accept).map(MediaRange.list) ?? []
         if accept.contains(where: { $0.type == Response.protobuf }) {
             return Response.bytes(found.transaction.bytes, mediaType: Response.protobuf)
         }
-        return try .json(encoding: TransactionReport(found, node.reader))
+        return try .json(encoding: TransactionReport(found, ledger.reader))
     }
 }
 

@@ -54,6 +54,7 @@ extension LedgerHandler {
     func logTimestamps() throws -> TimestampList {
         let query = try LedgerQuery(call, ["before", "count"])
         let count = try query.count(usual: 20, atMost: GatewayLimits.pageItemsMax)
+        try requireMain(for: "timestamps")
         let sizes = node.timestamps.sizes(
             below: try query.number("before") ?? .max, atMost: count)
         return TimestampList(sizes: sizes, before: sizes.count == count ? sizes.last : nil)
@@ -79,6 +80,7 @@ extension LedgerHandler {
         guard let size = UInt64(call.argument(1)), String(size) == call.argument(1) else {
             throw NodeError(.badRequest, "the size must be a non-negative integer")
         }
+        try requireMain(for: "timestamps")
         guard let kept = try node.timestamps.kept(size) else {
             throw NodeError(
                 .notFound, "no checkpoint of this size has a timestamp",

@@ -72,15 +72,7 @@ extension PeerWiring {
             },
             confirm: leader.confirm,
             submit: { await link.submit($0, to: client) },
-            checkpoints: {
-                let answer = try Wire.decode(
-                    WireCheckpointAnswer.self, from: try await client.get("/peer/v1/checkpoint"),
-                    what: "checkpoints", limitBytes: 2 * Checkpoint.noteBytesMax + 64)
-                guard let newest = String(validating: answer.newest, as: UTF8.self),
-                    let final = String(validating: answer.final, as: UTF8.self)
-                else { throw MalformedBytes("checkpoints", .badField) }
-                return (newest, final.isEmpty ? nil : final)
-            },
+            checkpoints: { try PeerTransport.notes(await client.get("/peer/v1/checkpoint")) },
             cosign: { note in
                 _ = try await client.post("/peer/v1/cosignatures", Array(note.utf8))
             },

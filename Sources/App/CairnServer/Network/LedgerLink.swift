@@ -5,6 +5,7 @@ import LedgerCore
 import NodeSupport
 import Ordering
 import PeerAPI
+import Replication
 import Synchronization
 import Threads
 
@@ -12,6 +13,8 @@ import Threads
 /// continue after a cut where they stopped. A peer without the routes for that gets the plain ones.
 final class LedgerLink: Sendable {
     private let isDeclaredSlow: Bool
+    /// Where the routes of its channel begin.
+    private let base: String
     private let state = Mutex(State())
     /// Uploads side by side would each take longer.
     private let turn = Permits(places: 1, waitSeconds: 60, busy: CancellationError())
@@ -36,7 +39,9 @@ final class LedgerLink: Sendable {
     private static let partTime = Duration.seconds(1)...Duration.seconds(3)
     private static let partTimeout = Duration.seconds(12)
 
-    init(isSlow: Bool) { isDeclaredSlow = isSlow }
+    init(isSlow: Bool, channel: String = NodeIdentity.channel) {
+        (isDeclaredSlow, base) = (isSlow, PeerAddress.path("/peer/v1", on: channel))
+    }
 
     // MARK: Blocks
 
@@ -54,7 +59,7 @@ final class LedgerLink: Sendable {
         if !isSlow {
             let start = ContinuousClock.now
             do {
-                _ = try await client.post("/peer/v1/head", [])
+                _ = try await client.post("\(base)/head", [])
             } catch {
                 // Release 0.4.0 lacks the route.
                 guard case .refused(404, _) = error else { throw error }
@@ -64,7 +69,7 @@ final class LedgerLink: Sendable {
         state.withLock { ($0.seemsSlow, $0.isPeerOld) = (isSlow, false) }
         if isSlow {
             let tail = partial.map { "&tail=\($0.missingBytes)" } ?? ""
-            let target = "/peer/v1/compressed-blocks?from=\(height)\(tail)&proxy=\(isProxied)"
+            let target = "\(base)/compressed-blocks?from=\(height)\(tail)&proxy=\(isProxied)"
             do {
                 return try await read(client, target, StreamDecompressor(), partial, take)
             } catch PeerError.refused(404, _) {
@@ -74,7 +79,7 @@ final class LedgerLink: Sendable {
                 state.withLock { $0.isPeerOld = true }
             }
         }
-        try await read(client, "/peer/v1/blocks?from=\(height)", nil, nil, take)
+        try await read(client, "\(base)/blocks?from=\(height)", nil, nil, take)
     }
 
     private func read(
@@ -107,7 +112,7 @@ final class LedgerLink: Sendable {
         }
         if outcome == nil {
             do throws(PeerError) {
-                _ = try await client.post("/peer/v1/submissions", bytes)
+                _ = try await client.post("\(base)/submissions", bytes)
             } catch {
                 outcome = PeerWiring.forwarded(error)
             }
@@ -149,8 +154,8 @@ final class LedgerLink: Sendable {
     ) async throws -> Int? {
         let (size, start) = (state.withLock { $0.partBytes }, ContinuousClock.now)
         let body = Array(bytes[part.offset...].prefix(size))
-        let answer = try await withTimeout(Self.partTimeout) {
-            try await client.post("/peer/v1/submission-parts?\(part.query)", body)
+        let answer = try await withTimeout(Self.partTimeout) { [base] in
+            try await client.post("\(base)/submission-parts?\(part.query)", body)
         }
         let time = ContinuousClock.now - start
         state.withLock {

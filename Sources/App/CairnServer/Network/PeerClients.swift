@@ -14,11 +14,19 @@ final class PeerClients: Sendable {
     private let peers: PeerDirectory
     private let certificates: NodeCertificates
     private let listening: PeerListening
-    /// One for each node, and one for the contact. That of a node that has moved is replaced.
-    private let clients = Mutex<[Identifier?: (address: PeerAddress, client: PeerClient)]>([:])
-    private let link: LedgerLink
+    /// That of a node that has moved is replaced.
+    private let clients = Mutex<[Target: (address: PeerAddress, client: PeerClient)]>([:])
+    /// By channel.
+    private let links = Mutex<[String: LedgerLink]>([:])
     /// On a slow link: where this node's writes wait.
     private let writes: (any OrderingService)?
+
+    /// Channels have their own connections, so that a busy one does not delay the others.
+    private struct Target: Hashable {
+        /// `nil` for the contact.
+        let node: Identifier?
+        let channel: String
+    }
 
     /// How long copies give way, so that steady writing does not end sharing.
     private static let yieldTime = Duration.seconds(60)
@@ -29,8 +37,16 @@ final class PeerClients: Sendable {
         peers = node.peers
         certificates = try PeerWiring.certificates(node.identity, hosts: listening.hosts)
         self.listening = listening
-        let isSlow = node.consortium.peers.isLinkSlow
-        (link, writes) = (LedgerLink(isSlow: isSlow), isSlow ? node.engine.ordering : nil)
+        writes = node.consortium.peers.isLinkSlow ? node.engine.ordering : nil
+    }
+
+    private func link(_ address: PeerAddress) -> LedgerLink {
+        links.withLock { links in
+            let channel = address.channel
+            let link = links[channel] ?? LedgerLink(isSlow: writes != nil, channel: channel)
+            links[channel] = link
+            return link
+        }
     }
 
     var dialer: PeerDialer {
@@ -39,6 +55,7 @@ final class PeerClients: Sendable {
             post: { address, path, body, answerBytesMax in
                 if path == "/peer/v1/copies" { try await self.yieldToWrites(body.count) }
                 let client = try await self.client(address)
+                let path = PeerAddress.path(path, on: address.channel)
                 do throws(PeerError) {
                     return try await client.post(path, body, answerBytesMax: answerBytesMax)
                 } catch {
@@ -49,7 +66,8 @@ final class PeerClients: Sendable {
                 let client = try self.connect(address, silence: PeerClient.streamSilenceSeconds)
                 var failure: (any Error)?
                 do {
-                    try await self.link.follow(client, from: height, isProxied: isProxied, take)
+                    try await self.link(address).follow(
+                        client, from: height, isProxied: isProxied, take)
                 } catch {
                     failure = (error as? PeerError).map(PeerClients.words) ?? error
                 }
@@ -58,7 +76,7 @@ final class PeerClients: Sendable {
             },
             submit: { address, bytes in
                 guard let client = try? await self.client(address) else { return .unreachable }
-                return await self.link.submit(bytes, to: client)
+                return await self.link(address).submit(bytes, to: client)
             })
     }
 
@@ -76,11 +94,12 @@ final class PeerClients: Sendable {
     }
 
     private func client(_ address: PeerAddress) async throws -> PeerClient {
+        let target = Target(node: address.node, channel: address.channel)
         let (client, replaced): (PeerClient, PeerClient?) = try clients.withLock { clients in
-            let known = clients[address.node]
+            let known = clients[target]
             if let known, known.address == address { return (known.client, nil) }
             let client = try connect(address, silence: nil)
-            clients[address.node] = (address, client)
+            clients[target] = (address, client)
             return (client, known?.client)
         }
         await replaced?.shutdown()

@@ -48,6 +48,8 @@ package final class LedgerEngine: Sendable {
     package let reconfigurations = HeadSignal(height: 0)
     /// Counts calls of `submit` while ordering happens elsewhere.
     let submitted = HeadSignal(height: 0)
+    /// The node that proposed a private channel; `nil` on `main`.
+    let creator: Identifier?
 
     struct Shared {
         var tip: LedgerTip
@@ -74,7 +76,7 @@ package final class LedgerEngine: Sendable {
     package init(
         network: Digest, channel: String, node: Identifier, state: LedgerState, chain: ChainLog,
         ordering: any OrderingService, keys: OwnKeys, tip: LedgerTip,
-        headerBytes: [UInt8],
+        headerBytes: [UInt8], creator: Identifier? = nil,
         stateHistoryBlocks: UInt64 = NodeConfiguration.stateHistoryBlocksDefault,
         passkeys: PasskeyTable, hasSpace: @escaping @Sendable () -> Bool
     ) {
@@ -83,7 +85,7 @@ package final class LedgerEngine: Sendable {
             hasSpace: hasSpace)
         self.network = network
         self.channel = channel
-        self.node = node
+        (self.node, self.creator) = (node, creator)
         self.state = state
         self.chain = chain
         self.ordering = ordering
@@ -95,9 +97,6 @@ package final class LedgerEngine: Sendable {
         seals = StateRootWorker(store: state.store)
         heads = HeadSignal(height: tip.height)
     }
-
-    /// Signs this node's submissions and its statements to other nodes.
-    package var stampKey: SigningKey { keys.stamp }
 
     /// Where the channel stands: the applied tip and its header.
     package var head: (tip: LedgerTip, headerBytes: [UInt8]) {

@@ -21,7 +21,8 @@ package struct OwnKeys: Sendable {
 
     /// Signs a block's header.
     package func stamp(ofBlock height: UInt64) throws -> SigningKey {
-        guard let node = try ledger.node(identity.node), !node.former.isEmpty else { return stamp }
+        guard let node = try ledger.node(identity.node) else { return stamp }
+        if node.former.isEmpty, identity.keys.earlier(.stamp).isEmpty { return stamp }
         let key = try PublicKey(node.stampKey(ofBlock: height))
         return identity.keys.signingKey(.stamp, key) ?? stamp
     }
@@ -40,4 +41,19 @@ package struct OwnKeys: Sendable {
         let key = SigningKey.ed25519(identity.keys.checkpoint)
         return (key, try key.publicKey().bytes)
     }
+}
+
+extension LedgerEngine {
+    /// Signs this node's submissions and its statements to other nodes. A private channel learns of
+    /// a rotation after `main`, so there it is the newest key that the channel knows.
+    package var stampKey: SigningKey {
+        guard creator != nil else { return keys.stamp }
+        return FailureLog.attempt("reading this node's keys") { try keys.stamp(ofBlock: .max) }
+            ?? keys.stamp
+    }
+
+    /// The node that orders this ledger, unless etcd does.
+    package var leader: Identifier? { creator ?? keys.identity.leader }
+    /// Whether that is this one.
+    package var isLeader: Bool { keys.identity.isLeader(creator: creator) }
 }

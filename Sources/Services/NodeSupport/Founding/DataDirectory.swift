@@ -94,6 +94,22 @@ package struct DataDirectory: Sendable {
     /// The snapshot that this node started from, if it did not start at block 0.
     package var snapshot: String { path + "/snapshot.cairn" }
 
+    /// Has a folder for each private channel.
+    package var channels: String { path + "/channels" }
+
+    /// The folder of a private channel, with a chain and state of its own.
+    package func channel(_ name: String) -> DataDirectory {
+        DataDirectory("\(channels)/\(name)")
+    }
+
+    /// The private channels that are stored here, sorted.
+    package func channelNames() throws -> [String] {
+        guard !FileSystem.isAbsent(channels) else { return [] }
+        return try FileSystem.names(in: channels).filter {
+            FileSystem.exists(channel($0).chain)
+        }
+    }
+
     /// Directory providers of an embedded network: one for each fragment of 4+2.
     package static let providerCount = 6
 

@@ -65,6 +65,13 @@ package struct NodeIdentity: Sendable {
     /// The founder's node, which orders transactions under `local` ordering.
     package var leader: Identifier? { genesis.body.nodes.first.flatMap { Identifier($0.id) } }
 
+    /// Whether this node orders a ledger, unless etcd does.
+    ///
+    /// - Parameter creator: the node that proposed a private channel; `nil` for `main`.
+    package func isLeader(creator: Identifier?) -> Bool {
+        creator.map { $0 == node } ?? (membership == nil)
+    }
+
     /// Reads the identity from a data directory.
     package static func open(_ directory: DataDirectory) throws -> NodeIdentity {
         let bytes = try FileSystem.read(directory.genesis, limitBytes: WireLimit.genesisBytes)

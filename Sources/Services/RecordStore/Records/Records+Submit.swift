@@ -60,7 +60,7 @@ extension Records {
     }
 
     /// Translates a failure into an API error.
-    private static func problem(_ error: any Error) -> NodeError {
+    package static func problem(_ error: any Error) -> NodeError {
         switch error {
         case let error as NodeError: error
         case let error as MalformedBytes: NodeError(.badRequest, error.description)

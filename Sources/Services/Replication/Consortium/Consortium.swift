@@ -31,22 +31,26 @@ package final class Consortium: Sendable {
     /// The problem in the status until the first attempt to connect has ended.
     package static let connecting = "not connected to etcd yet"
     private static let pause = Duration.milliseconds(100)
-    private var addressPause: Duration { .seconds(peers.isLinkSlow ? 15 : 1) }
+    private var addressPause: Duration {
+        .seconds(peers.isLinkSlow || peers.parent != nil ? 15 : 1)
+    }
     /// For a request to etcd over a slow link, with its handshake.
     private static let slowPatienceMs = 10_000
 
     /// - Parameters:
     ///   - queue: hands batches to the engine.
+    ///   - parent: `nil` on `main`.
     ///   - clock: milliseconds since 1970.
     package init(
         _ configuration: NodeConfiguration, engine: LedgerEngine, reader: LedgerReader,
-        finality: Finality, queue: FollowedOrdering, clock: @escaping @Sendable () -> UInt64
+        finality: Finality, queue: FollowedOrdering, parent: ChannelParent?,
+        clock: @escaping @Sendable () -> UInt64
     ) {
         self.engine = engine
         self.finality = finality
         self.clock = clock
         settings = configuration.etcd
-        peers = PeerNetwork(engine, configuration.directory)
+        peers = PeerNetwork(engine, configuration.directory, parent)
         let forks = ForkWatch(engine)
         catchUp = PeerCatchUp(
             engine: engine, reader: reader, queue: queue, peers: peers, forks: forks)
@@ -145,12 +149,14 @@ package final class Consortium: Sendable {
 
     /// The operator's endpoints, or else the ledger's.
     private func endpoints() throws -> [String] {
-        settings.endpoints.isEmpty
+        if let parent = peers.parent { return try parent.consortium.endpoints() }
+        return settings.endpoints.isEmpty
             ? try Consensus.etcd(engine.state.overlay)?.endpoints ?? [] : settings.endpoints
     }
 
     /// Orders on etcd, with a new client whenever the members vote for other endpoints.
     private func order() async throws {
+        let secret = try await peers.parent?.secret(peers)
         while true {
             var chosen = settings
             chosen.endpoints = try endpoints()
@@ -163,7 +169,7 @@ package final class Consortium: Sendable {
                 throw NodeError(.unavailable, error.description)
             }
             let ordering = EtcdOrdering(
-                client: client, prefix: prefix, queue: catchUp.queue,
+                client: client, prefix: prefix, secret: secret, queue: catchUp.queue,
                 ledger: AppliedLedger(source: catchUp, finality: finality), clock: clock)
             shared.withLock { ($0.ordering, $0.client) = (ordering, client) }
             var failure: (any Error)?
@@ -209,13 +215,14 @@ package final class Consortium: Sendable {
 
     /// Reads the other nodes' addresses, and publishes this one's.
     private func exchangeAddresses(_ client: EtcdClient) async throws {
+        guard peers.parent == nil else { return }
         let folder = prefix + "nodes/"
         let published = try await client.range(EtcdRange(folder: folder)).entries.compactMap {
             entry in
             Identifier(hex: String(entry.key.dropFirst(folder.count))).map { ($0, entry.text) }
         }
         peers.learn(published)
-        let url = await peers.dialer?.ownURL()
+        let url = await peers.ownURL()
         shared.withLock { $0.isListening = url != nil }
         guard let url, !published.contains(where: { $0 == (engine.node, url) })
         else { return }

@@ -19,7 +19,10 @@ final class CosignatureExchange: Sendable {
     private let slowCallers = Mutex<[Identifier: ContinuousClock.Instant]>([:])
 
     /// Heartbeat interval, so that peers show they are alive when nothing is written.
-    private var heartbeat: Duration { .seconds(peers.isLinkSlow ? 10 : 1) }
+    private var heartbeat: Duration {
+        peers.parent == nil
+            ? .seconds(peers.isLinkSlow ? 10 : 1) : .milliseconds(CheckpointCosigner.channelIdleMs)
+    }
     /// Between two requests to one peer.
     private static let pause = Duration.milliseconds(10)
     private static let slowPause = Duration.seconds(3)

@@ -13,6 +13,14 @@ package struct PeerAddress: Sendable, Hashable {
     /// The id of a transport key that is accepted although the ledger here does not know it yet:
     /// that of the node whose invitation this member took.
     package var key: Digest?
+    /// The ledger that requests are about.
+    package var channel = NodeIdentity.channel
+
+    /// The path on a channel of a peer route of `main`.
+    package static func path(_ path: String, on channel: String) -> String {
+        guard channel != NodeIdentity.channel else { return path }
+        return "/peer/v1/channels/\(channel)" + path.dropFirst("/peer/v1".count)
+    }
 }
 
 /// Requests to other nodes over mutual TLS; injected, since this target has no networking.
@@ -51,19 +59,21 @@ package struct PeerDialer: Sendable {
 ///
 /// An address is only a hint: whoever answers there must hold the node's key on the ledger.
 package final class PeerNetwork: Sendable {
-    private let engine: LedgerEngine
+    let engine: LedgerEngine
     private let folder: String
     private let urls: Mutex<[Identifier: String]>
     private let dialers = Mutex<PeerDialer?>(nil)
     private let isSlow = Atomic(false)
+    /// Of a private channel, which has the addresses and connections of `main`.
+    let parent: ChannelParent?
 
     /// A host name of 253 bytes with scheme, port and a path.
     private static let urlBytesMax = 512
     /// Some thousand nodes.
     private static let fileBytesMax = 4 << 20
 
-    init(_ engine: LedgerEngine, _ directory: DataDirectory) {
-        self.engine = engine
+    init(_ engine: LedgerEngine, _ directory: DataDirectory, _ parent: ChannelParent?) {
+        (self.engine, self.parent) = (engine, parent)
         folder = directory.peer
         let bytes = try? FileSystem.read(folder + "/addresses", limitBytes: Self.fileBytesMax)
         var known = [Identifier: String]()
@@ -76,17 +86,18 @@ package final class PeerNetwork: Sendable {
 
     /// Whether the operator has declared this node's link slow. Set it before the node runs.
     package var isLinkSlow: Bool {
-        get { isSlow.load(ordering: .relaxed) }
+        get { parent?.peers.isLinkSlow ?? isSlow.load(ordering: .relaxed) }
         set { isSlow.store(newValue, ordering: .relaxed) }
     }
 
     var dialer: PeerDialer? {
-        get { dialers.withLock { $0 } }
+        get { parent?.peers.dialer ?? dialers.withLock { $0 } }
         set { dialers.withLock { $0 = newValue } }
     }
 
     /// Other nodes in service that can be called. While one node orders, that is the only one.
     package func nodes() -> [Identifier] {
+        if let parent { return parent.peers.nodes().filter(isInService) }
         guard dialer != nil else { return [] }
         var known = Set(urls.withLock { $0.keys })
         if let leader = leader?.node { known.insert(leader) }
@@ -95,9 +106,17 @@ package final class PeerNetwork: Sendable {
 
     /// Where a node listens; `nil` if that is not known.
     package func address(of node: Identifier) -> PeerAddress? {
-        urls.withLock { $0[node] }.map { PeerAddress(url: $0, node: node) }
+        if let parent {
+            return parent.peers.address(of: node).map {
+                PeerAddress(url: $0.url, node: node, channel: engine.channel)
+            }
+        }
+        return urls.withLock { $0[node] }.map { PeerAddress(url: $0, node: node) }
             ?? leader.flatMap { $0.node == node ? $0 : nil }
     }
+
+    /// Where others reach this node; `nil` if it does not listen.
+    package func ownURL() async -> String? { await dialer?.ownURL() }
 
     /// Posts to a route of another node, and gives the answer.
     ///
@@ -115,7 +134,8 @@ package final class PeerNetwork: Sendable {
 
     /// The node through which this member joined, or the one named by `--leader` since.
     var contact: PeerAddress? {
-        engine.keys.identity.membership.map { PeerAddress(url: $0.url, key: $0.leaderKey) }
+        guard parent == nil else { return nil }
+        return engine.keys.identity.membership.map { PeerAddress(url: $0.url, key: $0.leaderKey) }
     }
 
     private var leader: PeerAddress? {
@@ -129,11 +149,12 @@ package final class PeerNetwork: Sendable {
 
     /// Whether the ledger lists a node, not retired, of a member that takes part.
     func isInService(_ node: Identifier) -> Bool {
+        let state = (parent?.peers ?? self).engine.state
         do {
-            guard let found = try engine.state.node(node), !found.retired,
+            guard let found = try state.node(node), !found.retired,
                 let member = Identifier(found.description_p.member)
             else { return false }
-            return try engine.state.member(member)?.isStruck == false
+            return try state.member(member)?.isStruck == false && parent?.isMember(member) != false
         } catch { FailureLog.note("looking up a node", error) }
         return false
     }

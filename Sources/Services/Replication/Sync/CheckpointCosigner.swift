@@ -19,6 +19,8 @@ package struct CheckpointCosigner: Sendable {
 
     /// Polling interval without new blocks, to fetch other members' cosignatures.
     private static let idleMs = 1_000
+    /// The same on a private channel whose head is final: no lease depends on its cosignatures.
+    static let channelIdleMs = 15_000
     /// Minimum time between polls; the ordering node signs no more often.
     private static let pauseMs = 100
     /// Added to it on a slow link: a poll takes about 3 kB.
@@ -29,13 +31,18 @@ package struct CheckpointCosigner: Sendable {
         var height: UInt64 = 0
         let pauseMs = Self.pauseMs + (transport.isSlow ? Self.slowPauseMs : 0)
         while !Task.isCancelled, engine.halted == nil {
+            var idleMs = Self.idleMs
             if follower.status.isConnected {
                 height = engine.heads.height
                 // A failure is the connection's, and shows in the follower's status.
-                try? await once(transport)
+                if (try? await once(transport)) != nil, engine.channel != NodeIdentity.channel,
+                    finality.finals.height == engine.head.tip.log.size
+                {
+                    idleMs = Self.channelIdleMs
+                }
             }
             try? await Task.sleep(for: .milliseconds(pauseMs))
-            _ = await engine.heads.wait(above: height, atMostMs: CheckpointCosigner.idleMs)
+            _ = await engine.heads.wait(above: height, atMostMs: idleMs)
         }
     }
 

@@ -78,7 +78,7 @@ package final class Finality: Sendable {
     }
 
     /// Whether this node makes checkpoints, rather than take the ordering node's.
-    private var orders: Bool { engine.keys.identity.membership == nil || isSignedByAll }
+    private var orders: Bool { engine.isLeader || isSignedByAll }
 
     /// The newest final checkpoint that is known, without signing a newer one.
     var newestFinal: Checkpoint? { shared.withLock { $0.final } }
@@ -382,7 +382,7 @@ package final class Finality: Sendable {
     private func logKeys(size: UInt64) throws -> [NoteKey] {
         let identity = engine.keys.identity
         if isSignedByAll { return try voters.logKeys(of: identity.member, size: size) }
-        let leader = try identity.leader.flatMap { try engine.state.node($0) }
+        let leader = try engine.leader.flatMap { try engine.state.node($0) }
         return try voters.logKeys(
             of: leader.flatMap { Identifier($0.description_p.member) }, size: size)
     }

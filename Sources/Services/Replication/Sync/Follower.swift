@@ -64,7 +64,7 @@ package final class Follower: Sendable {
 
     /// The node that is followed, as the ledger knows it.
     package func leader() throws -> Leader {
-        let leader = try engine.keys.identity.leader.flatMap {
+        let leader = try engine.leader.flatMap {
             try Leader.find(
                 $0, in: engine.state, network: engine.network, channel: engine.channel)
         }
@@ -151,7 +151,7 @@ package final class Follower: Sendable {
         guard !bytes.isEmpty else { return noteTransfer(atMostMs: Follower.silenceMsMax) }
         let message = try BlockMessage(bytes: bytes)
         let head = message.head
-        if head.header.ordering == .etcd, head.node != engine.keys.identity.leader { throw Moved() }
+        if head.header.ordering == .etcd, head.node != engine.leader { throw Moved() }
         let isSigned = try await isSigned(head, isBlock: message.block != nil)
         try hear(head.header, isBlock: message.block != nil, bytes: bytes.count)
         guard isSigned else { return }
@@ -187,7 +187,7 @@ package final class Follower: Sendable {
         let height = head.header.height
         let isKnown = height <= engine.head.tip.height + 1
         if isOfLedger, try leader().signed(head) { return true }
-        if isOfLedger, !isKnown, head.node == engine.keys.identity.leader {
+        if isOfLedger, !isKnown, head.node == engine.leader {
             guard isBlock || height <= last.withLock({ $0.height }) else { return false }
             _ = await engine.heads.wait(above: height - 2, atMostMs: Follower.appliedMsMax)
             if try leader().signed(head) { return true }

@@ -42,6 +42,19 @@ package struct PeerTransport: Sendable {
         self.cosign = cosign
         self.showLost = showLost
     }
+
+    /// Two notes and their framing.
+    static let notesBytesMax = 2 * Checkpoint.noteBytesMax + 64
+
+    /// Decodes the answer to a request for `checkpoints`.
+    package static func notes(_ bytes: [UInt8]) throws -> (newest: String, final: String?) {
+        let answer = try Wire.decode(
+            WireCheckpointAnswer.self, from: bytes, what: "checkpoints", limitBytes: notesBytesMax)
+        guard let newest = String(validating: answer.newest, as: UTF8.self),
+            let final = String(validating: answer.final, as: UTF8.self)
+        else { throw MalformedBytes("checkpoints", .badField) }
+        return (newest, final.isEmpty ? nil : final)
+    }
 }
 
 /// The node that orders, as this node reports about it.

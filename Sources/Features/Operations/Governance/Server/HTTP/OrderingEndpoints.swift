@@ -48,10 +48,10 @@ private struct OrderingHandler: RouteHandler {
     let context: RouteContext
 
     func ordering() throws -> OrderingRules {
-        try handlers.requireChannel(call)
-        let state = node.engine.state.overlay
+        let ledger = try ledger
+        let state = ledger.engine.state.overlay
         let (etcd, quorum) = (try Consensus.etcd(state), try Consensus.quorum(state))
-        let members = try node.peers.members().count { $0.until == nil }
+        let members = try ledger.peers.members().count { $0.until == nil }
         return OrderingRules(
             ordering: etcd == nil ? "local" : "etcd", quorum: quorum.name, since: etcd?.since ?? 0,
             endpoints: etcd?.endpoints ?? [], required: quorum.required(of: members),
