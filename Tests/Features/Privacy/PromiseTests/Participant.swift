@@ -227,7 +227,7 @@ struct Participant: Sendable {
         .init(withoutPatientData: SignInEndpoints.self),
         .init(withoutPatientData: SampleLoginFeature.self),
         .init(withoutPatientData: DirectoryFeature.self),
-        .init(withoutPatientData: ChannelsFeature.self),
+        .init(withoutPatientData: ChannelsFeature.self, stores: ["channel-keys"]),
         .init(withoutPatientData: GovernanceFeature.self, stores: ["roster"]),
         .init(withoutPatientData: NetworkStatusFeature.self),
         .init(withoutPatientData: SetupFeature.self),

@@ -1,0 +1,181 @@
+import AsyncHTTPClient
+import ChannelsContract
+import Contracts
+import FeatureKit
+import Foundation
+import HTTPKit
+import HTTPTypes
+import Identity
+import LedgerAPI
+import LedgerCore
+import LedgerRuntime
+import NIOCore
+import NIOHTTP1
+import NodeSupport
+@testable import NodeTestSupport
+import Replication
+import Testing
+
+/// A channel that a follower of `main` orders, and that the network's founder is not in at first.
+@Suite(.timeLimit(.minutes(5)))
+struct LocalChannelTests {
+    @Test func onlyMembersStoreAndReachAChannel() async throws {
+        try await TestNetwork.with(["Rival", "Maker", "Pharmacy"]) { network in
+            let (rival, maker, pharmacy) = (network[0], network[1], network[2])
+            let trade = try await network.channel("trade", [maker, pharmacy])
+            #expect(trade.map(\.isLeader) == [true, false])
+            let marker = try await pharmacy.writeMarker(on: "trade")
+            try await pharmacy.waitUntilFinal("trade")
+            try await expectRoutes(at: maker, closedTo: rival)
+            try await expectOnlyItsContracts(at: maker)
+            try await rival.expectShutOut(of: "trade", at: maker)
+            try await network.agree()
+            #expect(
+                network.members.map { files(in: $0.directory.path, hold: marker) }
+                    == [false, true, true])
+
+            let add = ChannelCommand.add("trade", member: rival.id)
+            for member in [maker, pharmacy, rival] {
+                try await member.administrator.stamp("channels", add)
+            }
+            try await network.settle("trade", network.members)
+            #expect(files(in: rival.directory.channels, hold: marker))
+            try await rival.writeMarker(on: "trade")
+
+            var strike = WireMembersCommand()
+            strike.strike.member = pharmacy.id.bytes.field
+            try await rival.administrator.stamp(
+                "members", Wire.encode(strike), version: 3, approvedBy: [maker.administrator])
+            try await network.eventually("the removed member's node stops the channel") {
+                pharmacy.node.ledgers["trade"] == nil
+            }
+            try await rival.writeMarker(on: "trade")
+            try await rival.waitUntilFinal("trade")
+        }
+    }
+
+    private func expectRoutes(
+        at member: TestMember, closedTo outside: TestMember
+    ) async throws {
+        let patient = try await member.enrol(.patient)
+        let visitor = TestPerson(member: member, wallet: outside.administrator.wallet).byOwnKey
+        #expect(try await visitor.get("/api/v1/ledger/main/head").status == 200)
+        for endpoint in LedgerEndpoints.endpoints where endpoint.pattern.contains("{channel}") {
+            let paths = ["trade", "absent"].map {
+                endpoint.pattern.replacing("{channel}", with: $0)
+                    .replacing(/\{[a-z.]+\}/, with: "0")
+            }
+            for person in [patient, visitor, outside.administrator] {
+                let real = try await person.send(endpoint.method.rawValue, paths[0])
+                let absent = try await person.send(endpoint.method.rawValue, paths[1])
+                #expect([403, 404].contains(real.status) && real.text == absent.text, "\(paths)")
+            }
+            guard endpoint.permission == .open else { continue }
+            var request = HTTPClientRequest(url: member.url + paths[0])
+            request.headers.add(name: "connection", value: "close")
+            let anonymous = try await HTTPClient.shared.execute(request, timeout: .seconds(60))
+            let text = String(buffer: try await anonymous.body.collect(upTo: 1 << 16))
+            #expect(text.contains("channel not found"), "\(paths)")
+        }
+        let (admin, base) = (member.administrator, "/api/v1/ledger/trade/")
+        let first = try #require(try member.node.ledgers["trade"]?.reader.headerBytes(0))
+        let shown = [
+            "head": "/trade", "log/checkpoint": "/trade\n", "ordering": #""members":2"#,
+            "contracts": #""members":2"#, "blocks/0": "\(BlockHash.of(header: first))",
+            "blocks/1/transactions": "channels", "events?blocks=1&missed=99": "id: 0",
+        ]
+        for (path, text) in shown {
+            #expect(try await admin.page(base + path).contains(text), "\(path)")
+        }
+        let tile = try await admin.get(base + "log/tile/0/000.p/1")
+        #expect(tile.header("cache-control")?.hasPrefix("private") == true)
+        for path in ["snapshot", "audit?from=0", "log/timestamps"] {
+            #expect(try await admin.get(base + path).shows("a private channel has no"), "\(path)")
+        }
+    }
+
+    private func expectOnlyItsContracts(at member: TestMember) async throws {
+        let (admin, marker) = (member.administrator, UUID().uuidString)
+        let all = try member.node.engine.state.contracts().contracts.map(\.name)
+        for contract in all where !Contracts.Name(rawValue: contract).runsOnChannels {
+            let refused = await #expect(throws: SharingParty.Refused.self) {
+                try await admin.stamp(contract, Array(marker.utf8), on: "trade")
+            }
+            #expect(refused?.reason.contains("takes no records") == true, "\(contract)")
+        }
+        for (named, path) in [("trade", "main"), ("main", "trade")] {
+            let intent = Intent(
+                network: admin.wallet.network, channel: named, author: admin.id, notBeforeMs: 1,
+                notAfterMs: 2, nonce: admin.id, contract: "channels", contractVersion: 1,
+                command: Array(marker.utf8)
+            ).bytes
+            let key = admin.wallet.defaultKey.signingKey
+            let stamp = try EStamp(
+                intent: Intent.id(of: intent), purpose: .author, signingWith: key)
+            var (request, item) = (WireSubmitRequest(), WireSubmitItem())
+            (item.intent, item.stamps) = (intent.field, [stamp.wire])
+            request.items = [item]
+            let reply = try await admin.send(
+                "POST", "/api/v1/ledger/\(path)/transactions?wait=final",
+                body: Wire.encode(request), type: "application/x-protobuf")
+            #expect(reply.text.contains("names another channel"))
+        }
+        #expect(!files(in: member.directory.path, hold: marker))
+    }
+
+    @Test func aChannelOutlivesRestartsLostFoldersAndNewKeys() async throws {
+        try await TestNetwork.with(["Pharmacy", "Maker"]) { network in
+            let (pharmacy, maker) = (network[0], network[1])
+            try await network.channel("trade", [maker, pharmacy])
+            let marker = try await pharmacy.writeMarker(on: "trade")
+            try await pharmacy.administrator.wait("/metrics", for: "cairn_channels_stuck 0")
+            try await network.stop(maker)
+            try await pharmacy.administrator.wait("/metrics", for: "cairn_channels_stuck 1")
+            let ready = try await pharmacy.administrator.page("/readyz")
+            #expect(ready.contains("stuck: 1") && !ready.contains("trade"))
+
+            // The ordering node must not begin a second history.
+            let own = maker.directory.channel("trade")
+            FileSystem.removeTree(own.path)
+            try await network.start(maker)
+            try await network.eventually("it halts") {
+                maker.node.ledgers["trade"]?.problem?.contains("has lost") == true
+            }
+            #expect(maker.node.ledgers["trade"]?.engine.heads.height == 0)
+            try await maker.put("Patient", "main-goes-on")
+            try await network.stop(maker)
+            FileSystem.removeTree(own.path)
+            try FileSystem.makeDirectory(own.path, mode: 0o700)
+            let copy = pharmacy.directory.channel("trade")
+            try FileManager.default.copyItem(atPath: copy.chain, toPath: own.chain)
+            try await network.start(maker)
+
+            // A follower runs without a channel that it cannot open, and fetches it once it can.
+            try await network.stop(pharmacy)
+            FileSystem.removeTree(copy.path)
+            try FileSystem.writePrivate([], to: copy.path)
+            try await network.start(pharmacy)
+            #expect(try await pharmacy.administrator.get("/api/v1/ledger/trade/head").status == 503)
+            try FileSystem.remove(copy.path)
+            try await network.settle("trade", network.members)
+            #expect(files(in: copy.chain, hold: marker))
+
+            for member in network.members { try await replaceSigningKey(member, network) }
+            for member in network.members { try await member.writeMarker(on: "trade") }
+            try await maker.waitUntilFinal("trade")
+        }
+    }
+
+    private func replaceSigningKey(_ member: TestMember, _ network: TestNetwork) async throws {
+        let engines = [member.node.engine, try member.node.ledgers.require("trade").engine]
+        let old = try engines[0].stampKey.publicKey()
+        let renewal = KeyRenewal(.stamp, in: member.directory)
+        try renewal.ask()
+        let need = try await network.value("it has drawn a key") { renewal.need }
+        try await member.administrator.stamp(
+            "members", need.command, version: KeyRenewal.Need.version)
+        try await network.eventually("both ledgers use the new key") {
+            try engines.allSatisfy { try $0.stampKey.publicKey() != old }
+        }
+    }
+}
