@@ -9,7 +9,8 @@ import VaultSharing
 /// Re-checks everything in a data directory, offline and without changing a file: the chain and all
 /// its stamps and roots by replay; the state against that replay; catalogue and fragments; that
 /// every committed version can be rebuilt from fragments and is what its commitment names; the
-/// index against those versions; the outbox and its versions; the features' stores.
+/// index against those versions; the outbox and its versions; the features' stores; each private
+/// channel.
 package struct DataVerifier: Sendable {
     private let contributors: [any IndexContributor.Type]
     private let directory: DataDirectory
@@ -48,6 +49,7 @@ package struct DataVerifier: Sendable {
         report.network = identity.genesis.digest.description
         var replay = Replay(identity: identity, directory: directory)
         try await replay.run(&report)
+        try await ChannelCheck(main: replay).run(&report)
         AccessCheck(directory: directory, identity: identity, state: replay.state).run(&report)
         await checkVault(identity, replay, &report)
         report.findings += checkStores(identity)

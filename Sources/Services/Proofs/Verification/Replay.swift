@@ -1,4 +1,5 @@
 import ChainStore
+import ChannelsContract
 import Contracts
 import LedgerCore
 import LedgerRuntime
@@ -11,6 +12,9 @@ import Replication
 struct Replay {
     let identity: NodeIdentity
     let directory: DataDirectory
+    let channel: String
+    /// What a private channel's block 0 is made from.
+    private let founding: WireChannelFounding?
     /// By locator: what was committed.
     private(set) var versions: [Identifier: CommittedVersion] = [:]
     private let memory = MemoryLedgerStore()
@@ -18,19 +22,29 @@ struct Replay {
     private(set) var broken = false
     private(set) var finalCheckpoint: FinalCheckpointCheck?
 
+    init(
+        identity: NodeIdentity, directory: DataDirectory, channel: String = NodeIdentity.channel,
+        founding: WireChannelFounding? = nil
+    ) {
+        (self.identity, self.directory) = (identity, directory)
+        (self.channel, self.founding) = (channel, founding)
+    }
+
     /// The replayed state.
     var state: LedgerState { LedgerState(store: memory) }
 
     private var execution: Execution {
-        state.execution(network: identity.genesis.digest, channel: NodeIdentity.channel)
+        state.execution(network: identity.genesis.digest, channel: channel)
     }
 
     mutating func run(_ report: inout VerificationReport) async throws {
-        let applied = StateCheck(directory: directory.state, &report)
+        // A restored channel has no state until it first opens.
+        let hasState = founding == nil || FileSystem.exists(directory.state)
+        let applied = hasState ? StateCheck(directory: directory.state, &report) : nil
         var waiting = [ChainRecord]()
         let findings = try ChainLog.inspect(
             directory: directory.chain, network: identity.genesis.digest,
-            channel: NodeIdentity.channel
+            channel: channel
         ) { waiting.append($0) }
         for finding in findings {
             let place = "\(finding.file)@\(finding.offset)"
@@ -68,7 +82,7 @@ struct Replay {
         let places = Dictionary(uniqueKeysWithValues: records.map { ($0.height, $0) })
         do {
             let summary = try SnapshotImport(
-                genesis: identity.genesis, channel: NodeIdentity.channel, store: memory
+                genesis: identity.genesis, channel: channel, store: memory
             ) { height, block in
                 guard let record = places[height], record.payload == block else {
                     throw NodeError(
@@ -108,7 +122,9 @@ struct Replay {
     }
 
     private func execute(_ block: Block) async throws -> ExecutedBlock {
-        guard let tip else { return try execution.genesis(identity.genesis) }
+        guard let tip else {
+            return try founding?.block(execution) ?? execution.genesis(identity.genesis)
+        }
         let batch = try Batch(bytes: block.batchBytes)
         let submissions = Array(batch.decodedSubmissions)
         let stamps = await CheckedStamps(submissions.flatMap(\.transactions), state: state)

@@ -1,0 +1,79 @@
+import ChainStore
+import ChannelsContract
+import Contracts
+import FeatureKit
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Proofs
+import Replication
+
+/// The parts of proofs between ledgers.
+extension ChannelLedger {
+    /// A state whose root is in a final checkpoint.
+    struct FinalHead {
+        let wire: WireFinalHeader
+        let height: UInt64
+        let logSize: UInt64
+    }
+
+    /// The newest header with a state root, at or below a height. Block 0 has one.
+    func sealedHeader(atMost height: UInt64) throws -> Header {
+        var header = try reader.requireHeader(height)
+        while header.stateRoot == nil, header.height > 0 {
+            header = try reader.requireHeader(header.height - 1)
+        }
+        return header
+    }
+
+    /// The newest state in a final checkpoint.
+    func finalHead(in checkpoint: Checkpoint) throws -> FinalHead {
+        let header = try sealedHeader(atMost: reader.height(sealedBySize: checkpoint.size) ?? 0)
+        guard let path = try reader.tiles(size: checkpoint.size).inclusion(of: header.logSize)
+        else { throw NodeError(.damaged, "a tile of the log of \(name) is missing") }
+        var wire = WireFinalHeader()
+        wire.checkpoint = Array(checkpoint.note.utf8).field
+        (wire.seal.header, wire.seal.leaf) = (header.bytes.field, header.logSize)
+        wire.seal.path = path.map { $0.bytes.field }
+        return FinalHead(
+            wire: wire, height: header.height - header.stateLag, logSize: checkpoint.size)
+    }
+
+    /// Waits until all that this node has applied is in a final state.
+    func currentFinalHead() async throws -> FinalHead {
+        let tip = engine.head.tip
+        let changed = tip.unsealed.last?.height ?? tip.begun?.height ?? 0
+        let sealed = try await StateProofMaker(reader: reader)
+            .proof(key: StateKey.parameters.bytes, .newest(atLeast: changed))
+        guard
+            let final = try await finality.wait(
+                covering: sealed.header.logSize, atMostMs: ProofMaker.waitMs)
+        else {
+            throw NodeError(
+                .unavailable, "no quorum of members has cosigned the newest state of \(name) yet",
+                hint: "try again once the other members' nodes are reachable")
+        }
+        return try finalHead(in: final)
+    }
+
+    /// How long this node leaves a task to the members before its own, so that usually only one
+    /// submits it.
+    func turn() throws -> Duration {
+        let members = try engine.state.overlay.validators().members
+        let place = members.firstIndex { Identifier($0) == engine.keys.identity.member }
+        return .milliseconds(500) * min(place ?? members.count, 4)
+    }
+}
+
+extension LedgerState {
+    func proofs(of keys: [StateKey], at height: UInt64) throws -> [WireProvenState] {
+        try keys.map { key in
+            guard let proof = try store.stateProof(of: key.bytes, version: height) else {
+                throw NodeError(
+                    .gone, "this node lacks the ledger's state after block \(height)",
+                    hint: "try again once it has caught up")
+            }
+            return WireProvenState(key: key.bytes, proof: proof)
+        }
+    }
+}
