@@ -3,6 +3,7 @@ import Contracts
 import FeatureKit
 import LedgerCore
 import LedgerRuntime
+import NodeSupport
 import Replication
 
 extension TestNetwork {
