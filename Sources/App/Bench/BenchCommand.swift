@@ -13,6 +13,8 @@ package struct BenchCommand: AsyncParsableCommand {
             measures again with N transactions in the ledger.
               catchup transactions per second that a follower replicates, verifying each \
             signature and applying and comparing each block. Same bound as ledger.
+              program calls per second of a WebAssembly program that reads and writes one new \
+            entry, each a transaction as in ledger. The bound is ledger --writes 1.
               load    FHIR resources per second, loaded over HTTP into a separate server process \
             with all guarantees on. The bound is parsing and validation, on all cores.
               submit  transactions per second over HTTP, each a P-256 signed, encrypted 256-byte \
@@ -104,14 +106,14 @@ package struct BenchCommand: AsyncParsableCommand {
         case vaultShare = "vault-share"
         case vaultErase = "vault-erase"
         case decision, timing, match, epcis, dispense, claims, views, cohort, hl7
-        case dicom, validate
+        case dicom, validate, program
     }
 
     @Argument(
         help: """
             ledger, catchup, load, submit, consortium, read, vault-put, vault-get, vault-repair, \
             file, vault-small, vault-share, vault-erase, receipts, decision, timing, match, \
-            epcis, dispense, claims, views, cohort, hl7, dicom, validate or devices.
+            epcis, dispense, claims, views, cohort, hl7, dicom, validate, program or devices.
             """)
     var name: Name
 
@@ -192,6 +194,7 @@ package struct BenchCommand: AsyncParsableCommand {
                 try await LedgerBench.run(
                     seconds: seconds, writes: writes, prefill: prefill, folder: folder)
             case .catchup: try await CatchupBench.run(seconds: seconds, folder: folder)
+            case .program: try await ProgramBench.run(seconds: seconds, folder: folder)
             case .load: try await LoadBench.run(seconds: seconds, folder: folder)
             case .submit:
                 try await SubmitBench.run(seconds: seconds, single: single, folder: folder)

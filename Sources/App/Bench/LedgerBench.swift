@@ -11,9 +11,9 @@ enum LedgerBench {
     /// Transactions under way at once: enough for every stage of the pipeline to have work.
     static let inFlight = 8_192
     /// Transactions that are stamped ahead, per second measured; no machine of two cores does more.
-    private static let rateMax = 40_000
+    static let rateMax = 40_000
     /// Most of them, whatever the time: bounds the memory.
-    private static let preparedMax = 400_000
+    static let preparedMax = 400_000
 
     /// - Parameters:
     ///   - writes: record versions in each transaction.

@@ -40,7 +40,7 @@ enum LedgerLoad {
             try signed(command, to: contract, by: author, at: node, Attachment()))
     }
 
-    private static func signed(
+    static func signed(
         _ command: [UInt8], to contract: Contracts.Name, by author: Author, at node: CairnNode,
         _ attachment: Attachment
     ) throws -> UnverifiedTransaction {

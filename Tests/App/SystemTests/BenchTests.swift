@@ -45,7 +45,7 @@ import Testing
 
     private static let usual = [["ledger"]]
     private static let soaked = [
-        ["load"], ["read"], ["vault-small"],
+        ["load"], ["read"], ["vault-small"], ["program"],
         ["ledger", "--prefill", "5000"], ["catchup"], ["submit"], ["submit", "--single"],
         ["read", "--ledger"], ["vault-put"], ["vault-get"], ["vault-repair"], ["file"],
         ["vault-share"], ["vault-erase"], ["receipts"], ["decision"], ["timing"],

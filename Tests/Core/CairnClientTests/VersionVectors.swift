@@ -3,6 +3,7 @@ import Contracts
 import Crypto
 import Foundation
 import LedgerCore
+import ProgramsContract
 import StandardContracts
 import SwiftProtobuf
 import Testing
@@ -14,6 +15,7 @@ enum VersionVectors {
         var list = ProofVectorList()
         try begun(&list)
         try officers(&list)
+        try programs(&list)
         try forged(&list)
         try unknown(&list)
         return list.vectors
@@ -70,6 +72,25 @@ enum VersionVectors {
         try ledger.append(try ledger.people(.grantRole(person: ledger.home.person, role: "nurse")))
         try ledger.append(try attribute(ledger))
         return ledger
+    }
+
+    /// Verifiers count the votes on a program, of whose state they know nothing.
+    private static func programs(_ list: inout ProofVectorList) throws {
+        for (votes, reason) in [(2, nil), (3, ProofRefusal.Reason.membershipInvalid)] {
+            let ledger = try ProofLedger()
+            let pause = try ledger.transaction(
+                by: ledger.home.person, key: ledger.home.personKey, contract: "programs",
+                command: ProgramCommand.pause(name: "rebate").bytes)
+            // The second vote closes the proposal.
+            for (place, member) in ledger.members.prefix(votes).enumerated() {
+                let vote = try ledger.transaction(
+                    by: member.person, key: member.personKey, contract: "approvals",
+                    command: place == 0 ? Act.propose(pause.intent.bytes) : Act.approve(pause.id))
+                try ledger.force(vote, of: member)
+            }
+            try ledger.append(try ledger.entry())
+            try list.add("program-with-\(votes)-votes", reason, on: ledger)
+        }
     }
 
     private static func begun(_ list: inout ProofVectorList) throws {
