@@ -119,6 +119,8 @@ struct MeteredFunction {
         case Opcode.i32Const...Opcode.f64Const: try reader.constant(opcode)
         // Integer division, and conversion of floats to integers, which can trap.
         case 0x6d...0x70, 0x7f...0x82, 0xa8...0xab, 0xae...0xb1: return Self.heavy
+        // Arithmetic on floats, whose NaNs are made canonical.
+        case 0x8b...0xa6, 0xb6, 0xbb: return 4
         // nop, else, end, return, drop, select, and arithmetic
         case Opcode.unreachable, 0x01, 0x05, Opcode.end, 0x0f, 0x1a, 0x1b, 0x45...0xc4: break
         case 0xfc: return try prefixedOperands()
@@ -171,9 +173,7 @@ struct MeteredFunction {
         emit(Opcode.i32Const, pagesMax)
         body += [Opcode.memorySize, 0, Opcode.i32Sub]
         trap(.memory, if: Opcode.i32GtU)
-        payForOperand(
-            Opcode.i32Shl,
-            by: WasmLimit.pageBytes.trailingZeroBitCount - WasmLimit.bytesPerFuelLog2)
+        payForOperand(Opcode.i32Shl, by: WasmLimit.pageFuelLog2)
     }
 
     private mutating func keepOperand() {

@@ -55,7 +55,7 @@ package struct MeteredModule {
         }
         guard found.isEmpty else { throw InvalidModule.malformed }
         instanceFuel += (functions.count + types.count + globals + tableSize) * Self.itemFuel
-        instanceFuel += (pages * WasmLimit.pageBytes) >> WasmLimit.bytesPerFuelLog2
+        instanceFuel += pages << WasmLimit.pageFuelLog2
     }
 
     /// Returns the section's new content, if it changes.

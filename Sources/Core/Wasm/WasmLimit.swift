@@ -19,7 +19,9 @@ package enum WasmLimit {
     static let moduleWeight = 300_000
     /// The sum over the functions that have been entered and have not returned.
     static let stackWeight = 250_000
-    /// Allocating, copying or filling 2^4 bytes takes one unit of fuel.
+    /// A new page takes 2^14 units of fuel.
+    static let pageFuelLog2 = 14
+    /// Copying or filling 2^4 bytes takes one unit of fuel.
     static let bytesPerFuelLog2 = 4
 }
 

@@ -25,13 +25,13 @@ struct EngineTests {
     @Test func pricesAndDepthAreFixed() throws {
         let twice = try Guest.run(Guest.count + Guest.count)
         #expect(twice.writes == [Guest.key: [2]])
-        #expect(twice.fuel == 107_127)
-        #expect(try Guest.run("(call $run)").fuel == 264_384)
+        #expect(twice.fuel == 119_415)
+        #expect(try Guest.run("(call $run)").fuel == 276_672)
         let copied = try [0, 16_000].map { try Guest.run(Guest.op("memory.copy", 0, 1, $0)).fuel }
         #expect(copied[1] - copied[0] == 1_000)
         let grown = try [0, 255, 256].map { try Guest.run(Guest.op("memory.grow", $0) + "drop") }
         #expect(grown.map(\.refusal) == [nil, nil, .programMemory])
-        #expect(grown[1].fuel - grown[0].fuel == 255 * 4_096)
+        #expect(grown[1].fuel - grown[0].fuel == 255 * 16_384)
     }
 
     @Test func aReturnGivesItsStackBack() throws {
