@@ -74,7 +74,7 @@ struct AgreementTests {
         try await maker.sign(maker.post("/new-ledger", form: form))
         _ = try await pharmacy.wait("/ledgers", for: "creation awaits Pharmacy", "Agree")
         try await pharmacy.sign(pharmacy.post("/ledgers/rebates", form: ["change": "create"]))
-        #expect(try await maker.get("/api/v1/ledgers").json.at("channels.0.status") == "open")
+        #expect(try await maker.get("/api/v1/ledgers").json.at("channels.status") == "open")
         #expect(try await maker.post("/ledgers/trade", form: ["change": "close"]).status == 409)
     }
 }
