@@ -32,6 +32,7 @@ extension TestNetwork {
                 () -> ChannelLedger? in
                 guard let ledger = all[name], ledger.problem == nil,
                     ledger.engine.heads.height >= height,
+                    try ledger.engine.state.node(ledger.engine.node) != nil,
                     try ledger.engine.state.person(member.administrator.id) != nil
                 else { return nil }
                 return ledger

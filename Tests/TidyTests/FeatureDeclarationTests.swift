@@ -36,7 +36,8 @@ struct FeatureDeclarationTests {
             }.map(\.2)
             let declaring = files.first { $0.path.hasSuffix("/\(name)Feature.swift") }?.text ?? ""
             let required = declaring.firstMatch(of: /requiredServices.*= \[([^\]]*)/)?.1 ?? ""
-            for service in Set(used) where service != "FeatureStores" {
+            // The node itself opens these two.
+            for service in Set(used).subtracting(["FeatureStores", "Ledgers"]) {
                 let isOwn = ["class", "struct", "actor"].contains {
                     pairs.contains("\($0) \(service)")
                 }

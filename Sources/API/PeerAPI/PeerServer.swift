@@ -87,7 +87,7 @@ package struct PeerServer: Service {
                 try await application.run()
             } onCancelOrGracefulShutdown: {
                 closing.close()
-                node.engine.heads.close()
+                for ledger in node.ledgers.opened + [node.main] { ledger.engine.heads.close() }
                 connections.endSoon()
             }
         } catch let error as IOError {

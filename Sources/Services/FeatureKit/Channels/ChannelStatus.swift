@@ -20,7 +20,8 @@ extension Ledgers: HealthSource {
                 return ChannelStatus(name: name, height: 0, problem: "it is not open")
             }
             return ChannelStatus(
-                name: name, height: ledger.engine.heads.height, problem: ledger.problem)
+                name: name, height: ledger.engine.heads.height,
+                problem: readOnly.contains(name) ? ledger.engine.halted?.message : ledger.problem)
         }
     }
 

@@ -13,6 +13,7 @@ package final class Ledgers: Sendable {
         /// Of each channel that this node should run, as `main` has them.
         var members: [String: Set<Identifier>] = [:]
         var open: [String: ChannelLedger] = [:]
+        var readOnly: Set<String> = []
     }
 
     /// The same for a channel that does not exist and one that the caller is not in.
@@ -28,6 +29,12 @@ package final class Ledgers: Sendable {
     package var channels: [ChannelLedger] { names.compactMap { self[$0] } }
     /// All that are open, also those that this node should stop.
     package var opened: [ChannelLedger] { state.withLock { Array($0.open.values) } }
+
+    /// Those that their members have closed.
+    package var readOnly: Set<String> {
+        get { state.withLock { $0.readOnly } }
+        set { state.withLock { $0.readOnly = newValue } }
+    }
 
     /// An open ledger, `main` too.
     package subscript(name: String) -> ChannelLedger? {

@@ -36,8 +36,14 @@ extension PeerNetwork {
     /// The transport to a private channel's ordering node; `nil` on `main`.
     package var channelTransport: PeerTransport? {
         guard let parent, let dialer else { return nil }
-        let (leader, channel) = (engine.leader, engine.channel)
+        let (leader, channel) = (parent.creator, engine.channel)
+        // Certificates are checked only when a connection is made.
+        @Sendable func requireInService() throws {
+            guard !isInService(leader) else { return }
+            throw NodeError(.unavailable, "the ordering node was retired, or its member removed")
+        }
         @Sendable func address() throws -> PeerAddress {
+            try requireInService()
             let url = try parent.leaderURL()
             guard !url.isEmpty else {
                 throw NodeError(
@@ -49,7 +55,12 @@ extension PeerNetwork {
             try await dialer.post(address(), "/peer/v1/" + route, body, PeerTransport.notesBytesMax)
         }
         var transport = PeerTransport(
-            follow: { try await dialer.stream(address(), $0, false, $1) },
+            follow: { height, take in
+                try await dialer.stream(address(), height, false) { message in
+                    try requireInService()
+                    try await take(message)
+                }
+            },
             submit: { bytes in
                 do { return try await dialer.submit(address(), bytes) } catch {
                     return .unreachable

@@ -1,3 +1,6 @@
+@testable import AdminCLI
+import CLIKit
+import CairnServer
 import ChannelsContract
 import Contracts
 @testable import Etcd
@@ -44,6 +47,13 @@ struct EtcdChannelTests {
             $0.etcd = EtcdSettings(
                 endpoints: etcd.endpoints, authority: etcd.authority, certificate: etcd.certificate,
                 key: etcd.key)
+            // A replica shares its member's storage backends.
+            let shared = $0.directory.path + "-fragments"
+            let backends = (1...6).map { #"{"name":"s\#($0)","directory":"\#(shared)/\#($0)"}"# }
+            let file = #"{"providers":[\#(backends.joined(separator: ","))]}"#
+            if $0.founding.member == "Rival" {
+                try FileSystem.writePrivate(Array(file.utf8), to: $0.directory.providersFile)
+            }
         } _: { network in
             let (rival, maker, pharmacy) = (network[0], network[1], network[2])
             let trade = try await network.channel("trade", [maker, pharmacy])
@@ -75,6 +85,28 @@ struct EtcdChannelTests {
             try await network.start(maker)
             try await network.settle("trade", network.members)
             #expect(files(in: maker.directory.channels, hold: missed))
+            try await failOver(rival)
+            try await network.settle("trade", network.members)
+            try await rival.writeMarker(on: "trade")
         }
+    }
+
+    private func failOver(_ member: TestMember) async throws {
+        var configuration = member.node.configuration
+        configuration.directory = DataDirectory(member.directory.path + "-replica")
+        let draft = try Installation.$current.withValue(StandardFeatures.all) {
+            try ReplicaDraft(of: member.directory, at: configuration.directory)
+        }
+        var command = WireMembersCommand()
+        command.addNode.node = draft.description
+        try await member.administrator.stamp("members", Wire.encode(command), version: 3)
+        try draft.finish(requiresReplica: false)
+        try FileSystem.copy(
+            member.directory.administratorWallet, to: configuration.directory.administratorWallet,
+            mode: 0o600)
+        let replica = try await TestMember(member.name, configuration, member.clock)
+        try await member.administrator.wait("/readyz", for: "1 of 1 replicas in sync")
+        try await member.stop(andContinueAt: replica)
+        try await member.administrator.wait("/readyz", for: "role: primary")
     }
 }

@@ -41,16 +41,22 @@ struct LocalChannelTests {
             try await network.settle("trade", network.members)
             #expect(files(in: rival.directory.channels, hold: marker))
             try await rival.writeMarker(on: "trade")
+            try await rival.waitUntilFinal("trade")
 
             var strike = WireMembersCommand()
-            strike.strike.member = pharmacy.id.bytes.field
+            strike.strike.member = maker.id.bytes.field
             try await rival.administrator.stamp(
-                "members", Wire.encode(strike), version: 3, approvedBy: [maker.administrator])
-            try await network.eventually("the removed member's node stops the channel") {
-                pharmacy.node.ledgers["trade"] == nil
+                "members", Wire.encode(strike), version: 3, approvedBy: [pharmacy.administrator])
+            try await network.eventually("the removed member neither runs nor orders it") {
+                maker.node.ledgers["trade"] == nil
+                    && trade[1].problem?.contains("its member removed") == true
             }
-            try await rival.writeMarker(on: "trade")
-            try await rival.waitUntilFinal("trade")
+            #expect(!pharmacy.node.ledgers.healthWarnings.isEmpty)
+            for member in [rival, pharmacy] {
+                try await member.administrator.stamp("channels", ChannelCommand.close("trade"))
+            }
+            #expect(pharmacy.node.ledgers.healthWarnings.isEmpty)
+            _ = try await pharmacy.administrator.page("/api/v1/ledger/trade/blocks")
         }
     }
 

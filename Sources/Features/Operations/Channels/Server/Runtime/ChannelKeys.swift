@@ -66,7 +66,7 @@ struct ChannelKeys: Sendable {
 
     private func id(_ name: String) throws -> Identifier {
         let digest = Digest.sha256(Array(name.utf8))
-        return try Identifier(field: Array(digest.bytes.prefix(Identifier.size)).field, of: "name")
+        return try Identifier(field: digest.bytes.prefix(Identifier.size), of: "name")
     }
 }
 

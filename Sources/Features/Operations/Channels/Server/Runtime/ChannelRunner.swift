@@ -48,6 +48,7 @@ final class ChannelRunner: BlockObserver, BackgroundWorker, ClosableService {
             guard entry.isFounded, entry.memberIDs.contains(context.identity.member) else { return }
             let members = Set(try state.members(of: entry))
             if members.contains(context.identity.member) { own[entry.name] = members }
+            if entry.isClosed { ledgers.readOnly.insert(entry.name) }
         }
         if ledgers.expect(own) { main.reconfigurations.step() }
         changes.step()
