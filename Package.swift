@@ -250,7 +250,7 @@ let features = [
     Feature(.fhir, "Views", [.tests], settings: strict),
     Feature(.operations, "Accounts", uses: ["Governance"], [.assets], settings: unoptimised),
     Feature(.operations, "Backup", [.tests]),
-    Feature(.operations, "Channels", [.contract, .tests], settings: unoptimised),
+    Feature(.operations, "Channels", [.contract], settings: unoptimised),
     Feature(.operations, "Governance", [.assets], settings: unoptimised),
     Feature(
         .operations, "Hosting", uses: ["Backup", "ChildProcess", "NetworkStatus"],
@@ -433,6 +433,7 @@ let testing: [Target] = [
         ["IPFSBackend", "S3Backend", "TestSupport", "VaultSharing", cryptoExtras]),
     tests("Services", "NodeTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
     tests("Features/Privacy", "PromiseTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
+    tests("Features/Operations", "ChannelsTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
     tests("Features/FHIR", "ProfilesTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
     tests("API", "GatewayTests", ["CairnServer", "TestSupport"]),
     tests("App", "SystemTests", ["CairnServer", "LocalEtcd", "TestSupport"]),
