@@ -10,18 +10,28 @@ import Wasm
 
 /// Keeps a node from submitting what would halt it: it compiles a module before it uploads or votes
 /// for it. So the majority that deploys a program can also run it.
-struct ProgramPreflight: IntentValidator {
+struct ProgramPreflight: IntentValidator, ChannelValidator {
+    /// Of the main ledger, which knows all people.
     let state: LedgerState
 
     func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?) async throws {
-        guard let act = try act(of: intent), act.contract == Contracts.Name.programs.rawValue
+        try await check(intent, stamps, on: state)
+    }
+
+    func validate(_ intent: Intent, _ stamps: [EStamp], on channel: ChannelLedger) async throws {
+        try await check(intent, stamps, on: channel.engine.state)
+    }
+
+    private func check(_ intent: Intent, _ stamps: [EStamp], on ledger: LedgerState) async throws {
+        guard let act = try act(of: intent, on: ledger),
+            act.contract == Contracts.Name.programs.rawValue
         else { return }
         do {
             switch ProgramCommand(bytes: act.command) {
             case .upload(let code): try await compile(code, for: intent, stamps)
             case .deploy(_, _, let digest):
                 guard let member = try state.person(act.author).flatMap({ Identifier($0.member) }),
-                    let code = try state.overlay.uploadedCode(digest, by: member)
+                    let code = try ledger.overlay.uploadedCode(digest, by: member)
                 else {
                     throw NodeError(
                         .unprocessable,
@@ -40,14 +50,14 @@ struct ProgramPreflight: IntentValidator {
     }
 
     /// What an intent proposes or approves, or else itself.
-    private func act(of intent: Intent) throws -> Intent? {
+    private func act(of intent: Intent, on ledger: LedgerState) throws -> Intent? {
         guard intent.contract == Contracts.Name.approvals.rawValue else { return intent }
         let bytes: [UInt8]
         switch WireApprovalsCommand(command: intent.command)?.command {
         case .propose(let propose): bytes = [UInt8](propose.intent)
         case .approve(let approve):
             guard let id = Digest(approve.intent),
-                let proposal = try state.overlay.value(.proposal(id), as: WireProposalState.self)
+                let proposal = try ledger.overlay.value(.proposal(id), as: WireProposalState.self)
             else { return nil }
             bytes = [UInt8](proposal.intent)
         case .refuse, nil: return nil
