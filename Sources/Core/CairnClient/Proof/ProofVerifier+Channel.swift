@@ -1,6 +1,5 @@
-import ChannelsContract
-import Contracts
 import LedgerCore
+import StandardContracts
 
 extension ProofVerifier {
     /// Verifies a proof of main, or one of a private channel: main's proof of an anchor, and an
@@ -9,22 +8,15 @@ extension ProofVerifier {
     package func verify(
         ofAnyChannel bytes: [UInt8], notBeforeMs: UInt64? = nil
     ) throws(ProofRefusal) -> ProofReport {
-        guard bytes.starts(with: WireChannelProof.magic) else {
+        guard let proof = ChannelProofFile(bytes) else {
             return try verify(bytes, notBeforeMs: notBeforeMs)
         }
-        guard let proof = WireChannelProof(file: bytes) else {
-            throw ProofRefusal(.damaged, "the file is not a channel's proof, or was altered")
-        }
-        var report = try verify([UInt8](proof.anchor), notBeforeMs: notBeforeMs)
-        guard report.transaction.isEmpty, let shown = report.state, let value = shown.value,
-            let anchor = try? Wire.entry(WireAnchorState.self, from: value),
-            shown.key == StateKey.anchor(anchor.channel, height: anchor.height).bytes,
-            let root = Digest(anchor.stateRoot)
+        var report = try verify(proof.anchorProof, notBeforeMs: notBeforeMs)
+        guard report.transaction.isEmpty, let shown = report.state,
+            let anchor = ChannelProofFile.Anchor(key: shown.key, value: shown.value)
         else { throw ProofRefusal(.stateMismatch, "the proof of main does not show an anchor") }
-        // The channel's members choose its block times, but cannot date an anchor ahead.
         let entry = try ProvenEntry(
-            proof.entry, root: root, height: anchor.height,
-            sealedMs: min(anchor.sealedMs, anchor.timeMs),
+            proof.entry, root: anchor.stateRoot, height: anchor.height, sealedMs: anchor.sealedMs,
             place: "after block \(anchor.height) of channel \(anchor.channel)")
         if let notBeforeMs, entry.sealedMs < notBeforeMs {
             throw ProofRefusal(.stale, "the state is older than the required time")

@@ -22,19 +22,19 @@ struct AgreementTests {
         let pair = [network[0].id, network[1].id]
         let create = ChannelCommand.create("trade", members: pair)
         let stranger = try #require(Identifier([UInt8](repeating: 7, count: 16)))
-        let steps: [(TestPerson, [UInt8], String?)] = [
-            (maker, ChannelCommand.create("main", members: pair), "malformed"),
-            (maker, ChannelCommand.create("../x", members: pair), "malformed"),
-            (maker, ChannelCommand.create("x", members: pair, challengeMs: 0), "malformed"),
-            (maker, ChannelCommand.create("x", members: pair + [stranger]), "unknown-subject"),
-            (network[2].administrator, create, "policy-not-met"),
-            (try await network[0].enrol(.pharmacist), create, "policy-not-met"),
+        let steps: [(TestPerson, [UInt8], RefusalReason?)] = [
+            (maker, ChannelCommand.create("main", members: pair), .malformed),
+            (maker, ChannelCommand.create("../x", members: pair), .malformed),
+            (maker, ChannelCommand.create("x", members: pair, challengeMs: 0), .malformed),
+            (maker, ChannelCommand.create("x", members: pair + [stranger]), .unknownSubject),
+            (network[2].administrator, create, .policyNotMet),
+            (try await network[0].enrol(.pharmacist), create, .policyNotMet),
             (pharmacy, create, nil), (maker, ChannelCommand.close("trade"), nil),
             (maker, create, nil), (maker, create, nil),
-            (pharmacy, ChannelCommand.create("trade", members: [pair[1]]), "terms-differ"),
-            (maker, ChannelCommand.add("trade", member: network[2].id), "unknown-channel"),
-            (pharmacy, create, nil), (maker, create, "already-exists"),
-            (maker, ChannelCommand.announce("trade", url: "", keyDigest: nil), "policy-not-met"),
+            (pharmacy, ChannelCommand.create("trade", members: [pair[1]]), .termsDiffer),
+            (maker, ChannelCommand.add("trade", member: network[2].id), .unknownChannel),
+            (pharmacy, create, nil), (maker, create, .alreadyExists),
+            (maker, ChannelCommand.announce("trade", url: "", keyDigest: nil), .policyNotMet),
         ]
         for (step, (person, command, reason)) in steps.enumerated() {
             #expect(try await person.refusal(of: command) == reason, "step \(step)")
@@ -50,8 +50,8 @@ struct AgreementTests {
         let all = network.members.map(\.administrator)
         let add = ChannelCommand.add("trade", member: network[2].id)
         let close = ChannelCommand.close("trade")
-        #expect(try await all[2].refusal(of: add) == "policy-not-met")
-        #expect(try await all[2].refusal(of: close) == "policy-not-met")
+        #expect(try await all[2].refusal(of: add) == .policyNotMet)
+        #expect(try await all[2].refusal(of: close) == .policyNotMet)
         for person in all {
             #expect(try network[0].mainState.channel("trade")?.members.count == 2)
             #expect(try await person.refusal(of: add) == nil)
@@ -62,9 +62,9 @@ struct AgreementTests {
             #expect(try network[0].mainState.channel("trade")?.isOpen == true)
             #expect(try await person.refusal(of: close) == nil)
         }
-        #expect(try await all[0].refusal(of: add) == "channel-closed")
+        #expect(try await all[0].refusal(of: add) == .channelClosed)
         let again = ChannelCommand.create("trade", members: [network[0].id])
-        #expect(try await all[0].refusal(of: again) == "already-exists")
+        #expect(try await all[0].refusal(of: again) == .alreadyExists)
     }
 
     private func useTheConsole(_ network: TestNetwork) async throws {

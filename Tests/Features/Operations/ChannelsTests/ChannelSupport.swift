@@ -9,12 +9,12 @@ import NodeSupport
 
 extension TestPerson {
     /// Why main refused a `channels` command; `nil` if it accepted it.
-    func refusal(of command: [UInt8]) async throws -> String? {
+    func refusal(of command: [UInt8]) async throws -> RefusalReason? {
         do {
             try await stamp("channels", command)
             return nil
         } catch let refused as SharingParty.Refused {
-            return refused.reason
+            return RefusalReason(refused.reason)
         }
     }
 }

@@ -107,9 +107,15 @@ struct ChannelCreateCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        try await agreement.submit { [name = agreement.name, member, challengeMs] list in
-            ChannelCommand.create(
-                name, members: try member.map(list.id) + [list.member], challengeMs: challengeMs)
+        do {
+            try await agreement.submit { [name = agreement.name, member, challengeMs] list in
+                let members = try member.map(list.id) + [list.member]
+                return ChannelCommand.create(name, members: members, challengeMs: challengeMs)
+            }
+        } catch let error as ClientError where error.code == RefusalReason.alreadyExists.rawValue {
+            throw CommandFailure(
+                .refused, error.code, "the network already has a channel \(agreement.name)",
+                hint: "choose another name; those of closed channels stay taken")
         }
     }
 }

@@ -1,4 +1,5 @@
 import ChannelsContract
+import CivilTime
 import Contracts
 import FeatureKit
 import LedgerCore
@@ -11,7 +12,7 @@ struct AnchorWorker: ChannelWorker {
     let retries: RetryQueue<String>
 
     /// Outsiders see how much the log grew between two anchors, so one should cover many trades.
-    private static let intervalMs: UInt64 = 60_000
+    private static let intervalMs = Duration.minutes(1).ms
 
     func run(on channel: ChannelLedger) async {
         while !Task.isCancelled {

@@ -1,4 +1,5 @@
 import ChannelsContract
+import CivilTime
 package import Contracts
 package import FeatureKit
 package import LedgerCore
@@ -22,7 +23,7 @@ package final class ChannelMirror: Sendable {
     private static let pathBytes = 2_048
     /// Another member may relay an older state than this node would, so a channel that has changed
     /// is compared again after this time.
-    private static let recheckMs = 60_000
+    private static let recheckMs = Int(Duration.minutes(1).ms)
 
     private var main: LedgerState { proofs.main.engine.state }
 
@@ -170,7 +171,12 @@ extension ChannelMirror: ChannelWorker {
             await retries.retry(channel.name) {
                 try await Task.sleep(for: channel.turn())
                 try await proofs.main.engine.heads.until { try !isAhead(channel) }
-                try await update(channel)
+                do { try await update(channel) } catch {
+                    // A closed channel's ordering node may be gone for good.
+                    guard try main.overlay.channel(channel.name)?.isClosed == true else {
+                        throw error
+                    }
+                }
             }
             while await !changes.wait(above: seen, atMostMs: Self.recheckMs), !Task.isCancelled,
                 channel.engine.heads.height == height
