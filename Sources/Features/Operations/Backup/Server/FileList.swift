@@ -21,6 +21,8 @@ struct FileList {
     /// Adds everything but keys, in the order that ``Backup`` promises.
     mutating func addAll(of features: [any Feature.Type], _ identity: NodeIdentity) throws {
         let folders = features.all((any BackupParticipant.Type).self).flatMap { $0.backupFolders }
+        // First, so that the copy has the founding and the secret of each.
+        let channels = try channelNames()
         try add("genesis.cairn", isFixed: true)
         // Before the chain, so that none covers more than the copy has.
         try addFolder("timestamps", mayLack: true) { _ in true }
@@ -35,6 +37,8 @@ struct FileList {
         // Before all that it names.
         try addFolder("chain") { !$0 }
         try add("snapshot.cairn", isFixed: true, mayLack: true)
+        // Behind the chain, which has their anchors.
+        for name in channels { try addChannel("channels/\(name)") }
         // Before the journal that takes them over: some may then be in both, and none is lost.
         for name in try names(
             in: "access/beside", mayLack: true, where: { !$0.hasSuffix(FileSystem.draftSuffix) })
@@ -54,6 +58,20 @@ struct FileList {
             try addFolder(folder, mayLack: true) { _ in false }
         }
         for folder in folders where !folder.precedesChain { try add(folder) }
+    }
+
+    /// A node never removes a channel, so one that the last backup has must still be there.
+    private func channelNames() throws -> [String] {
+        let earlier = known.keys.filter { $0.hasPrefix("channels/") }
+            .compactMap { $0.split(separator: "/").dropFirst().first.map(String.init) }
+        return Set(try source.channelNames() + earlier).sorted()
+    }
+
+    /// Adds a private channel without its state, which is rebuilt from the chain.
+    private mutating func addChannel(_ path: String) throws {
+        try addFolder("\(path)/chain") { !$0 }
+        try add("\(path)/peer/signatures", isFixed: false, mayLack: true)
+        try addFolder("\(path)/evidence", mayLack: true) { _ in false }
     }
 
     /// Adds a feature's files.

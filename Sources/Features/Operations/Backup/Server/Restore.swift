@@ -64,8 +64,10 @@ package struct Restore: Sendable {
             for participant in participants {
                 try participant.didRestore(draft, from: source.path, of: manifest.node)
             }
-            try FileSystem.write(
-                Array("\(manifest.createdMs)\n".utf8), to: draft.restored, mode: 0o600)
+            for ledger in try [draft] + draft.channelNames().map(draft.channel) {
+                try FileSystem.write(
+                    Array("\(manifest.createdMs)\n".utf8), to: ledger.restored, mode: 0o600)
+            }
             try FileSystem.syncFolders(draft.path)
             guard rename(draft.path, directory.path) == 0 else {
                 throw FileStream.failure("cannot write", directory.path)
@@ -193,6 +195,7 @@ package struct Restore: Sendable {
             return true
         case ("peer", 2): return parts[1] == "signatures"
         case ("providers", 4), ("outbox", 2): return true
+        case ("channels", 4): return ["chain", "evidence", "peer"].contains(parts[2])
         case ("access", 3): return ["log", "beside"].contains(parts[1])
         default:
             let folder = parts.dropLast().joined(separator: "/")
