@@ -25,6 +25,11 @@ package struct BenchCommand: AsyncParsableCommand {
             each transaction as in submit. Also the latency at half load, the rate with the \
             founder killed, and CPU time and bytes per transaction. The bound is three members on \
             local ordering. Needs etcd, and runs five loads of --seconds each.
+              channels
+                      final program calls per second of two members on four private channels, \
+            with local ordering. Also a third member's CPU time and disk for each call, there \
+            and on main. The bound is one channel. Runs three loads of --seconds each; one \
+            shorter than a minute may miss the cost of anchoring.
               read    resources read per second over HTTP with a token on 64 connections, and the \
             cost of their audit events (alternating runs with and without). --ledger reads \
             transactions by id, and their proofs. The bound is /livez on 64 connections.
@@ -106,14 +111,15 @@ package struct BenchCommand: AsyncParsableCommand {
         case vaultShare = "vault-share"
         case vaultErase = "vault-erase"
         case decision, timing, match, epcis, dispense, claims, views, cohort, hl7
-        case dicom, validate, program
+        case dicom, validate, program, channels
     }
 
     @Argument(
         help: """
             ledger, catchup, load, submit, consortium, read, vault-put, vault-get, vault-repair, \
             file, vault-small, vault-share, vault-erase, receipts, decision, timing, match, \
-            epcis, dispense, claims, views, cohort, hl7, dicom, validate, program or devices.
+            epcis, dispense, claims, views, cohort, hl7, dicom, validate, program, channels or \
+            devices.
             """)
     var name: Name
 
@@ -200,6 +206,7 @@ package struct BenchCommand: AsyncParsableCommand {
                 try await SubmitBench.run(seconds: seconds, single: single, folder: folder)
             case .consortium:
                 try await ConsortiumBench(seconds: seconds, batch: batch).run(folder: folder)
+            case .channels: try await ChannelsBench(seconds: seconds).run(folder: folder)
             case .read:
                 try await ReadBench.run(seconds: seconds, ofLedger: ledger, folder: folder)
             case .vaultPut: try await VaultBench.put(seconds: seconds, folder: folder)

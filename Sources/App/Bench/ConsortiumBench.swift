@@ -1,4 +1,5 @@
 import CLIKit
+import LedgerCore
 import LocalEtcd
 import NodeSupport
 
@@ -11,6 +12,8 @@ struct ConsortiumBench {
     let seconds: Int
     /// Transactions in a request.
     let batch: Int
+    var channels = ["main"]
+    var item: FinalLoad.Item = { member, _ in try SubmitBench.item(member.wallet, member.key) }
 
     /// Spreads the cost of a request, yet keeps a node busy for milliseconds only.
     static let batchUsual = 50
@@ -33,7 +36,7 @@ struct ConsortiumBench {
             defer { etcd.stop() }
             let local = try await BenchNetwork.with(folder: folder.path + "/local", etcd: nil) {
                 try await saturate(
-                    $0.members, count: needed(after: try await warmUp($0)), etcd: nil)
+                    $0.members, count: needed(after: try await warmUp($0.members)), etcd: nil)
             }
             try await etcd.start()
             return try await BenchNetwork.with(folder: folder.path + "/members", etcd: etcd) {
@@ -49,7 +52,7 @@ struct ConsortiumBench {
     ) async throws -> BenchResult {
         let members = network.members
         let empty = Self.ledgerBytes(members[1])
-        let warm = try await warmUp(network)
+        let warm = try await warmUp(members)
         let full = try await saturate(members, count: needed(after: warm), etcd: etcd)
         let half = try checked(
             await load(to: members)
@@ -83,7 +86,8 @@ struct ConsortiumBench {
     private func load(to members: [BenchMember]) -> FinalLoad {
         FinalLoad(
             members: members, batch: batch,
-            inFlight: min(seconds * Self.inFlightPerSecond, Self.inFlightMax))
+            inFlight: min(seconds * Self.inFlightPerSecond, Self.inFlightMax), channels: channels,
+            item: item)
     }
 
     /// The size of the files that every member keeps.
@@ -92,18 +96,18 @@ struct ConsortiumBench {
         return [data.chain, data.state, data.index].map(Prefill.bytes(below:)).reduce(0, +)
     }
 
-    private func warmUp(_ network: BenchNetwork) async throws -> FinalLoad.Outcome {
+    func warmUp(_ members: [BenchMember]) async throws -> FinalLoad.Outcome {
         try checked(
-            await load(to: network.members)
+            await load(to: members)
                 .saturate(seconds: 1, count: Self.warmUpCount))
     }
 
     /// How many transactions to sign for a full load.
-    private func needed(after outcome: FinalLoad.Outcome) -> Int {
+    func needed(after outcome: FinalLoad.Outcome) -> Int {
         Int(outcome.final.perSecond * Double(seconds) * Self.headroom)
     }
 
-    private func saturate(
+    func saturate(
         _ members: [BenchMember], to receivers: [BenchMember]? = nil, count: Int, etcd: LocalEtcd?
     ) async throws -> Load {
         var before = ConsortiumUsage(members, etcd)
@@ -161,7 +165,7 @@ struct ConsortiumUsage {
             }
             return Node(
                 microseconds: ProcessUsage.processorSeconds(id) * 1e6,
-                chainBytes: size([data.chain]),
+                chainBytes: size([data.chain, data.channels]),
                 vaultBytes: size(data.providers + [data.catalogue, data.keyrings, data.cache]),
                 writtenBytes: Double(ProcessUsage.writtenBytes(id)))
         }

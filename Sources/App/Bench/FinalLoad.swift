@@ -1,9 +1,10 @@
 import CivilTime
 import CLIKit
 import CairnClient
+import LedgerCore
 import Synchronization
 
-/// Sends the transactions of ``SubmitBench`` to several members with `wait=final`, and counts those
+/// Sends transactions to several members with `wait=final`, and counts those
 /// that a final checkpoint covers. All are signed before the clock starts.
 struct FinalLoad: Sendable {
     let members: [BenchMember]
@@ -11,6 +12,12 @@ struct FinalLoad: Sendable {
     let batch: Int
     /// Transactions under way at each member at full load.
     let inFlight: Int
+    /// They share each member's load evenly.
+    let channels: [String]
+    let item: Item
+
+    /// Signs a member's transaction for a channel.
+    typealias Item = @Sendable (BenchMember, _ channel: String) throws -> WireSubmitItem
 
     /// What a load achieved.
     struct Outcome: Sendable {
@@ -35,7 +42,7 @@ struct FinalLoad: Sendable {
     ///   - count: How many transactions to sign. The load ends early if a member uses up its share.
     ///   - begin: Runs just before the first request.
     func saturate(seconds: Int, count: Int, begin: () -> Void = {}) async throws -> Outcome {
-        let connections = min(max(inFlight / batch, 1), Self.connectionsMax)
+        let connections = min(max(inFlight / batch / channels.count, 1), Self.connectionsMax)
         return try await run(count: count) { senders, tally in
             begin()
             let deadline = tally.start + .seconds(seconds)
@@ -74,17 +81,18 @@ struct FinalLoad: Sendable {
     private func run(
         count: Int, _ load: ([Sender], Tally) async throws -> Void
     ) async throws -> Outcome {
-        let requests = max(min(count, Self.preparedMax) / batch / members.count, 1)
+        let requests = max(min(count, Self.preparedMax) / batch / members.count / channels.count, 1)
         var senders: [Sender] = []
         do {
-            for member in members {
-                let bodies = try await SubmitBench.prepare(
-                    requests, of: batch, wallet: member.wallet, key: member.key)
+            for (member, channel) in members.flatMap({ member in channels.map { (member, $0) } }) {
+                let bodies = try await SubmitBench.prepare(requests, of: batch) {
+                    try item(member, channel)
+                }
                 let token = try await member.withClient { try await $0.token().token }
                 let client = CairnHTTPClient(
                     server: member.address, credentials: .token(token),
                     connections: Self.connectionsMax)
-                senders.append(Sender(client, bodies))
+                senders.append(Sender(client, channel, bodies))
             }
             let tally = Tally()
             try await load(senders, tally)
@@ -105,7 +113,7 @@ struct FinalLoad: Sendable {
         do {
             let answer = try await sender.client.send(
                 ClientRequest(
-                    .post, SubmitBench.target + "?wait=final", headers: SubmitBench.protobuf,
+                    .post, sender.target, headers: SubmitBench.protobuf,
                     body: .bytes(body, digest: nil)))
             if answer.header("cairn-final") == "true" {
                 accepted = try SubmitBench.accepted(answer.body).count
@@ -128,12 +136,14 @@ struct FinalLoad: Sendable {
         let outcome = Mutex(Outcome())
     }
 
-    /// One member's client and the requests that are left for it.
+    /// One member's client for a channel, and the requests that are left for it.
     private final class Sender: Sendable {
         let client: CairnHTTPClient
+        let target: String
         private let bodies: Mutex<[[UInt8]]>
 
-        init(_ client: CairnHTTPClient, _ bodies: [[UInt8]]) {
+        init(_ client: CairnHTTPClient, _ channel: String, _ bodies: [[UInt8]]) {
+            target = "/api/v1/ledger/\(channel)/transactions?wait=final"
             self.client = client
             self.bodies = Mutex(bodies)
         }

@@ -71,14 +71,21 @@ enum SubmitBench {
     static func prepare(
         _ count: Int, of size: Int, wallet: Wallet, key: SigningKey
     ) async throws -> [[UInt8]] {
+        try await prepare(count, of: size) { try item(wallet, key) }
+    }
+
+    /// The same for any kind of transaction.
+    static func prepare(
+        _ count: Int, of size: Int, item: @escaping @Sendable () throws -> WireSubmitItem
+    ) async throws -> [[UInt8]] {
         try await Workers.prepare(count, chunk: max(1, 500 / size)) {
             var request = WireSubmitRequest()
-            request.items = try (0..<size).map { _ in try item(wallet, key) }
+            request.items = try (0..<size).map { _ in try item() }
             return Wire.encode(request)
         }
     }
 
-    private static func item(_ wallet: Wallet, _ key: SigningKey) throws -> WireSubmitItem {
+    static func item(_ wallet: Wallet, _ key: SigningKey) throws -> WireSubmitItem {
         let secret = Fresh.identifier().bytes + Fresh.identifier().bytes
         var (content, random) = ([UInt8](), QuickRandom())
         while content.count < contentBytes { content += Identifier(using: &random).bytes }
@@ -94,16 +101,21 @@ enum SubmitBench {
             contractVersion: RecordsCommand.elementsVersion,
             command: RecordsCommand.bytes([write])
         ).bytes
-        var item = WireSubmitItem()
-        item.intent = intent.field
-        item.stamps = [
-            try EStamp(intent: Intent.id(of: intent), purpose: .author, signingWith: key).wire
-        ]
+        var item = try signed(intent, with: key)
         var sealed = WireContent()
         sealed.content = content.field
         sealed.secret = secret.field
         sealed.sealed = true
         item.contents = [sealed]
+        return item
+    }
+
+    static func signed(_ intent: [UInt8], with key: SigningKey) throws -> WireSubmitItem {
+        var item = WireSubmitItem()
+        item.intent = intent.field
+        item.stamps = [
+            try EStamp(intent: Intent.id(of: intent), purpose: .author, signingWith: key).wire
+        ]
         return item
     }
 

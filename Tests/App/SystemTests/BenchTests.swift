@@ -23,6 +23,10 @@ import Testing
             "etcd_cpu_us", "client_cpu_us", "ledger_bytes", "chain_bytes", "vault_bytes",
             "node_written_bytes", "etcd_written_bytes",
         ],
+        ["channels"]: [
+            "main_rate", "missed", "main_cpu_us", "channels_cpu_us", "main_chain_bytes",
+            "channels_chain_bytes", "main_written_bytes", "channels_written_bytes",
+        ],
         ["read", "--ledger"]: ["proofs"],
         ["file"]: ["get", "server_mb"],
         ["vault-get"]: ["degraded", "degraded_ratio"],
@@ -45,7 +49,7 @@ import Testing
 
     private static let usual = [["ledger"]]
     private static let soaked = [
-        ["load"], ["read"], ["vault-small"], ["program"],
+        ["load"], ["read"], ["vault-small"], ["program"], ["channels"],
         ["ledger", "--prefill", "5000"], ["catchup"], ["submit"], ["submit", "--single"],
         ["read", "--ledger"], ["vault-put"], ["vault-get"], ["vault-repair"], ["file"],
         ["vault-share"], ["vault-erase"], ["receipts"], ["decision"], ["timing"],
