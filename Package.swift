@@ -262,7 +262,9 @@ let features = [
     Feature(
         .operations, "Offline", uses: ["Consent", "Erasure"], [.assets, .tests],
         settings: unoptimised),
-    Feature(.operations, "Programs", uses: ["Wasm"], [.contract, .tests], settings: unoptimised),
+    Feature(
+        .operations, "Programs", uses: ["Wasm"], [.contract, .assets, .tests], settings: unoptimised
+    ),
     Feature(.operations, "Replicas", uses: ["Erasure"]),
     Feature(.operations, "SampleLogin", [.assets], settings: unoptimised),
     Feature(

@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # Installs the system packages that are missing (Debian, Ubuntu). Says nothing when all are there.
 #
-# usage: Scripts/install-packages.sh [--tests | --ceph | --packaging | --image | --openid]
+# usage: Scripts/install-packages.sh [--tests | --ceph | --packaging | --image | --openid | --rust]
 #   --tests      also what only the tests use
 #   --ceph       also Ceph, a second S3 service for them: 70 MB
 #   --packaging  also what make install and make package use
 #   --image      also buildah and debootstrap, with which the soak builds the image
 #   --openid     also Glewlwyd, the soak's OpenID provider
+#   --rust       also Rust for WebAssembly, with which the soak builds a program: 110 MB
 set -euo pipefail
 
 # package:file that it brings. The file is looked for, so that other systems pass, too.
@@ -51,6 +52,9 @@ fi
     buildah:bin/buildah debootstrap:sbin/debootstrap dpkg-dev:bin/dpkg-shlibdeps
 )
 [ "${1:-}" != --openid ] || needed+=(dbconfig-sqlite3:bin/glewlwyd glewlwyd:bin/glewlwyd)
+[ "${1:-}" != --rust ] || needed+=(
+    rustc:bin/rustc libstd-rust-dev-wasm32:lib/rustlib/wasm32-unknown-unknown lld-14:bin/lld-14
+)
 
 fail() {
     echo "error: $1" >&2

@@ -41,6 +41,7 @@ import PeerSupport
 import Portal
 import Prescriptions
 import Profiles
+import Programs
 import PublicHealth
 import Questionnaires
 import Reindexing
@@ -118,6 +119,7 @@ package enum StandardFeatures {
         GovernanceFeature.self,
         AccountsFeature.self,
         HostingFeature.self,
+        ProgramsFeature.self,
     ]
 }
 

@@ -92,7 +92,9 @@ package struct Acting: ParsableArguments {
 
     /// Refuses where the ledger keeps no proposals yet.
     private func requireProposals(_ status: ContractsStatus) throws {
-        guard !status.runs("approvals", 1) || !status.runs("members", 2) else { return }
+        // A private channel takes its members from `main`, and runs no `members` contract.
+        guard channel.channel == "main", !status.runs("approvals", 1) || !status.runs("members", 2)
+        else { return }
         guard policy == nil else {
             throw CommandFailure(
                 .refused, "no-proposals",

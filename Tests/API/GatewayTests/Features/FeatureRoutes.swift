@@ -12,6 +12,6 @@ struct FeatureRoutes: Sendable {
         .models, .extracts, .trials, .peerSupport, .genomes, .publicHealth, .intake, .hl7v2,
         .imaging, .devices, .signals, .documentExchange, .clinicalDocuments, .medications,
         .offline, .channels,
-        .terminology, .profiles,
+        .terminology, .profiles, .programs,
     ]
 }

@@ -45,6 +45,7 @@ import PeerSupport
 import Portal
 import Prescriptions
 import Profiles
+import Programs
 import PublicHealth
 import Questionnaires
 import Reindexing
@@ -232,6 +233,7 @@ struct Participant: Sendable {
         .init(withoutPatientData: NetworkStatusFeature.self),
         .init(withoutPatientData: SetupFeature.self),
         .init(withoutPatientData: HostingFeature.self),
+        .init(withoutPatientData: ProgramsFeature.self),
         .init(withoutPatientData: FormularyFeature.self),
         .init(withoutPatientData: TerminologyFeature.self),
         .init(withoutPatientData: ProfilesFeature.self, stores: ["packages", "profiles"]),
