@@ -209,7 +209,9 @@ let features = [
             "Terminology",
         ],
         [.contract, .assets, .tests]),
-    Feature(.pharmacy, "SupplyChain", uses: ["EPCIS"], [.contract, .assets, .tests]),
+    Feature(
+        .pharmacy, "SupplyChain", uses: ["Channels", "ChannelsContract", "EPCIS"],
+        [.contract, .assets, .tests]),
     Feature(.insurance, "Insurance", uses: ["Erasure", "Sharing"], [.contract, .assets, .tests]),
     Feature(
         .research, "Cohorts", uses: ["Studies", "Terminology"], [.assets, .tests], settings: strict),

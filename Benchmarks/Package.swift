@@ -58,7 +58,8 @@ let package = Package(
             "ReleasesContract", ["LedgerCore", "Contracts", protobuf],
             path: "Features/Privacy/Releases/Contract"),
         shared(
-            "SupplyChainContract", ["Contracts"], path: "Features/Pharmacy/SupplyChain/Contract"),
+            "SupplyChainContract", ["ChannelsContract"],
+            path: "Features/Pharmacy/SupplyChain/Contract"),
         shared(
             "PrescriptionsContract", ["SupplyChainContract"],
             path: "Features/Pharmacy/Prescriptions/Contract"),

@@ -61,7 +61,8 @@ let package = Package(
             "ReleasesContract", ["CivilTime", "LedgerCore", "Contracts", protobuf],
             path: "Features/Privacy/Releases/Contract"),
         shared(
-            "SupplyChainContract", ["CivilTime", "LedgerCore", "Contracts", protobuf],
+            "SupplyChainContract",
+            ["ChannelsContract", "CivilTime", "LedgerCore", "Contracts", protobuf],
             path: "Features/Pharmacy/SupplyChain/Contract"),
         shared(
             "PrescriptionsContract",

@@ -112,7 +112,7 @@ package struct DemoCommand: AsyncParsableCommand {
         let commerce = layout.isBasic ? nil : try DemoCommerce(layout: layout)
         let research = layout.isBasic ? nil : try DemoResearch(layout: layout)
         if let research {
-            try await layout.step("contracts-2", DemoGovernance(layout: layout).activateContracts)
+            try await layout.step("contracts-3", DemoGovernance(layout: layout).activateContracts)
             try await research.defineRole()
         }
         try await concurrently(layout.users, people.enrol)
@@ -129,6 +129,7 @@ package struct DemoCommand: AsyncParsableCommand {
             clinicLink: layout.usesEtcd && !asJSON ? try await people.link(at: .clinic) : nil)
         if asJSON { Output.json(report.json) } else { report.lines.forEach(Output.line) }
         async let _ = research?.runWearable()
+        async let _ = commerce?.setUpPrivateTrade()
         try await network.supervise()
     }
 }

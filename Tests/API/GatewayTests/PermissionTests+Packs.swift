@@ -5,6 +5,8 @@ extension PermissionTests {
         ("POST /api/v1/packs/locations", "as"),
         ("POST /api/v1/packs/commission", "as"),
         ("POST /api/v1/packs/recall", "as"),
+        ("POST /api/v1/packs/exit", "as"),
+        ("POST /api/v1/packs/move", "asP"),
         ("POST /api/v1/packs/aggregate", "asP"),
         ("POST /api/v1/packs/unpack", "asP"),
         ("POST /api/v1/packs/ship", "asP"),

@@ -382,7 +382,8 @@ struct Question: Sendable {
         // Packs: about no patient.
         "packsProducts", "packsLocations", "packsCommission", "packsAggregate", "packsUnpack",
         "packsShip", "packsReceive", "packsCancel", "packsTemperature", "packsDispense",
-        "packsUndo", "packsDestroy", "packsRecall", "verifyPack", "packJourney", "packStock",
+        "packsUndo", "packsDestroy", "packsRecall", "packsMove", "packsExit", "verifyPack",
+        "packJourney", "packStock",
         "packShipments", "verifyPackPage", "packJourneyPage", "packStockPage", "packForm",
         "packFormSubmit",
         // What somebody began themselves.

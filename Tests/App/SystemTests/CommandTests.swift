@@ -54,7 +54,7 @@ struct CommandTests {
         ["pack", "register"], ["pack", "location"], ["pack", "commission"], ["pack", "aggregate"],
         ["pack", "unpack"], ["pack", "ship"], ["pack", "receive"], ["pack", "cancel"],
         ["pack", "temperature"], ["pack", "dispense"], ["pack", "undo"], ["pack", "destroy"],
-        ["pack", "recall"],
+        ["pack", "recall"], ["pack", "move"], ["pack", "exit"],
         ["cohort"], ["cohort", "count"],
         ["release"], ["release", "ask"], ["release", "list"], ["release", "fetch"],
         ["release", "policy"], ["approve"], ["inbox"],

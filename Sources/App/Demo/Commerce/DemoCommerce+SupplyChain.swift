@@ -30,6 +30,7 @@ struct DemoLot: Sendable {
     var box: (sscc: String, readings: [String])?
     /// How many packs the recipient has destroyed.
     var wasted = 0
+    var channel = DemoClient.channel
 
     /// Packs of each lot that stay with the manufacturer.
     static let kept = 10
@@ -85,12 +86,12 @@ extension DemoCommerce {
         return "(01)\(lot.product.gtin)(21)\(lot.serial(pack))(10)\(lot.number)(17)\(expiry)"
     }
 
-    private func supply(_ lot: DemoLot) async throws {
+    func supply(_ lot: DemoLot) async throws {
         func act(
             _ user: DemoUser, _ verb: String, _ members: KeyValuePairs<String, (any JSONWritable)?>
         ) async throws {
             try await layout.client(user)
-                .post("packs/\(verb)", members, key: "\(verb)-\(lot.number)")
+                .post("packs/\(verb)?channel=\(lot.channel)", members, key: "\(verb)-\(lot.number)")
         }
         try await act(
             .supplyOfficer, "commission",

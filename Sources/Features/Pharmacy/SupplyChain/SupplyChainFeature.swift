@@ -18,7 +18,9 @@ package enum SupplyChainFeature: NodeFeature {
     package static let staff = owners.union(dispensers)
 
     package static func open(_ context: NodeContext) throws {
-        context.services.add(try SupplyChain(context))
+        let service = try SupplyChain(context)
+        context.services.add(service)
+        context.services.add(PackBridgeWorker(service))
     }
 }
 

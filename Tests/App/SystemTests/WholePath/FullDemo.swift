@@ -21,6 +21,11 @@ final class FullDemo: Sendable {
     fileprivate init() async throws {
         folder = try TempFolder("full-demo")
         demo = try await RunningDemo(in: folder, isBasic: false)
+        // The setup's last step follows the ready line, and must not meet a test's kill.
+        let last = folder.url("demo/hospital/demo-steps/private-lot").path
+        try await Network.eventually("the private channel is set up", seconds: 180) {
+            (FileManager.default.fileExists(atPath: last), demo.process.stderr)
+        }
     }
 
     fileprivate func stop() async throws {

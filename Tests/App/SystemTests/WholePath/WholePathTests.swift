@@ -33,6 +33,43 @@ struct WholePathTests {
         #expect(refused.status == 409 && refused.text.contains("recalled"), "\(refused)")
     }
 
+    /// Packs of the demo's private lot go to main, while one of the channel's members is killed.
+    @Test func aPackLeavesThePrivateChannelOnceDespiteAKill() async throws {
+        let demo = try demo
+        var moved = 0
+        for await seeded in Soak.cases(usual: 1, long: 20, pinned: 1, seconds: 100) {
+            var random = seeded.random
+            let code = "(01)09528731000010(21)AT2050\(1_001 + moved)"
+            let (verify, scan) = ("/api/v1/packs/verify", #"{"code":"\#(code)"}"#)
+            try await expect("hospital-pharmacist", verify, scan) {
+                $0["result"] as? String == "in-channel"
+            }
+            @Sendable func move() async throws -> Bool {
+                try await post(
+                    as: "pharmacist", "/api/v1/packs/move?channel=trade",
+                    #"{"codes":["\#(code)"],"to":"main"}"#, key: String(code.suffix(10))
+                ).status == 200
+            }
+            _ = try await demo.client("pharmacist")
+            async let interrupted = try? move()
+            try await Task.sleep(for: .milliseconds(Int.random(in: 0..<300, using: &random)))
+            try await demo.restart(
+                memberOf: Bool.random(using: &random) ? "pharmacist" : "supply-chain-officer")
+            _ = await interrupted
+            try await Network.eventually("the move succeeds") { (try await move(), "\(seeded)") }
+            moved += 1
+            try await expect("hospital-pharmacist", verify, scan) {
+                $0["result"] as? String == "genuine"
+            }
+            for (channel, count) in [("main", moved), ("trade", 120 - moved)] {
+                try await expect("pharmacist", "/api/v1/packs/stock?channel=\(channel)") { stock in
+                    let lot = Self.list(stock, "lots").first { $0["lot"] as? String == "AT2050" }
+                    return lot?["available"] as? Int == count
+                }
+            }
+        }
+    }
+
     /// Commissions two packs and hands them over to the pharmacy.
     private func supply() async throws -> (String, String) {
         let maker = "supply-chain-officer"

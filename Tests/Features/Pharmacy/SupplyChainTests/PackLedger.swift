@@ -12,6 +12,7 @@ struct PackLedger {
     static let gtin = "09521234543213"
     static let members = (0..<3).map { PackToken.hash("member", "\($0)") }
 
+    var name = "main"
     var state = StateOverlay.empty
     /// 15 January 2027.
     var nowMs: UInt64 = Duration.days(20_833).ms
@@ -34,13 +35,14 @@ struct PackLedger {
         var step = WirePackStep()
         step.id = PackToken.hash("step", "\(steps)").bytes.field
         fill(&step)
-        let nowMs = nowMs
+        let (nowMs, name) = (nowMs, name)
         do {
             try state.attempt {
-                try Packs.apply(step, by: Self.members[member], atMs: nowMs, state: &$0)
+                try Packs.apply(step, by: Self.members[member], atMs: nowMs, on: name, state: &$0)
                 // Whatever is sent twice counts once.
                 #expect(
-                    try Packs.apply(step, by: Self.members[member], atMs: nowMs, state: &$0) == 0)
+                    try Packs.apply(
+                        step, by: Self.members[member], atMs: nowMs, on: name, state: &$0) == 0)
             }
             return nil
         } catch let refusal as PackRefusal {
@@ -61,4 +63,43 @@ struct PackLedger {
     }
 
     static func pack(_ serial: String) -> Data { PackToken.pack(gtin, serial).bytes.field }
+
+    /// Containers travel with their contents, and the counters are those of the packs.
+    static func checkBooks(
+        _ units: [Identifier: WirePackState], lots: [Identifier], _ state: StateOverlay
+    ) throws {
+        for (token, unit) in units {
+            if let parentToken = Identifier(unit.parent) {
+                let parent = try #require(units[parentToken])
+                #expect((parent.holder, parent.shipment) == (unit.holder, unit.shipment))
+                #expect([Identifier](packed: parent.children).count { $0 == token } == 1)
+                let above = sequence(first: parentToken) {
+                    units[$0].flatMap { Identifier($0.parent) }
+                }
+                #expect(!above.prefix(units.count).contains(token))
+            }
+            guard let id = Identifier(unit.shipment) else { continue }
+            let travelling = units.values.count { $0.shipment == unit.shipment }
+            #expect(try state.shipment(id)?.units == Int64(travelling))
+        }
+        for lot in lots {
+            let packs = units.values.filter { Identifier($0.lot) == lot }
+            for member in PackLedger.members {
+                let own = packs.filter { Identifier($0.holder) == member }
+                let shelved = own.filter { $0.status == .active && $0.recipient.isEmpty }
+                let kept = try state.holding(lot, of: member) ?? WireLotHolding()
+                let counters = [
+                    kept.available, kept.coldChainBroken, kept.outgoing, kept.dispensed,
+                    kept.destroyed, kept.incoming,
+                ]
+                let counted = [
+                    shelved.count { !$0.coldChainBroken }, shelved.count { $0.coldChainBroken },
+                    own.count { !$0.recipient.isEmpty }, own.count { $0.status == .dispensed },
+                    own.count { $0.status == .destroyed },
+                    packs.count { Identifier($0.recipient) == member },
+                ]
+                #expect(counters.map(Int.init) == counted)
+            }
+        }
+    }
 }

@@ -130,7 +130,7 @@ import Testing
                     #expect(old.status != .destroyed || new.status == .destroyed)
                     #expect(!old.coldChainBroken || new.coldChainBroken)
                 }
-                try checkBooks(after, ledger.state)
+                try PackLedger.checkBooks(after, lots: Self.lots, ledger.state)
                 before = after
             }
         }
@@ -179,42 +179,5 @@ import Testing
             }
         }
         return actor
-    }
-
-    /// Containers travel with their contents, and the counters are those of the packs.
-    private func checkBooks(_ units: [Identifier: WirePackState], _ state: StateOverlay) throws {
-        for (token, unit) in units {
-            if let parentToken = Identifier(unit.parent) {
-                let parent = try #require(units[parentToken])
-                #expect((parent.holder, parent.shipment) == (unit.holder, unit.shipment))
-                #expect([Identifier](packed: parent.children).count { $0 == token } == 1)
-                let above = sequence(first: parentToken) {
-                    units[$0].flatMap { Identifier($0.parent) }
-                }
-                #expect(!above.prefix(units.count).contains(token))
-            }
-            guard let id = Identifier(unit.shipment) else { continue }
-            let travelling = units.values.count { $0.shipment == unit.shipment }
-            #expect(try state.shipment(id)?.units == Int64(travelling))
-        }
-        for lot in Self.lots {
-            let packs = units.values.filter { Identifier($0.lot) == lot }
-            for member in PackLedger.members {
-                let own = packs.filter { Identifier($0.holder) == member }
-                let shelved = own.filter { $0.status == .active && $0.recipient.isEmpty }
-                let kept = try state.holding(lot, of: member) ?? WireLotHolding()
-                let counters = [
-                    kept.available, kept.coldChainBroken, kept.outgoing, kept.dispensed,
-                    kept.destroyed, kept.incoming,
-                ]
-                let counted = [
-                    shelved.count { !$0.coldChainBroken }, shelved.count { $0.coldChainBroken },
-                    own.count { !$0.recipient.isEmpty }, own.count { $0.status == .dispensed },
-                    own.count { $0.status == .destroyed },
-                    packs.count { Identifier($0.recipient) == member },
-                ]
-                #expect(counters.map(Int.init) == counted)
-            }
-        }
     }
 }

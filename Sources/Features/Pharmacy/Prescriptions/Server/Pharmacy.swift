@@ -43,7 +43,7 @@ final class Pharmacy: Sendable {
     let backlog: Backlog
     let exchange: ShareExchange
     private let calls: MemberCalls
-    private let catalogue: Catalogue
+    private let packs: SupplyChain
     private let formulary: FormularyStore
     let pending: PatientRecordStore<PendingSupply>
     let turns = KeyedMutex()
@@ -51,7 +51,7 @@ final class Pharmacy: Sendable {
     init(_ issuer: Issuer, _ context: NodeContext) {
         let services = context.services
         (self.issuer, backlog, pending) = (issuer, Backlog(services), PatientRecordStore(context))
-        catalogue = services[SupplyChain.self].catalogue
+        packs = services[SupplyChain.self]
         formulary = services[FormularyStore.self]
         (calls, exchange) = (services[MemberCalls.self], services[ShareExchange.self])
     }
@@ -149,6 +149,8 @@ final class Pharmacy: Sendable {
                 let command = try self.command(id, token, quantity, check, redeemed, pharmacist)
                 let approved = try await approve(
                     redeemed, self.supply(gtin: check?.code.gtin, named: product, redeemed.view))
+                // The fill and its pack are dispensed in one transaction, which is on main.
+                if let code { try await packs.bringToMain(code, by: pharmacist) }
                 let refusal = try await submit(command, id, token, redeemed, approved, pharmacist)
                 if refusal == nil { supply = approved }
                 isReplay = try refusal != nil && ledger.fill(id) != nil
@@ -182,7 +184,7 @@ final class Pharmacy: Sendable {
         -> Supply
     {
         var name = named
-        if let gtin { name = try await catalogue.product(gtin: gtin)?.name }
+        if let gtin { name = try await packs.catalogue.product(gtin: gtin)?.name }
         return Supply(name: name, gtin: gtin, for: view.medicine, try formulary.current())
     }
 
@@ -252,9 +254,9 @@ final class Pharmacy: Sendable {
 
     private func check(pack code: String) throws -> PackCheck {
         do {
-            return try PackCheck(scan: code, ledger.state.overlay, nowMs: ledger.nowMs)
-        } catch let error as PackCodeError {
-            throw NodeError(.badRequest, error.description, hint: "scan the pack's code again")
+            return try packs.locate(code).check
+        } catch let error as NodeError where error.code == .badRequest {
+            throw NodeError(.badRequest, error.message, hint: "scan the pack's code again")
         }
     }
 

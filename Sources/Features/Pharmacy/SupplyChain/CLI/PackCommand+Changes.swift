@@ -178,6 +178,26 @@ extension PackCommand {
         }
     }
 
+    struct Move: AsyncParsableCommand {
+        static let configuration = PackCommand.configuration(.move, example: "\(sscc) --to trade")
+
+        @OptionGroup var codes: Codes
+        @Option(help: "A private channel; with --channel, main.") var to: String
+        @OptionGroup var change: Change
+
+        func run() async throws {
+            try await change.perform(.move) { ($0.codes, $0.to) = (try codes.all(), to) }
+        }
+    }
+
+    struct Exit: AsyncParsableCommand {
+        static let configuration = PackCommand.configuration(.exit, example: "--channel trade")
+
+        @OptionGroup var change: Change
+
+        func run() async throws { try await change.perform(.exit) { _ in } }
+    }
+
     struct Recall: AsyncParsableCommand {
         static let configuration = PackCommand.configuration(
             .recall, example: "09521234543213 --lot L7 --reason 'Glass particles'")

@@ -60,11 +60,14 @@ extension PackCommand {
         static let configuration = PackCommand.configuration(
             "stock", "List this member's packs by lot, with expiry and waste.", example: "--json")
 
+        @OptionGroup var ledger: ChannelOptions
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            try await server.show(PackRoutes.stock.call(), output, nothing: "no packs") {
+            try await server.show(
+                PackRoutes.stock.call(query: ledger.packQuery), output, nothing: "no packs"
+            ) {
                 $0.lots.map { lot in
                     let others = [
                         (lot.blocked, "unusable"), (lot.incoming, "incoming"),
@@ -84,12 +87,14 @@ extension PackCommand {
             "shipments", "List the shipments in transit from and to this member.", example: "--json"
         )
 
+        @OptionGroup var ledger: ChannelOptions
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
             try await server.show(
-                PackRoutes.shipments.call(), output, nothing: "nothing is in transit"
+                PackRoutes.shipments.call(query: ledger.packQuery), output,
+                nothing: "nothing is in transit"
             ) { answer in
                 answer.shipments.map {
                     "\($0.id)  \($0.shippedAt)  \(Counted.text(Int($0.packs), "pack")) "
@@ -105,6 +110,7 @@ extension Verification {
         let place = holder.map {
             "held by \($0)" + (shippedTo.map { ", in transit to \($0)" } ?? "")
         }
-        return [message, [product, code, place].compactMap { $0 }.joined(separator: "  ")]
+        let facts = [product, code, place, channel.map { "on the channel \($0)" }]
+        return [message, facts.compactMap { $0 }.joined(separator: "  ")]
     }
 }

@@ -10,6 +10,10 @@ extension SupplyChainFeature: CommandProvider {
     ]
 }
 
+extension ChannelOptions {
+    var packQuery: KeyValuePairs<String, String?> { ["channel": channel == "main" ? nil : channel] }
+}
+
 /// `cairn pack`
 struct PackCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -27,7 +31,7 @@ struct PackCommand: AsyncParsableCommand {
         subcommands: [
             Verify.self, Trace.self, Stock.self, Shipments.self, Register.self, Location.self,
             Commission.self, Aggregate.self, Unpack.self, Ship.self, Receive.self, Cancel.self,
-            Measure.self, Dispense.self, Undo.self, Destroy.self, Recall.self,
+            Measure.self, Dispense.self, Undo.self, Destroy.self, Recall.self, Move.self, Exit.self,
         ])
 
     static func configuration(_ name: String, _ abstract: String, example: String)
@@ -43,6 +47,7 @@ struct PackCommand: AsyncParsableCommand {
         @Option(help: "Repeating the command with the same key changes nothing more.")
         var idempotencyKey: String?
 
+        @OptionGroup var ledger: ChannelOptions
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
 
@@ -51,7 +56,8 @@ struct PackCommand: AsyncParsableCommand {
             var request = PackRequest()
             try fill(&request)
             let key = idempotencyKey ?? "\(Fresh.identifier())"
-            let call = try PackRoutes.perform(action).call(body: request, idempotencyKey: key)
+            let call = try PackRoutes.perform(action).call(
+                query: ledger.packQuery, body: request, idempotencyKey: key)
             do {
                 try await server.show(call, output) { outcome in
                     // Only codes go to standard output, for a printer or a later command.

@@ -4,7 +4,8 @@ import LedgerCore
 /// What holders do. A unit that moves without its container leaves it, so a container and its
 /// contents always have the same holder and shipment.
 extension PackChange {
-    private func requireInStock(_ token: Identifier, _ unit: WirePackState) throws {
+    func requireInStock(_ token: Identifier, _ unit: WirePackState) throws {
+        guard unit.away.isEmpty else { throw PackRefusal(.packElsewhere, token) }
         guard unit.status == .active else {
             throw PackRefusal(unit.status == .dispensed ? .packDispensed : .packDestroyed, token)
         }
@@ -13,13 +14,14 @@ extension PackChange {
     }
 
     /// Changes units with all their contents.
-    private mutating func move(
+    mutating func move(
         _ tokens: [Identifier], _ state: inout StateOverlay,
         _ body: (Self, Identifier, inout WirePackState) throws -> Void
     ) throws {
         let units = try state.contents(of: tokens)
         let moved = Set(units.map(\.0))
         for (token, old) in units {
+            guard old.away.isEmpty else { throw PackRefusal(.packElsewhere, token) }
             var unit = old
             try body(self, token, &unit)
             if let parent = Identifier(unit.parent), !moved.contains(parent) {
@@ -41,6 +43,7 @@ extension PackChange {
         let old = packing.isContainer ? try state.pack(parentToken) : try state.known(parentToken)
         var parent = old ?? WirePackState()
         if old == nil { parent.holder = member.bytes.field }
+        if old == nil, channel != nil { parent.origin = packing.parent }
         try requireInStock(parentToken, parent)
         var above: Set = [parentToken]
         var next = Identifier(parent.parent)
@@ -86,7 +89,7 @@ extension PackChange {
             var unit = try state.known(token)
             guard unit.parent == unpacking.parent else { continue }
             unit.parent = [UInt8]().field
-            state.set(.pack(token), unit)
+            store(token, unit, &state)
         }
         var parent = old
         let gone = Set(taken)
@@ -181,14 +184,34 @@ extension PackChange {
         let products = Set(try tokens(excursion.products))
         let units = try state.contents(of: tokens(excursion.units))
         try spend(units.count)
+        var spoilt: [Identifier] = []
         for (token, old) in units where old.takesExcursion(from: member, atMs: excursion.atMs) {
             guard let lot = try state.lot(old.lot), products.contains(try self.token(lot.product))
             else { continue }
+            spoilt.append(token)
+        }
+        try spoil(spoilt, &state)
+    }
+
+    /// Breaks the cold chain of packs, also on the ledgers to which they have gone.
+    mutating func spoil(_ packs: [Identifier], _ state: inout StateOverlay) throws {
+        var gone: [String: [Identifier]] = [:]
+        for token in packs {
+            guard let old = try state.pack(token), !old.coldChainBroken else { continue }
             var unit = old
             unit.coldChainBroken = true
             try count(old, -1, state)
             try count(unit, 1, state)
-            state.set(.pack(token), unit)
+            store(token, unit, &state)
+            if !unit.away.isEmpty { gone[channel?.name ?? unit.away, default: []].append(token) }
+        }
+        for (name, tokens) in gone.sorted(by: { $0.key < $1.key }) {
+            for start in stride(from: 0, to: tokens.count, by: Packs.transferUnitsMax) {
+                var transfer = WirePackTransfer()
+                transfer.spoilt =
+                    Array(tokens[start...].prefix(Packs.transferUnitsMax)).packed.field
+                try enqueue(transfer, name, &state)
+            }
         }
     }
 }

@@ -8,6 +8,8 @@ struct PackChange {
     let timeMs: UInt64
     /// Packs and containers that were read or written.
     var cost = 1
+    /// The private channel on which it runs, and the step's token, which outsiders cannot guess.
+    var channel: (name: String, secret: Identifier)?
     private var holdings: [Holding: WireLotHolding] = [:]
     private var shipments: [Identifier: WireShipmentState] = [:]
 
@@ -16,7 +18,7 @@ struct PackChange {
     }
 
     /// Former holders and containers that a pack remembers, for its journey.
-    private static let historyMax = 16
+    static let historyMax = 16
 
     init(member: Identifier, timeMs: UInt64) { (self.member, self.timeMs) = (member, timeMs) }
 
@@ -24,6 +26,10 @@ struct PackChange {
         _ step: WirePackStep.OneOf_Step, id: Identifier, _ state: inout StateOverlay
     ) throws {
         switch step {
+        case .register where channel != nil, .claimLocation where channel != nil,
+            .recall where channel != nil:
+            throw PackRefusal(.packsMainOnly)
+        case .cross(let crossing): try cross(crossing, &state)
         case .register(let product):
             let facts = try token(product.facts).bytes
             try claim(.product(token(product.product)), facts: facts, &state)
@@ -75,11 +81,26 @@ struct PackChange {
         try spend(1)
         if let old { try count(old, -1, state) }
         try count(unit, 1, state)
+        store(token, unit, &state)
+    }
+
+    /// Writes a unit without counting it.
+    func store(_ token: Identifier, _ unit: WirePackState, _ state: inout StateOverlay) {
+        guard let salt = salt(token) else { return state.set(.pack(token), unit) }
+        var unit = unit
+        unit.salt = salt.bytes.field
         state.set(.pack(token), unit)
+    }
+
+    /// A proof on main shows the hashes of a channel's neighbouring entries. Without a salt,
+    /// anybody could test guesses of a holder or a count against them.
+    private func salt(_ token: Identifier) -> Identifier? {
+        channel.map { PackToken.hash("salt", $0.secret.bytes + token.bytes) }
     }
 
     /// Adds `packs` like `unit` to the counters. None can overflow: each counts state entries.
     mutating func count(_ unit: WirePackState, _ packs: Int64, _ state: StateOverlay) throws {
+        guard unit.away.isEmpty else { return }
         let lot = Identifier(unit.lot)
         if let id = Identifier(unit.shipment) {
             var shipment = try shipments[id] ?? state.shipment(id) ?? WireShipmentState()
@@ -114,7 +135,10 @@ struct PackChange {
 
     /// Writes the counters. Each has its own key, so their order does not matter.
     func finish(_ state: inout StateOverlay) throws {
-        for (key, holding) in holdings { state.set(.holding(key.lot, of: key.member), holding) }
+        for (key, var holding) in holdings {
+            if let salt = salt(key.lot) { holding.salt = salt.bytes.field }
+            state.set(.holding(key.lot, of: key.member), holding)
+        }
         for (id, shipment) in shipments {
             if shipment.units == 0 {
                 state.remove(.shipment(id))
@@ -130,13 +154,14 @@ struct PackChange {
     private func claim(_ key: StateKey, facts: [UInt8] = [], _ state: inout StateOverlay) throws {
         var owner = WirePackOwner()
         (owner.member, owner.facts) = (member.bytes.field, facts.field)
-        if let known = try state.value(key, as: WirePackOwner.self), known.member != owner.member {
-            throw PackRefusal(.notOwner)
+        if let known = try state.value(key, as: WirePackOwner.self) {
+            guard known.member == owner.member else { throw PackRefusal(.notOwner) }
+            owner.channels = known.channels
         }
         state.set(key, owner)
     }
 
-    private func requireOwner(of product: Identifier, _ state: StateOverlay) throws {
+    func requireOwner(of product: Identifier, _ state: StateOverlay) throws {
         guard let owner = try state.product(product) else { throw PackRefusal(.productUnknown) }
         guard Identifier(owner.member) == member else { throw PackRefusal(.notOwner) }
     }
@@ -154,7 +179,9 @@ struct PackChange {
         if let lot = try state.lot(unit.lot) {
             guard lot.expiryDay == packs.expiryDay else { throw PackRefusal(.lotExpiryDiffers) }
             guard lot.recalledMs == 0 else { throw PackRefusal(.packRecalled) }
+            guard lot.home == channel?.name ?? "" else { throw PackRefusal(.lotElsewhere) }
         } else {
+            guard channel == nil else { throw PackRefusal(.lotUnknown) }
             var lot = WireLotState()
             (lot.product, lot.expiryDay) = (packs.product, packs.expiryDay)
             state.set(.lot(lotToken), lot)
@@ -165,7 +192,8 @@ struct PackChange {
             if let known = try state.pack(token) {
                 guard known.lot == unit.lot else { throw PackRefusal(.serialTaken, token) }
             } else {
-                state.set(.pack(token), unit)
+                if channel != nil { unit.origin = serial.bytes.field }
+                store(token, unit, &state)
                 added += 1
             }
         }
@@ -181,5 +209,6 @@ struct PackChange {
         lot.recalledMs = timeMs
         state.set(.lot(lotToken), lot)
         state.set(.recall(Packs.recallID(lot: lotToken)), recall)
+        for name in lot.channels { try send(lot: lotToken, to: name, &state) }
     }
 }

@@ -11,6 +11,8 @@ package enum PackVerdict: String, Sendable, CaseIterable {
     case destroyed
     case expired
     case coldChainBroken = "cold-chain-broken"
+    /// Another ledger has its status.
+    case inChannel = "in-channel"
     case genuine
 
     /// Of a pack that the ledger knows.
@@ -22,7 +24,8 @@ package enum PackVerdict: String, Sendable, CaseIterable {
         } else if ExpiryDate(day: lot.expiryDay).daysLeft(atMs: nowMs) < 0 {
             self = .expired
         } else {
-            self = pack.coldChainBroken ? .coldChainBroken : .genuine
+            self =
+                pack.coldChainBroken ? .coldChainBroken : pack.away.isEmpty ? .genuine : .inChannel
         }
     }
 
@@ -35,6 +38,7 @@ package enum PackVerdict: String, Sendable, CaseIterable {
         case .destroyed: .packDestroyed
         case .expired: .packExpired
         case .coldChainBroken: .packColdChain
+        case .inChannel: .packElsewhere
         case .genuine: nil
         }
     }
@@ -67,6 +71,9 @@ package struct PackCheck: Sendable {
     package private(set) var pack: WirePackState?
     package private(set) var lot: WireLotState?
     package private(set) var faults: [ScannerFault] = []
+    /// On main: the private channels that have the pack, or may have commissioned it.
+    package private(set) var channels: [String] = []
+    private var isConfirmed = false
 
     /// - Throws: `PackCodeError` for a text that is no pack's code, even with a scanner fault.
     package init(scan text: String, _ state: StateOverlay, nowMs: UInt64) throws {
@@ -111,6 +118,7 @@ package struct PackCheck: Sendable {
     package init(_ code: PackCode, _ state: StateOverlay, nowMs: UInt64) throws {
         (verdict, self.code) = (.unknownSerial, code)
         guard let pack = try state.pack(code.token), let lot = try state.lot(pack.lot) else {
+            if try !state.isChannel() { try findPrivateLot(state, nowMs: nowMs) }
             return
         }
         verdict = .mismatch
@@ -119,6 +127,27 @@ package struct PackCheck: Sendable {
         }
         if let expiry = code.expiry, expiry.day != lot.expiryDay { return }
         (verdict, self.pack, self.lot) = (PackVerdict(pack, lot, nowMs: nowMs), pack, lot)
+        if !pack.away.isEmpty { channels = [pack.away] }
+    }
+
+    /// Main knows a private lot, but not its serial numbers.
+    private mutating func findPrivateLot(_ state: StateOverlay, nowMs: UInt64) throws {
+        guard let number = code.lot else {
+            channels = try state.product(PackToken.product(code.gtin))?.channels ?? []
+            if !channels.isEmpty { verdict = .inChannel }
+            return
+        }
+        guard let lot = try state.lot(PackToken.lot(code.gtin, number).bytes), !lot.home.isEmpty
+        else { return }
+        var pack = WirePackState()
+        (pack.away, channels) = (lot.home, [lot.home])
+        let differs = code.expiry.map { $0.day != lot.expiryDay } ?? false
+        verdict = differs ? .mismatch : PackVerdict(pack, lot, nowMs: nowMs)
+    }
+
+    /// Takes the word of whoever can see `channels` on whether one of them has the pack.
+    package mutating func confirm(_ exists: Bool) {
+        if exists { isConfirmed = true } else { (verdict, channels) = (.unknownSerial, []) }
     }
 
     /// The code, and what it would be without each fault of a keyboard.
@@ -181,6 +210,12 @@ package struct PackCheck: Sendable {
     package var advice: String {
         switch verdict {
         case .genuine: "the pack is registered and in date"
+        case .inChannel where pack == nil && !isConfirmed:
+            "only a private channel knows whether this serial number exists; do not dispense the "
+                + "pack until its holder has moved it to main"
+        case .inChannel:
+            "the pack is registered, and a private channel has its status; do not dispense it "
+                + "until its holder has moved it to main"
         case .scannerFault: faults.map(\.advice).joined(separator: "; ") + ", and scan again"
         case .unknownSerial:
             "no such pack was commissioned; set it aside as a suspected counterfeit"

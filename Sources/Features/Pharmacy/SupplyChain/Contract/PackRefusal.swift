@@ -33,6 +33,13 @@ extension RefusalReason {
     package static let packInItself = RefusalReason("pack-in-itself")
     package static let packsTooMany = RefusalReason("packs-too-many")
     package static let containerFull = RefusalReason("container-full")
+    package static let packElsewhere = RefusalReason("pack-elsewhere")
+    package static let lotElsewhere = RefusalReason("lot-elsewhere")
+    package static let packsMainOnly = RefusalReason("packs-main-only")
+    package static let transferTooLarge = RefusalReason("transfer-too-large")
+    package static let channelSilent = RefusalReason("channel-silent")
+    package static let channelFrozen = RefusalReason("channel-frozen")
+    package static let exitNotDue = RefusalReason("exit-not-due")
 }
 
 extension Packs {
@@ -61,5 +68,12 @@ extension Packs {
         .packInItself: "a container cannot be packed into itself or its contents",
         .packsTooMany: "one step can move at most \(unitsMax) packs and containers",
         .containerFull: "a container holds at most \(childrenMax) packs or cases directly",
+        .packElsewhere: "it was moved to another channel; `cairn pack verify` shows which",
+        .lotElsewhere: "the lot is commissioned on another channel",
+        .packsMainOnly: "registrations, recalls and exits belong on the channel main",
+        .transferTooLarge: "one move takes at most \(transferUnitsMax) units; move fewer cases",
+        .channelSilent: "the channel has not exchanged any packs with main yet",
+        .channelFrozen: "the channel trades no packs after an exit; they are back on main",
+        .exitNotDue: "no exit has outlasted its challenge period",
     ]
 }

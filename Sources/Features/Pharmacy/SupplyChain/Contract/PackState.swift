@@ -109,6 +109,24 @@ extension StateKey {
     /// That a step was applied, by `PackToken.step`.
     package static func packStep(_ token: Identifier) -> StateKey { packs("o", token.bytes) }
 
+    /// How the keys of packs and containers begin.
+    package static let packPrefix = packs("p", []).bytes
+    /// The `WirePackLink` between main and a channel, on either of them.
+    package static func packLink(_ channel: String) -> StateKey { packs("c", Array(channel.utf8)) }
+    /// A `WirePackTransfer` that this ledger has sent over a link, counted from 0.
+    package static func packTransfer(_ channel: String, _ number: UInt64) -> StateKey {
+        packs("t", withUnsafeBytes(of: number.bigEndian) { [UInt8]($0) } + channel.utf8)
+    }
+    /// How the keys of products, locations and lots begin, of which main has the original.
+    package static let registrationPrefixes = [packs("g", []), packs("n", []), packs("l", [])]
+        .map(\.bytes)
+
+    /// The pack or container whose key this is.
+    package var packToken: Identifier? {
+        bytes.starts(with: Self.packPrefix)
+            ? Identifier(bytes.dropFirst(Self.packPrefix.count)) : nil
+    }
+
     /// How the keys of open shipments begin.
     package static let shipmentPrefix = packs("s", []).bytes
     /// A `WireShipmentState`.
@@ -138,6 +156,11 @@ extension StateOverlay {
     /// A lot, by a field that holds its token.
     package func lot(_ field: some Sequence<UInt8>) throws -> WireLotState? {
         try Identifier(field).flatMap { try value(.lot($0), as: WireLotState.self) }
+    }
+
+    /// This ledger's end of the link between main and a channel.
+    package func packLink(_ channel: String) throws -> WirePackLink {
+        try value(.packLink(channel), as: WirePackLink.self) ?? WirePackLink()
     }
 
     /// A registered product.
@@ -198,8 +221,14 @@ extension WirePackState {
     /// may report what happened before the present one received it.
     package func takesExcursion(from member: Identifier, atMs: UInt64) -> Bool {
         !coldChainBroken
-            && (Identifier(holder) == member || Identifier(recipient) == member
+            && (Identifier(holder) == member && (away.isEmpty || atMs <= statusMs)
+                || Identifier(recipient) == member
                 || atMs <= receivedMs && members.contains(member))
+    }
+
+    /// Whether a member may take it out of a frozen channel. What was dispensed or destroyed stays.
+    package func canExit(with member: Identifier) -> Bool {
+        away.isEmpty && status == .active && Identifier(holder) == member
     }
 
     /// Entries in its list of contents, also of those that have left it.

@@ -9,6 +9,9 @@ package import LedgerCore
 package enum Packs: LedgerContract {
     package static let name = Contracts.Name.packs
     package static let admitsNodes = true
+    package static let versions = 1...channelsVersion
+    /// Once it is active, commands of any version may have steps between ledgers.
+    package static let channelsVersion: UInt32 = 2
 
     /// How long a dispense can be undone, in ms: the 10 days of Regulation (EU) 2016/161.
     package static let undoMs = Duration.days(10).ms
@@ -16,6 +19,10 @@ package enum Packs: LedgerContract {
     package static let unitsMax = 50_000
     /// Entries in one container's list, which is read whenever the container moves.
     package static let childrenMax = 20_000
+    /// Packs and containers in one transfer between ledgers, at up to 32 bytes each.
+    package static let transferUnitsMax = 10_000
+    /// A transfer must fit into an intent together with its proof.
+    package static let transferBytesMax = 384 * 1_024
 
     package static func apply(
         _ transaction: UnverifiedTransaction, _ authority: Authority, _ context: BlockContext,
@@ -28,10 +35,17 @@ package enum Packs: LedgerContract {
         guard !command.steps.isEmpty, !recalls || command.steps.count == 1 else {
             throw Refusal(.malformed)
         }
+        if command.steps.contains(where: { if case .cross = $0.step { true } else { false } }),
+            try !ContractVersions.isActive(name.rawValue, channelsVersion, state)
+        {
+            throw Refusal(.malformed)
+        }
         var cost = 0
         for step in command.steps {
             cost += try refusing {
-                try apply(step, by: authority.member, atMs: context.timeMs, state: &state)
+                try apply(
+                    step, by: authority.member, atMs: context.timeMs, on: context.channel,
+                    state: &state)
             }
             guard cost <= unitsMax else { throw Refusal(.packsTooMany) }
         }
@@ -43,7 +57,8 @@ package enum Packs: LedgerContract {
     /// - Throws: `PackRefusal`, after which `state` must be rolled back.
     @discardableResult
     package static func apply(
-        _ step: WirePackStep, by member: Identifier, atMs: UInt64, state: inout StateOverlay
+        _ step: WirePackStep, by member: Identifier, atMs: UInt64,
+        on ledger: String = Execution.main, state: inout StateOverlay
     ) throws -> Int {
         guard let id = Identifier(step.id), let action = step.step else {
             throw PackRefusal(.malformed)
@@ -51,6 +66,7 @@ package enum Packs: LedgerContract {
         let token = PackToken.step(id, of: member)
         guard try state.value(.packStep(token)) == nil else { return 0 }
         var change = PackChange(member: member, timeMs: atMs)
+        if ledger != Execution.main { change.channel = (ledger, token) }
         try change.apply(action, id: token, &state)
         try change.finish(&state)
         var applied = WirePackStepState()

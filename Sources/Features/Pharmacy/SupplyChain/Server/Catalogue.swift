@@ -1,3 +1,4 @@
+import ChannelsContract
 import FHIR
 import FeatureKit
 import FoundationEssentials
@@ -19,6 +20,7 @@ package final class Catalogue: Sendable {
     private let records: Records
     private let member: Identifier
     private unowned let services: FeatureServices
+    private let ledgers: Ledgers
     private let copies: FeatureStore<[UInt8]>
     private let known = Mutex<[Identifier: any CatalogueEntry]>([:])
 
@@ -30,6 +32,7 @@ package final class Catalogue: Sendable {
 
     init(_ context: NodeContext) throws {
         (records, member, services) = (context.records, context.identity.member, context.services)
+        ledgers = context.ledgers
         copies = try FeatureStore(bytes: Catalogue.declaration, context)
     }
 
@@ -187,7 +190,8 @@ package final class Catalogue: Sendable {
             type: Entry.resourceType, id: id, body: resource.bytes, WriteRequest(caller: caller))
     }
 
-    /// Any member gets products. Lots go to their holders, and manifests to their recipients.
+    /// Any member gets products. Lots go to their holders and the members of their channels, and
+    /// manifests to their recipients.
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {
         func entries<Entry: CatalogueEntry>(
             _ type: Entry.Type, if mayRead: (Identifier) throws -> Bool
@@ -205,12 +209,17 @@ package final class Catalogue: Sendable {
         switch call.name {
         case "packs.products": return try await entries(Product.self) { _ in true }
         case "packs.lots":
-            return try await entries(Lot.self) {
-                try state.overlay.holding($0, of: call.member) != nil
+            return try await entries(Lot.self) { lot in
+                try state.overlay.holding(lot, of: call.member) != nil
+                    || (state.overlay.lot(lot.bytes)?.channels ?? []).contains {
+                        try state.overlay.channel($0)?.memberIDs.contains(call.member) == true
+                    }
             }
         case "packs.manifests":
-            return try await entries(Manifest.self) {
-                try state.overlay.shipment($0).flatMap { Identifier($0.recipient) } == call.member
+            return try await entries(Manifest.self) { id in
+                try ([ledgers.main] + ledgers.channels).contains {
+                    try $0.overlay.shipment(id)?.recipient == call.member.bytes.field
+                }
             }
         default: return nil
         }

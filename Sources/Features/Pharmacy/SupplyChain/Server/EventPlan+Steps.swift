@@ -14,7 +14,7 @@ extension EventPlan {
     /// Enough for a sentence in a notice.
     static let reasonCharactersMax = 500
 
-    mutating func commission(_ epcs: [EPC], _ event: EPCISEvent) throws {
+    mutating func commission(_ epcs: [EPC], _ event: EPCISEvent) async throws {
         var serials: [String: [String]] = [:]
         for case .sgtin(let gtin, let serial) in epcs { serials[gtin, default: []].append(serial) }
         for (gtin, serials) in serials.sorted(by: { $0.key < $1.key }) {
@@ -33,19 +33,22 @@ extension EventPlan {
             }
             try require(SupplyChainFeature.owners, to: "commission packs")
             do {
-                try commission(serials, of: Lot(gtin: gtin, number: number), expiry)
+                try await commission(serials, of: Lot(gtin: gtin, number: number), expiry)
             } catch let error as PackCodeError {
                 throw Refused(reason: error.description)
             }
         }
     }
 
-    private mutating func commission(_ serials: [String], of lot: Lot, _ expiry: ExpiryDate) throws
+    private mutating func commission(_ serials: [String], of lot: Lot, _ expiry: ExpiryDate)
+        async throws
     {
         var packs = WireCommissionPacks()
         packs.product = PackToken.product(lot.gtin).bytes.field
         packs.lot = PackToken.lotHash(lot.gtin, try GS1.text(lot.number, "lot number")).bytes.field
         packs.expiryDay = expiry.day
+        try requireUnused(serials, of: lot)
+        try await openLot(packs, lot)
         for start in stride(from: 0, to: serials.count, by: EventPlan.commissionedMax) {
             let part = serials[start...].prefix(EventPlan.commissionedMax)
             packs.serials = try part.map {
@@ -159,6 +162,10 @@ extension EventPlan {
             return
         }
         let units = try units(subjects)
+        // The contract would pass over a reading from after a move.
+        let lastMs = readings.map(\.timeMs).max() ?? 0
+        try service.requireNotElsewhere(
+            units.filter { !$0.state.away.isEmpty && $0.state.statusMs <= lastMs }.map(\.epc))
         let contents: [WirePackState]
         do { contents = try state.contents(of: units.map(\.token)).map(\.1) } catch is PackRefusal {
             throw Refused(reason: "one event can measure at most \(Packs.unitsMax) packs")

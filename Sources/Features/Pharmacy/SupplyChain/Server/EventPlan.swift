@@ -1,6 +1,7 @@
 import Contracts
 import EPCIS
 import FHIR
+import FeatureKit
 import FoundationEssentials
 import Identity
 import LedgerCore
@@ -81,8 +82,8 @@ struct EventPlan {
         let isAggregation = event.type == "AggregationEvent"
         let (step, action) = (event.bizStep, event.action)
         let listed = event.epcs
-        if event.type == "ObjectEvent", action == "ADD" { try commission(listed, event) }
-        try commission(event.outputEPCs, event)
+        if event.type == "ObjectEvent", action == "ADD" { try await commission(listed, event) }
+        try await commission(event.outputEPCs, event)
         if event.disposition == "recalled" { try recall(event) }
         if event.type == "TransformationEvent" {
             // Repackaged packs must not stay genuine beside the new ones.
@@ -131,7 +132,9 @@ struct EventPlan {
 
     /// Those of the identifiers that the ledger knows.
     mutating func units(_ epcs: [EPC]) throws -> [Unit] {
-        let found = try epcs.compactMap { try Unit($0, state) }
+        let all = try epcs.map { try Unit($0, state) }
+        try service.requireNotElsewhere(zip(epcs, all).filter { $0.1 == nil }.map(\.0))
+        let found = all.compactMap { $0 }
         for unit in found { named[unit.token] = unit.epc }
         return found
     }
@@ -169,9 +172,11 @@ struct EventPlan {
     }
 
     private mutating func attempt(_ step: WirePackStep) throws -> Int {
-        let (member, nowMs) = (member, service.records.clock())
+        let (member, nowMs, ledger) = (member, service.records.clock(), service.ledger.name)
         var cost = 0
-        try state.attempt { cost = try Packs.apply(step, by: member, atMs: nowMs, state: &$0) }
+        try state.attempt {
+            cost = try Packs.apply(step, by: member, atMs: nowMs, on: ledger, state: &$0)
+        }
         return cost
     }
 

@@ -1,5 +1,7 @@
+import Contracts
 import EPCIS
 import FHIR
+import FeatureKit
 import LedgerCore
 import MemberCalls
 import NodeSupport
@@ -60,8 +62,10 @@ extension SupplyChain {
 
     /// Asks the pack's holders in turn. Only they may see it.
     func journey(_ text: String) async throws -> Journey {
-        let check = try check(text)
-        guard let pack = check.pack else { throw NodeError(.notFound, check.sentence) }
+        let check = try locate(text).check
+        guard check.pack != nil, let pack = try history(of: check.code.token, for: member) else {
+            throw NodeError(.notFound, check.sentence)
+        }
         guard pack.members.contains(member) else {
             throw NodeError(
                 .forbidden, "only members that hold, held or await a pack can see its journey")
@@ -74,14 +78,17 @@ extension SupplyChain {
         while let next = pack.members.first(where: {
             !silent.contains($0) && asked[$0] != containers.count
         }) {
-            let question = JourneyQuestion(pack: uri, containers: containers.sorted())
+            let shared = try known(Array(containers), around: check.code.token, for: next)
+            let question = JourneyQuestion(pack: uri, containers: shared.sorted())
             let events: [JourneyEvent]? =
                 next == member
                 ? try await journeyEvents(question, for: member)
                 : try? await services[MemberCalls.self].ask(next, JourneyQuestion.name, question)
             if events == nil { silent.append(next) }
             answers[next] = events
-            containers.formUnion(try known((events ?? []).compactMap(\.parent), around: pack))
+            containers.formUnion(
+                try known(
+                    (events ?? []).compactMap(\.parent), around: check.code.token, for: member))
             asked[next] = containers.count
         }
         var seen = Set<Identifier>()
@@ -141,31 +148,56 @@ extension SupplyChain {
         return (steps, readings.sorted { $0.time < $1.time })
     }
 
+    /// The ledgers that this member shares with one.
+    private func shared(with other: Identifier) -> [ChannelLedger] {
+        [ledgers.main] + ledgers.channels.filter { ledgers.isMember(other, of: $0.name) }
+    }
+
+    /// A unit with the holders and containers that it had on the ledgers shared with a member.
+    private func history(of token: Identifier, for other: Identifier) throws -> WirePackState? {
+        let all = try shared(with: other).compactMap { try $0.overlay.pack(token) }
+        guard all.count > 1 else { return all.first }
+        var unit = all.first { $0.away.isEmpty } ?? all[0]
+        var seen = Set([Identifier](packed: unit.holder))
+        unit.formerHolders =
+            all.flatMap { [Identifier](packed: $0.formerHolders + $0.holder) }
+            .filter { seen.insert($0).inserted }.packed.field
+        unit.containers = all.flatMap(\.containers).field
+        return unit
+    }
+
     /// Those of the URIs that name a container which the ledger has had around a pack.
-    private func known(_ uris: [String], around pack: WirePackState) throws -> Set<String> {
-        let state = overlay
+    private func known(_ uris: [String], around pack: Identifier, for other: Identifier) throws
+        -> Set<String>
+    {
+        guard let pack = try history(of: pack, for: other) else { return [] }
         var (tokens, open) = (Set<Identifier>(), [Identifier](packed: pack.containers))
         while tokens.count < SupplyChain.containersMax, let token = open.popLast() {
-            guard tokens.insert(token).inserted, let unit = try state.pack(token) else { continue }
+            guard tokens.insert(token).inserted, let unit = try history(of: token, for: other)
+            else { continue }
             open += [Identifier](packed: unit.containers)
         }
         return try Set(uris).filter { uri in
-            try EventPlan.Unit(EPC(uri), state).map {
+            try unit(uri, for: other).map {
                 tokens.contains($0.token) && $0.epc.uri == uri
             }
                 == true
         }
     }
 
+    private func unit(_ uri: String, for other: Identifier) throws -> EventPlan.Unit? {
+        try shared(with: other).compactMap { try EventPlan.Unit(EPC(uri), $0.overlay) }.first
+    }
+
     /// This member's part of a journey, for a member that has a part in it too.
     func journeyEvents(_ question: JourneyQuestion, for asker: Identifier) async throws
         -> [JourneyEvent]
     {
-        guard let pack = try EventPlan.Unit(EPC(question.pack), overlay),
-            pack.state.members.contains(asker)
+        guard let pack = try unit(question.pack, for: asker),
+            try history(of: pack.token, for: asker)?.members.contains(asker) == true
         else { throw NodeError(.forbidden, "the asking member never held this pack") }
         let named = Array(question.containers.prefix(SupplyChain.containersMax))
-        var uris = try known(named, around: pack.state).union([pack.epc.uri])
+        var uris = try known(named, around: pack.token, for: asker).union([pack.epc.uri])
         var (events, count) = ([EPCISEvent](), 0)
         while count < uris.count {
             count = uris.count
@@ -174,11 +206,14 @@ extension SupplyChain {
                     ("MATCH_anyEPC", uris.joined(separator: "|")), ("orderBy", "eventTime"),
                     ("orderDirection", "DESC"),
                 ], limit: SupplyChain.journeyEventsMax)
-            uris.formUnion(try known(events.compactMap { $0.parent?.uri }, around: pack.state))
+            uris.formUnion(
+                try known(events.compactMap { $0.parent?.uri }, around: pack.token, for: asker))
         }
         let wanted = Set(uris.map(EPC.init))
         var room = SupplyChain.journeyReadingsMax
-        return events.filter { !$0.isErrorDeclaration }.map { event in
+        let channels = shared(with: asker).map(\.name)
+        return events.filter { !$0.isErrorDeclaration && channels.contains($0.channel) }.map {
+            event in
             let listed = event.epcs + event.outputEPCs
             let readings = event.readings.flatMap { reading in
                 reading.temperatures.map {

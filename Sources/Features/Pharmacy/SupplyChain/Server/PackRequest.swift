@@ -9,11 +9,14 @@ enum PackAction: String, Sendable, CaseIterable {
     case register = "products"
     case location = "locations"
     case commission, aggregate, unpack, ship, receive, cancel, temperature, dispense, undo, destroy
-    case recall
+    case recall, move, exit
+
+    /// Whether it holds for all channels, and so runs on main.
+    var isNetworkWide: Bool { [.register, .location, .recall].contains(self) }
 
     var roles: Set<Role> {
         switch self {
-        case .register, .location, .commission, .recall: SupplyChainFeature.owners
+        case .register, .location, .commission, .recall, .exit: SupplyChainFeature.owners
         case .dispense, .undo: SupplyChainFeature.dispensers
         default: SupplyChainFeature.staff
         }

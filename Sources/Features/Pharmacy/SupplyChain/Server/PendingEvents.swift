@@ -117,7 +117,13 @@ extension SupplyChain: PrimaryWorker {
             let step = Identifier(first.step), let person = Identifier(first.person),
             let evidence = Digest(first.evidence), let tier = Tier(rawValue: first.tier)
         else { return true }
-        guard try overlay.value(.packStep(step)) != nil else { return false }
+        guard
+            let home = try everywhere().first(where: {
+                try $0.overlay.value(.packStep(step)) != nil
+            })
+        else { return false }
+        // A repeated command that finds its event reports success.
+        if !home.ledger.isMain { try await bridge(to: home.ledger).confirm() }
         let id = String(first.attempt.prefix { $0 != " " })
         let turn = await records.turns.take([id])
         defer { turn.end() }

@@ -1,6 +1,7 @@
 import CLIKit
 import EPCIS
 import FHIR
+import FeatureKit
 import Identity
 import LedgerCore
 import LedgerRuntime
@@ -10,7 +11,7 @@ import SupplyChainContract
 import SwiftProtobuf
 
 extension SupplyChain {
-    /// Carries out an action: all but registrations by capturing an EPCIS event.
+    /// Carries out an action: all but registrations, moves and exits by capturing an EPCIS event.
     ///
     /// - Parameter key: the same for each attempt at one request.
     func perform(_ action: PackAction, _ request: PackRequest, by caller: Caller, key: String?)
@@ -28,7 +29,9 @@ extension SupplyChain {
         let seed = "\(secret?.description ?? Identifier(using: &random).description) "
         let digest = try request.digest()
         let run = ActionRun(
-            service: self, request: request, caller: caller, seed: "\(seed)\(action) \(digest)")
+            service: action.isNetworkWide ? on(ledgers.main) : self, request: request,
+            caller: caller,
+            seed: "\(seed)\(action) \(digest)\(channelName ?? "")")
         do {
             return try await run.perform(action)
         } catch let error as PackCodeError {
@@ -70,7 +73,16 @@ private struct ActionRun {
             try await observe(
                 units(), "destroyed", step: "destroying", "destroyed", action: "DELETE")
         case .recall: try await recall()
+        case .move: try await move()
+        case .exit: try await service.exit()
         }
+    }
+
+    private func move() async throws -> PackOutcome {
+        let target = try service.ledgers.require(request.required(\.to, "to"), for: caller)
+        let units = try units()
+        try await service.move(units, to: target, by: caller, seed: seed)
+        return PackOutcome(summary: "moved \(counted(units)) to \(target.name)")
     }
 
     // MARK: Registrations
@@ -307,7 +319,7 @@ private struct ActionRun {
             "type": type, "eventID": id,
             "eventTime": Instant.format(Int64(clamping: service.records.clock())),
             "eventTimeZoneOffset": "+00:00", "action": action, "bizStep": step,
-            "disposition": disposition,
+            "disposition": disposition, EPCISEvent.channelKey: service.channelName,
         ])
         event.add(contentsOf: fields)
         let job = try await service.repository.capture(event.bytes, by: caller)
@@ -333,6 +345,7 @@ private struct ActionRun {
             let named = try? TradeUnit(text), case .container(let sscc) = named
         {
             guard let unit = try EventPlan.Unit(.sscc(sscc), state) else {
+                try service.requireNotElsewhere([.sscc(sscc)])
                 throw NodeError(.notFound, "nothing was packed into the container (00)\(sscc)")
             }
             return unit
@@ -341,7 +354,8 @@ private struct ActionRun {
         let check = try PackCheck(scan: text, state, nowMs: service.records.clock())
         let epc = EPC.sgtin(gtin: check.code.gtin, serial: check.code.serial)
         guard let pack = check.pack else {
-            throw NodeError(.conflict, "\(epc.label): \(check.sentence)")
+            if try state.pack(check.code.token) == nil { try service.requireNotElsewhere([epc]) }
+            throw NodeError(.conflict, "\(epc.label): \(try service.locate(text).check.sentence)")
         }
         return EventPlan.Unit(epc: epc, token: check.code.token, state: pack)
     }

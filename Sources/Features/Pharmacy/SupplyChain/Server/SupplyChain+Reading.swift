@@ -1,5 +1,6 @@
 import Contracts
 import FHIR
+import FeatureKit
 import LedgerCore
 import LedgerRuntime
 import RecordStore
@@ -21,6 +22,8 @@ struct Verification: Codable, Sendable {
     var isInStock: Bool
     /// If this member dispensed it, the instant until which that can be undone.
     var undoUntil: String?
+    /// The private channel that has the pack.
+    var channel: String?
 
     var verdict: PackVerdict { PackVerdict(rawValue: result) ?? .unknownSerial }
 }
@@ -45,6 +48,8 @@ struct StockLine: Codable, Sendable {
     let coldChainBroken, incoming, outgoing, dispensed, destroyed: Int64
     /// `blocked` and `destroyed`.
     let wasted: Int64
+    /// Missing for main.
+    let channel: String?
 
     var title: String { "\(product ?? gtin ?? "Unnamed product"), lot \(lot ?? "unknown")" }
 }
@@ -54,6 +59,8 @@ struct ShipmentLine: Codable, Sendable {
     let id, from, to, shippedAt: String
     let isIncoming: Bool
     let packs: Int64
+    /// Missing for main.
+    let channel: String?
 }
 
 extension SupplyChain {
@@ -68,19 +75,27 @@ extension SupplyChain {
         }
     }
 
-    /// Reads only what this node has.
+    /// Reads only what this node has, except for a serial number of another's private lot.
     func verify(_ text: String) async throws -> Verification {
-        let check = try check(text)
+        var (check, home) = try locate(text)
         let code = check.code
+        if check.verdict == .inChannel, check.pack == nil,
+            let exists = try await askOwner(about: code)
+        {
+            check.confirm(exists)
+        }
         var answer = Verification(
             result: check.verdict.rawValue, message: check.sentence,
             faults: check.faults.isEmpty ? nil : check.faults.map(\.rawValue), code: "\(code)",
             gtin: code.gtin, serial: code.serial, lot: code.lot,
             expiry: (code.expiry ?? check.lot.map { ExpiryDate(day: $0.expiryDay) })?.description,
             isInStock: false)
+        answer.channel =
+            on(home).channelName ?? (check.channels.count == 1 ? check.channels[0] : nil)
         guard let pack = check.pack else { return answer }
         answer.product = try await catalogue.product(PackToken.product(code.gtin), asks: false)?
             .name
+        guard pack.away.isEmpty else { return answer }
         answer.holder = try name(of: Identifier(pack.holder))
         answer.shippedTo = try Identifier(pack.recipient).map(name)
         guard Identifier(pack.holder) == member else { return answer }
@@ -124,7 +139,8 @@ extension SupplyChain {
                 blocked: blocked, coldChainBroken: holding.coldChainBroken,
                 incoming: holding.incoming, outgoing: holding.outgoing,
                 dispensed: holding.dispensed,
-                destroyed: holding.destroyed, wasted: blocked + holding.destroyed)
+                destroyed: holding.destroyed, wasted: blocked + holding.destroyed,
+                channel: channelName)
         }.sorted { ($0.expiry, $0.title) < ($1.expiry, $1.title) }
     }
 
@@ -138,13 +154,14 @@ extension SupplyChain {
             return try ShipmentLine(
                 id: "\(id)", from: name(of: from), to: name(of: to),
                 shippedAt: Instant.format(Int64(clamping: shipment.atMs)), isIncoming: to == member,
-                packs: shipment.packs)
+                packs: shipment.packs, channel: channelName)
         }.sorted { $0.shippedAt < $1.shippedAt }
     }
 
     private func tokens(after prefix: [UInt8]) throws -> [Identifier] {
         var found: [Identifier] = []
-        try records.state.entries(prefix: prefix) { key, _ in
+        if !ledger.isMain, try bridge(to: ledger).isFrozen { return [] }
+        try ledger.engine.state.entries(prefix: prefix) { key, _ in
             if let token = Identifier(key.dropFirst(prefix.count)) { found.append(token) }
         }
         return found

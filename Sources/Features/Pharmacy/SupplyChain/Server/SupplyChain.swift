@@ -22,6 +22,9 @@ package final class SupplyChain: Sendable {
     let records: Records
     let member: Identifier
     unowned let services: FeatureServices
+    let ledgers: Ledgers
+    /// Where it trades: main, unless it comes from `on`.
+    let ledger: ChannelLedger
 
     /// Leaves room for the rest of an intent.
     static let commandBytesMax = WireLimit.intentBytes - 4_096
@@ -30,9 +33,21 @@ package final class SupplyChain: Sendable {
         (records, member, services) = (context.records, context.identity.member, context.services)
         catalogue = try Catalogue(context)
         pending = try PendingEvents(context)
+        (ledgers, ledger) = (context.ledgers, context.ledgers.main)
     }
 
-    var overlay: StateOverlay { records.state.overlay }
+    private init(_ other: SupplyChain, on ledger: ChannelLedger) {
+        (records, member, services) = (other.records, other.member, other.services)
+        (catalogue, pending) = (other.catalogue, other.pending)
+        (ledgers, self.ledger) = (other.ledgers, ledger)
+    }
+
+    /// The same service, trading on another ledger.
+    func on(_ other: ChannelLedger) -> SupplyChain {
+        other === ledger ? self : SupplyChain(self, on: other)
+    }
+
+    var overlay: StateOverlay { ledger.isMain ? records.state.overlay : channelOverlay }
     var repository: EventRepository { services[EventRepository.self] }
 
     /// Submits steps in order, in as few transactions as their limits allow.
@@ -53,17 +68,17 @@ package final class SupplyChain: Sendable {
     }
 
     private func submit(_ command: WirePacksCommand) async throws {
-        let committed = try await records.committer.engine.act(
+        let committed = try await ledger.engine.act(
             .packs, Wire.encode(command), nowMs: records.clock())
-        guard let reason = committed.refusal else { return }
-        throw Packs.explain(reason).map { NodeError(.conflict, $0) }
-            ?? LedgerProblem.error(reason.rawValue)
+        if let reason = committed.refusal { throw NodeError(refusing: reason) }
     }
 
-    func requireActive() throws {
-        guard try ContractVersions.isActive(Packs.name.rawValue, 1, overlay) else {
+    func requireActive(_ version: UInt32 = 1) throws {
+        guard try ContractVersions.isActive(Packs.name.rawValue, version, overlay) else {
             throw NodeError(
-                .conflict, "this network has not activated the contract packs",
+                .conflict,
+                "this network has not activated the contract packs"
+                    + (version > 1 ? " in version \(version)" : ""),
                 hint: "an administrator runs `cairn network activate`")
         }
     }
@@ -105,6 +120,26 @@ extension SupplyChain: CaptureParticipant {
     package func admit(
         _ events: [EPCISEvent], behaviour: CaptureErrorBehaviour, by caller: Caller
     ) async throws -> [Int: String] {
+        let name = events.first?.channel ?? ledger.name
+        guard events.allSatisfy({ $0.channel == name }), ledgers.admits(caller, to: name) else {
+            let reason =
+                "\(EPCISEvent.channelKey) must name the same channel of this member in all events"
+            return Dictionary(uniqueKeysWithValues: events.indices.map { ($0, reason) })
+        }
+        // Two ledgers must not take the same serial number at once.
+        let isExclusive = !ledgers.names.isEmpty && events.contains { $0.ilmd("lotNumber") != nil }
+        let turn = isExclusive ? await records.turns.take(["packs commissioning"]) : nil
+        defer { turn?.end() }
+        return try await on(ledgers.require(name)).apply(events, behaviour, by: caller)
+    }
+
+    private func apply(
+        _ events: [EPCISEvent], _ behaviour: CaptureErrorBehaviour, by caller: Caller
+    )
+        async throws -> [Int: String]
+    {
+        let bridge = ledger.isMain ? nil : bridge(to: ledger)
+        try bridge?.requireTrading()
         var plan = EventPlan(self, caller: caller)
         var refusals: [Int: String] = [:]
         for (position, event) in events.enumerated() where !event.isErrorDeclaration {
@@ -117,6 +152,7 @@ extension SupplyChain: CaptureParticipant {
             try pending.keep(events[0], step: PackToken.step(step, of: member), by: caller)
         }
         try await submit(plan.steps)
+        try await bridge?.confirm()
         await catalogue.prefetch(lots: plan.receivedLots)
         return refusals
     }
@@ -128,9 +164,11 @@ extension SupplyChain: CaptureParticipant {
 
 extension SupplyChain: MemberCallHandler {
     package func answer(_ call: MemberCall) async throws -> (any Encodable)? {
-        call.name == JourneyQuestion.name
-            ? try await journeyEvents(call.question(), for: call.member)
-            : try await catalogue.answer(call)
+        switch call.name {
+        case JourneyQuestion.name: try await journeyEvents(call.question(), for: call.member)
+        case SupplyChain.serialQuestion: try hasCommissioned(call.question())
+        default: try await catalogue.answer(call)
+        }
     }
 }
 
@@ -151,7 +189,10 @@ extension SupplyChain: NoticeSource {
         let state = overlay
         guard caller.member == member, !SupplyChainFeature.staff.isDisjoint(with: caller.roles),
             let recall = try state.value(.recall(id), as: WireLotRecall.self),
-            let lot = Identifier(recall.lot), try state.holding(lot, of: member) != nil
+            let lot = Identifier(recall.lot),
+            try ([ledger] + ledgers.channels).contains(where: {
+                try $0.overlay.holding(lot, of: member) != nil
+            })
         else { return nil }
         return Notice(kind: .lotRecalled, atMs: recall.atMs, about: "\(id)")
     }

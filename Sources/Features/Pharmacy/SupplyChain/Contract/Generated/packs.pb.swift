@@ -168,6 +168,118 @@ package nonisolated struct WireBreakColdChain: Sendable {
   package init() {}
 }
 
+/// A step between main and a private channel, from version 2.
+package nonisolated struct WireCrossChannel: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var channel: String = String()
+
+  package var step: WireCrossChannel.OneOf_Step? = nil
+
+  /// units; none, from the channel, to show that it runs
+  package var send: Data {
+    get {
+      if case .send(let v)? = step {return v}
+      return Data()
+    }
+    set {step = .send(newValue)}
+  }
+
+  /// without serials: the channel commissions them
+  package var openLot: WireCommissionPacks {
+    get {
+      if case .openLot(let v)? = step {return v}
+      return WireCommissionPacks()
+    }
+    set {step = .openLot(newValue)}
+  }
+
+  /// proof of the other ledger's next PackTransfer
+  package var deliver: Data {
+    get {
+      if case .deliver(let v)? = step {return v}
+      return Data()
+    }
+    set {step = .deliver(newValue)}
+  }
+
+  package var claimExit: Bool {
+    get {
+      if case .claimExit(let v)? = step {return v}
+      return false
+    }
+    set {step = .claimExit(newValue)}
+  }
+
+  /// after the challenge period
+  package var freeze: Bool {
+    get {
+      if case .freeze(let v)? = step {return v}
+      return false
+    }
+    set {step = .freeze(newValue)}
+  }
+
+  /// proof of the frozen channel's PackLink
+  package var refund: Data {
+    get {
+      if case .refund(let v)? = step {return v}
+      return Data()
+    }
+    set {step = .refund(newValue)}
+  }
+
+  package var withdraw: WireWithdrawPacks {
+    get {
+      if case .withdraw(let v)? = step {return v}
+      return WireWithdrawPacks()
+    }
+    set {step = .withdraw(newValue)}
+  }
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated enum OneOf_Step: Equatable, Sendable {
+    /// units; none, from the channel, to show that it runs
+    case send(Data)
+    /// without serials: the channel commissions them
+    case openLot(WireCommissionPacks)
+    /// proof of the other ledger's next PackTransfer
+    case deliver(Data)
+    case claimExit(Bool)
+    /// after the challenge period
+    case freeze(Bool)
+    /// proof of the frozen channel's PackLink
+    case refund(Data)
+    case withdraw(WireWithdrawPacks)
+
+  }
+
+  package init() {}
+}
+
+package nonisolated struct WireWithdrawPacks: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// of PackStates in the frozen channel
+  package var proof: Data = Data()
+
+  /// here and below: those of them that became so in blocks that were never anchored
+  package var spoilt: Data = Data()
+
+  package var dispensed: Data = Data()
+
+  package var destroyed: Data = Data()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 package nonisolated struct WirePackStep: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -289,6 +401,14 @@ package nonisolated struct WirePackStep: Sendable {
     set {step = .recall(newValue)}
   }
 
+  package var cross: WireCrossChannel {
+    get {
+      if case .cross(let v)? = step {return v}
+      return WireCrossChannel()
+    }
+    set {step = .cross(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Step: Equatable, Sendable {
@@ -312,6 +432,7 @@ package nonisolated struct WirePackStep: Sendable {
     case breakColdChain(WireBreakColdChain)
     /// a lot; the only step of its command
     case recall(Data)
+    case cross(WireCrossChannel)
 
   }
 
@@ -340,6 +461,9 @@ package nonisolated struct WirePackOwner: Sendable {
 
   package var facts: Data = Data()
 
+  /// the homes of a product's private lots
+  package var channels: [String] = []
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -355,6 +479,12 @@ package nonisolated struct WireLotState: Sendable {
   package var expiryDay: UInt32 = 0
 
   package var recalledMs: UInt64 = 0
+
+  /// the channel that commissions its packs; empty for main
+  package var home: String = String()
+
+  /// those that have a copy of this entry
+  package var channels: [String] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -376,49 +506,114 @@ package nonisolated struct WireLotRecall: Sendable {
 }
 
 /// of a pack or a container
-package nonisolated struct WirePackState: Sendable {
+package nonisolated struct WirePackState: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// empty for a container
-  package var lot: Data = Data()
+  package var lot: Data {
+    get {_storage._lot}
+    set {_uniqueStorage()._lot = newValue}
+  }
 
-  package var holder: Data = Data()
+  package var holder: Data {
+    get {_storage._holder}
+    set {_uniqueStorage()._holder = newValue}
+  }
 
-  package var status: WirePackStatus = .active
+  package var status: WirePackStatus {
+    get {_storage._status}
+    set {_uniqueStorage()._status = newValue}
+  }
 
-  /// when it was dispensed or destroyed
-  package var statusMs: UInt64 = 0
+  /// when it was dispensed, destroyed or sent to another ledger
+  package var statusMs: UInt64 {
+    get {_storage._statusMs}
+    set {_uniqueStorage()._statusMs = newValue}
+  }
 
   /// the fill of a prescription that dispensed it
-  package var fill: Data = Data()
+  package var fill: Data {
+    get {_storage._fill}
+    set {_uniqueStorage()._fill = newValue}
+  }
 
-  package var coldChainBroken: Bool = false
+  package var coldChainBroken: Bool {
+    get {_storage._coldChainBroken}
+    set {_uniqueStorage()._coldChainBroken = newValue}
+  }
 
   /// while it is in transit
-  package var shipment: Data = Data()
+  package var shipment: Data {
+    get {_storage._shipment}
+    set {_uniqueStorage()._shipment = newValue}
+  }
 
   /// likewise
-  package var recipient: Data = Data()
+  package var recipient: Data {
+    get {_storage._recipient}
+    set {_uniqueStorage()._recipient = newValue}
+  }
 
-  package var parent: Data = Data()
+  package var parent: Data {
+    get {_storage._parent}
+    set {_uniqueStorage()._parent = newValue}
+  }
 
   /// those count whose parent it still is
-  package var children: Data = Data()
+  package var children: Data {
+    get {_storage._children}
+    set {_uniqueStorage()._children = newValue}
+  }
 
   /// oldest first
-  package var formerHolders: Data = Data()
+  package var formerHolders: Data {
+    get {_storage._formerHolders}
+    set {_uniqueStorage()._formerHolders = newValue}
+  }
 
   /// the last ones that it was packed into
-  package var containers: Data = Data()
+  package var containers: Data {
+    get {_storage._containers}
+    set {_uniqueStorage()._containers = newValue}
+  }
 
   /// when its holder received it
-  package var receivedMs: UInt64 = 0
+  package var receivedMs: UInt64 {
+    get {_storage._receivedMs}
+    set {_uniqueStorage()._receivedMs = newValue}
+  }
+
+  /// the ledger to which it was sent; it is locked here
+  package var away: String {
+    get {_storage._away}
+    set {_uniqueStorage()._away = newValue}
+  }
+
+  /// the ledgers from which it has arrived
+  package var channels: [String] {
+    get {_storage._channels}
+    set {_uniqueStorage()._channels = newValue}
+  }
+
+  /// if it was made in this channel: the hash of its serial number or name
+  package var origin: Data {
+    get {_storage._origin}
+    set {_uniqueStorage()._origin = newValue}
+  }
+
+  /// in a channel: proofs show the hashes of neighbouring entries
+  package var salt: Data {
+    get {_storage._salt}
+    set {_uniqueStorage()._salt = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// a member's packs of one lot
@@ -438,6 +633,8 @@ package nonisolated struct WireLotHolding: Sendable {
   package var dispensed: Int64 = 0
 
   package var destroyed: Int64 = 0
+
+  package var salt: Data = Data()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -470,6 +667,126 @@ package nonisolated struct WirePackStepState: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
+
+  package var atMs: UInt64 = 0
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// one end of the two queues between main and a channel
+package nonisolated struct WirePackLink: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var sent: UInt64 = 0
+
+  package var received: UInt64 = 0
+
+  /// on main: the last claim
+  package var exit: WirePackExit {
+    get {_exit ?? WirePackExit()}
+    set {_exit = newValue}
+  }
+  /// Returns true if `exit` has been explicitly set.
+  package var hasExit: Bool {self._exit != nil}
+  /// Clears the value of `exit`. Subsequent reads from it will return its default value.
+  package mutating func clearExit() {self._exit = nil}
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _exit: WirePackExit? = nil
+}
+
+package nonisolated struct WirePackExit: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var claimant: Data = Data()
+
+  /// of the channel's anchored state
+  package var height: UInt64 = 0
+
+  package var deadlineMs: UInt64 = 0
+
+  /// that state is the channel's last for packs
+  package var frozen: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// units that differ in their names only
+package nonisolated struct WirePackGroup: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var state: WirePackState {
+    get {_state ?? WirePackState()}
+    set {_state = newValue}
+  }
+  /// Returns true if `state` has been explicitly set.
+  package var hasState: Bool {self._state != nil}
+  /// Clears the value of `state`. Subsequent reads from it will return its default value.
+  package mutating func clearState() {self._state = nil}
+
+  package var units: Data = Data()
+
+  /// one for each unit, or none
+  package var origins: Data = Data()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _state: WirePackState? = nil
+}
+
+package nonisolated struct WireLotCopy: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var token: Data = Data()
+
+  package var lot: WireLotState {
+    get {_lot ?? WireLotState()}
+    set {_lot = newValue}
+  }
+  /// Returns true if `lot` has been explicitly set.
+  package var hasLot: Bool {self._lot != nil}
+  /// Clears the value of `lot`. Subsequent reads from it will return its default value.
+  package mutating func clearLot() {self._lot = nil}
+
+  package var owner: Data = Data()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _lot: WireLotState? = nil
+}
+
+/// an entry of a queue
+package nonisolated struct WirePackTransfer: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var groups: [WirePackGroup] = []
+
+  /// from main
+  package var lots: [WireLotCopy] = []
+
+  /// packs sent earlier, whose cold chain was found broken since
+  package var spoilt: Data = Data()
 
   package var atMs: UInt64 = 0
 
@@ -716,9 +1033,186 @@ nonisolated extension WireBreakColdChain: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
+nonisolated extension WireCrossChannel: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".CrossChannel"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}channel\0\u{1}send\0\u{3}open_lot\0\u{1}deliver\0\u{3}claim_exit\0\u{1}freeze\0\u{1}refund\0\u{1}withdraw\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.channel) }()
+      case 2: try {
+        var v: Data?
+        try decoder.decodeSingularBytesField(value: &v)
+        if let v = v {
+          if self.step != nil {try decoder.handleConflictingOneOf()}
+          self.step = .send(v)
+        }
+      }()
+      case 3: try {
+        var v: WireCommissionPacks?
+        var hadOneofValue = false
+        if let current = self.step {
+          hadOneofValue = true
+          if case .openLot(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.step = .openLot(v)
+        }
+      }()
+      case 4: try {
+        var v: Data?
+        try decoder.decodeSingularBytesField(value: &v)
+        if let v = v {
+          if self.step != nil {try decoder.handleConflictingOneOf()}
+          self.step = .deliver(v)
+        }
+      }()
+      case 5: try {
+        var v: Bool?
+        try decoder.decodeSingularBoolField(value: &v)
+        if let v = v {
+          if self.step != nil {try decoder.handleConflictingOneOf()}
+          self.step = .claimExit(v)
+        }
+      }()
+      case 6: try {
+        var v: Bool?
+        try decoder.decodeSingularBoolField(value: &v)
+        if let v = v {
+          if self.step != nil {try decoder.handleConflictingOneOf()}
+          self.step = .freeze(v)
+        }
+      }()
+      case 7: try {
+        var v: Data?
+        try decoder.decodeSingularBytesField(value: &v)
+        if let v = v {
+          if self.step != nil {try decoder.handleConflictingOneOf()}
+          self.step = .refund(v)
+        }
+      }()
+      case 8: try {
+        var v: WireWithdrawPacks?
+        var hadOneofValue = false
+        if let current = self.step {
+          hadOneofValue = true
+          if case .withdraw(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.step = .withdraw(v)
+        }
+      }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.channel.isEmpty {
+      try visitor.visitSingularStringField(value: self.channel, fieldNumber: 1)
+    }
+    switch self.step {
+    case .send?: try {
+      guard case .send(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularBytesField(value: v, fieldNumber: 2)
+    }()
+    case .openLot?: try {
+      guard case .openLot(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    }()
+    case .deliver?: try {
+      guard case .deliver(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularBytesField(value: v, fieldNumber: 4)
+    }()
+    case .claimExit?: try {
+      guard case .claimExit(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularBoolField(value: v, fieldNumber: 5)
+    }()
+    case .freeze?: try {
+      guard case .freeze(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularBoolField(value: v, fieldNumber: 6)
+    }()
+    case .refund?: try {
+      guard case .refund(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularBytesField(value: v, fieldNumber: 7)
+    }()
+    case .withdraw?: try {
+      guard case .withdraw(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
+    }()
+    case nil: break
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireCrossChannel, rhs: WireCrossChannel) -> Bool {
+    if lhs.channel != rhs.channel {return false}
+    if lhs.step != rhs.step {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireWithdrawPacks: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".WithdrawPacks"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}proof\0\u{1}spoilt\0\u{1}dispensed\0\u{1}destroyed\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.proof) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.spoilt) }()
+      case 3: try { try decoder.decodeSingularBytesField(value: &self.dispensed) }()
+      case 4: try { try decoder.decodeSingularBytesField(value: &self.destroyed) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.proof.isEmpty {
+      try visitor.visitSingularBytesField(value: self.proof, fieldNumber: 1)
+    }
+    if !self.spoilt.isEmpty {
+      try visitor.visitSingularBytesField(value: self.spoilt, fieldNumber: 2)
+    }
+    if !self.dispensed.isEmpty {
+      try visitor.visitSingularBytesField(value: self.dispensed, fieldNumber: 3)
+    }
+    if !self.destroyed.isEmpty {
+      try visitor.visitSingularBytesField(value: self.destroyed, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireWithdrawPacks, rhs: WireWithdrawPacks) -> Bool {
+    if lhs.proof != rhs.proof {return false}
+    if lhs.spoilt != rhs.spoilt {return false}
+    if lhs.dispensed != rhs.dispensed {return false}
+    if lhs.destroyed != rhs.destroyed {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension WirePackStep: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PackStep"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}register\0\u{3}claim_location\0\u{1}commission\0\u{1}aggregate\0\u{1}disaggregate\0\u{1}ship\0\u{1}receive\0\u{3}cancel_shipping\0\u{1}dispense\0\u{3}undo_dispense\0\u{1}destroy\0\u{3}break_cold_chain\0\u{1}recall\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}register\0\u{3}claim_location\0\u{1}commission\0\u{1}aggregate\0\u{1}disaggregate\0\u{1}ship\0\u{1}receive\0\u{3}cancel_shipping\0\u{1}dispense\0\u{3}undo_dispense\0\u{1}destroy\0\u{3}break_cold_chain\0\u{1}recall\0\u{1}cross\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -861,6 +1355,19 @@ nonisolated extension WirePackStep: SwiftProtobuf.Message, SwiftProtobuf._Messag
           self.step = .recall(v)
         }
       }()
+      case 15: try {
+        var v: WireCrossChannel?
+        var hadOneofValue = false
+        if let current = self.step {
+          hadOneofValue = true
+          if case .cross(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.step = .cross(v)
+        }
+      }()
       default: break
       }
     }
@@ -927,6 +1434,10 @@ nonisolated extension WirePackStep: SwiftProtobuf.Message, SwiftProtobuf._Messag
       guard case .recall(let v)? = self.step else { preconditionFailure() }
       try visitor.visitSingularBytesField(value: v, fieldNumber: 14)
     }()
+    case .cross?: try {
+      guard case .cross(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
+    }()
     case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
@@ -972,7 +1483,7 @@ nonisolated extension WirePacksCommand: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension WirePackOwner: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PackOwner"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}member\0\u{1}facts\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}member\0\u{1}facts\0\u{1}channels\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -982,6 +1493,7 @@ nonisolated extension WirePackOwner: SwiftProtobuf.Message, SwiftProtobuf._Messa
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularBytesField(value: &self.member) }()
       case 2: try { try decoder.decodeSingularBytesField(value: &self.facts) }()
+      case 3: try { try decoder.decodeRepeatedStringField(value: &self.channels) }()
       default: break
       }
     }
@@ -994,12 +1506,16 @@ nonisolated extension WirePackOwner: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if !self.facts.isEmpty {
       try visitor.visitSingularBytesField(value: self.facts, fieldNumber: 2)
     }
+    if !self.channels.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.channels, fieldNumber: 3)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: WirePackOwner, rhs: WirePackOwner) -> Bool {
     if lhs.member != rhs.member {return false}
     if lhs.facts != rhs.facts {return false}
+    if lhs.channels != rhs.channels {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1007,7 +1523,7 @@ nonisolated extension WirePackOwner: SwiftProtobuf.Message, SwiftProtobuf._Messa
 
 nonisolated extension WireLotState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".LotState"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}product\0\u{3}expiry_day\0\u{3}recalled_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}product\0\u{3}expiry_day\0\u{3}recalled_ms\0\u{1}home\0\u{1}channels\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1018,6 +1534,8 @@ nonisolated extension WireLotState: SwiftProtobuf.Message, SwiftProtobuf._Messag
       case 1: try { try decoder.decodeSingularBytesField(value: &self.product) }()
       case 2: try { try decoder.decodeSingularUInt32Field(value: &self.expiryDay) }()
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.recalledMs) }()
+      case 4: try { try decoder.decodeSingularStringField(value: &self.home) }()
+      case 5: try { try decoder.decodeRepeatedStringField(value: &self.channels) }()
       default: break
       }
     }
@@ -1033,6 +1551,12 @@ nonisolated extension WireLotState: SwiftProtobuf.Message, SwiftProtobuf._Messag
     if self.recalledMs != 0 {
       try visitor.visitSingularUInt64Field(value: self.recalledMs, fieldNumber: 3)
     }
+    if !self.home.isEmpty {
+      try visitor.visitSingularStringField(value: self.home, fieldNumber: 4)
+    }
+    if !self.channels.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.channels, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1040,6 +1564,8 @@ nonisolated extension WireLotState: SwiftProtobuf.Message, SwiftProtobuf._Messag
     if lhs.product != rhs.product {return false}
     if lhs.expiryDay != rhs.expiryDay {return false}
     if lhs.recalledMs != rhs.recalledMs {return false}
+    if lhs.home != rhs.home {return false}
+    if lhs.channels != rhs.channels {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1082,89 +1608,177 @@ nonisolated extension WireLotRecall: SwiftProtobuf.Message, SwiftProtobuf._Messa
 
 nonisolated extension WirePackState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PackState"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}lot\0\u{1}holder\0\u{1}status\0\u{3}status_ms\0\u{1}fill\0\u{3}cold_chain_broken\0\u{1}shipment\0\u{1}recipient\0\u{1}parent\0\u{1}children\0\u{3}former_holders\0\u{1}containers\0\u{3}received_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}lot\0\u{1}holder\0\u{1}status\0\u{3}status_ms\0\u{1}fill\0\u{3}cold_chain_broken\0\u{1}shipment\0\u{1}recipient\0\u{1}parent\0\u{1}children\0\u{3}former_holders\0\u{1}containers\0\u{3}received_ms\0\u{1}away\0\u{1}channels\0\u{1}origin\0\u{1}salt\0")
+
+  fileprivate class _StorageClass {
+    var _lot: Data = Data()
+    var _holder: Data = Data()
+    var _status: WirePackStatus = .active
+    var _statusMs: UInt64 = 0
+    var _fill: Data = Data()
+    var _coldChainBroken: Bool = false
+    var _shipment: Data = Data()
+    var _recipient: Data = Data()
+    var _parent: Data = Data()
+    var _children: Data = Data()
+    var _formerHolders: Data = Data()
+    var _containers: Data = Data()
+    var _receivedMs: UInt64 = 0
+    var _away: String = String()
+    var _channels: [String] = []
+    var _origin: Data = Data()
+    var _salt: Data = Data()
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _lot = source._lot
+      _holder = source._holder
+      _status = source._status
+      _statusMs = source._statusMs
+      _fill = source._fill
+      _coldChainBroken = source._coldChainBroken
+      _shipment = source._shipment
+      _recipient = source._recipient
+      _parent = source._parent
+      _children = source._children
+      _formerHolders = source._formerHolders
+      _containers = source._containers
+      _receivedMs = source._receivedMs
+      _away = source._away
+      _channels = source._channels
+      _origin = source._origin
+      _salt = source._salt
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularBytesField(value: &self.lot) }()
-      case 2: try { try decoder.decodeSingularBytesField(value: &self.holder) }()
-      case 3: try { try decoder.decodeSingularEnumField(value: &self.status) }()
-      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.statusMs) }()
-      case 5: try { try decoder.decodeSingularBytesField(value: &self.fill) }()
-      case 6: try { try decoder.decodeSingularBoolField(value: &self.coldChainBroken) }()
-      case 7: try { try decoder.decodeSingularBytesField(value: &self.shipment) }()
-      case 8: try { try decoder.decodeSingularBytesField(value: &self.recipient) }()
-      case 9: try { try decoder.decodeSingularBytesField(value: &self.parent) }()
-      case 10: try { try decoder.decodeSingularBytesField(value: &self.children) }()
-      case 11: try { try decoder.decodeSingularBytesField(value: &self.formerHolders) }()
-      case 12: try { try decoder.decodeSingularBytesField(value: &self.containers) }()
-      case 13: try { try decoder.decodeSingularUInt64Field(value: &self.receivedMs) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularBytesField(value: &_storage._lot) }()
+        case 2: try { try decoder.decodeSingularBytesField(value: &_storage._holder) }()
+        case 3: try { try decoder.decodeSingularEnumField(value: &_storage._status) }()
+        case 4: try { try decoder.decodeSingularUInt64Field(value: &_storage._statusMs) }()
+        case 5: try { try decoder.decodeSingularBytesField(value: &_storage._fill) }()
+        case 6: try { try decoder.decodeSingularBoolField(value: &_storage._coldChainBroken) }()
+        case 7: try { try decoder.decodeSingularBytesField(value: &_storage._shipment) }()
+        case 8: try { try decoder.decodeSingularBytesField(value: &_storage._recipient) }()
+        case 9: try { try decoder.decodeSingularBytesField(value: &_storage._parent) }()
+        case 10: try { try decoder.decodeSingularBytesField(value: &_storage._children) }()
+        case 11: try { try decoder.decodeSingularBytesField(value: &_storage._formerHolders) }()
+        case 12: try { try decoder.decodeSingularBytesField(value: &_storage._containers) }()
+        case 13: try { try decoder.decodeSingularUInt64Field(value: &_storage._receivedMs) }()
+        case 14: try { try decoder.decodeSingularStringField(value: &_storage._away) }()
+        case 15: try { try decoder.decodeRepeatedStringField(value: &_storage._channels) }()
+        case 16: try { try decoder.decodeSingularBytesField(value: &_storage._origin) }()
+        case 17: try { try decoder.decodeSingularBytesField(value: &_storage._salt) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if !self.lot.isEmpty {
-      try visitor.visitSingularBytesField(value: self.lot, fieldNumber: 1)
-    }
-    if !self.holder.isEmpty {
-      try visitor.visitSingularBytesField(value: self.holder, fieldNumber: 2)
-    }
-    if self.status != .active {
-      try visitor.visitSingularEnumField(value: self.status, fieldNumber: 3)
-    }
-    if self.statusMs != 0 {
-      try visitor.visitSingularUInt64Field(value: self.statusMs, fieldNumber: 4)
-    }
-    if !self.fill.isEmpty {
-      try visitor.visitSingularBytesField(value: self.fill, fieldNumber: 5)
-    }
-    if self.coldChainBroken != false {
-      try visitor.visitSingularBoolField(value: self.coldChainBroken, fieldNumber: 6)
-    }
-    if !self.shipment.isEmpty {
-      try visitor.visitSingularBytesField(value: self.shipment, fieldNumber: 7)
-    }
-    if !self.recipient.isEmpty {
-      try visitor.visitSingularBytesField(value: self.recipient, fieldNumber: 8)
-    }
-    if !self.parent.isEmpty {
-      try visitor.visitSingularBytesField(value: self.parent, fieldNumber: 9)
-    }
-    if !self.children.isEmpty {
-      try visitor.visitSingularBytesField(value: self.children, fieldNumber: 10)
-    }
-    if !self.formerHolders.isEmpty {
-      try visitor.visitSingularBytesField(value: self.formerHolders, fieldNumber: 11)
-    }
-    if !self.containers.isEmpty {
-      try visitor.visitSingularBytesField(value: self.containers, fieldNumber: 12)
-    }
-    if self.receivedMs != 0 {
-      try visitor.visitSingularUInt64Field(value: self.receivedMs, fieldNumber: 13)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      if !_storage._lot.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._lot, fieldNumber: 1)
+      }
+      if !_storage._holder.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._holder, fieldNumber: 2)
+      }
+      if _storage._status != .active {
+        try visitor.visitSingularEnumField(value: _storage._status, fieldNumber: 3)
+      }
+      if _storage._statusMs != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._statusMs, fieldNumber: 4)
+      }
+      if !_storage._fill.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._fill, fieldNumber: 5)
+      }
+      if _storage._coldChainBroken != false {
+        try visitor.visitSingularBoolField(value: _storage._coldChainBroken, fieldNumber: 6)
+      }
+      if !_storage._shipment.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._shipment, fieldNumber: 7)
+      }
+      if !_storage._recipient.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._recipient, fieldNumber: 8)
+      }
+      if !_storage._parent.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._parent, fieldNumber: 9)
+      }
+      if !_storage._children.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._children, fieldNumber: 10)
+      }
+      if !_storage._formerHolders.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._formerHolders, fieldNumber: 11)
+      }
+      if !_storage._containers.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._containers, fieldNumber: 12)
+      }
+      if _storage._receivedMs != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._receivedMs, fieldNumber: 13)
+      }
+      if !_storage._away.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._away, fieldNumber: 14)
+      }
+      if !_storage._channels.isEmpty {
+        try visitor.visitRepeatedStringField(value: _storage._channels, fieldNumber: 15)
+      }
+      if !_storage._origin.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._origin, fieldNumber: 16)
+      }
+      if !_storage._salt.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._salt, fieldNumber: 17)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: WirePackState, rhs: WirePackState) -> Bool {
-    if lhs.lot != rhs.lot {return false}
-    if lhs.holder != rhs.holder {return false}
-    if lhs.status != rhs.status {return false}
-    if lhs.statusMs != rhs.statusMs {return false}
-    if lhs.fill != rhs.fill {return false}
-    if lhs.coldChainBroken != rhs.coldChainBroken {return false}
-    if lhs.shipment != rhs.shipment {return false}
-    if lhs.recipient != rhs.recipient {return false}
-    if lhs.parent != rhs.parent {return false}
-    if lhs.children != rhs.children {return false}
-    if lhs.formerHolders != rhs.formerHolders {return false}
-    if lhs.containers != rhs.containers {return false}
-    if lhs.receivedMs != rhs.receivedMs {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._lot != rhs_storage._lot {return false}
+        if _storage._holder != rhs_storage._holder {return false}
+        if _storage._status != rhs_storage._status {return false}
+        if _storage._statusMs != rhs_storage._statusMs {return false}
+        if _storage._fill != rhs_storage._fill {return false}
+        if _storage._coldChainBroken != rhs_storage._coldChainBroken {return false}
+        if _storage._shipment != rhs_storage._shipment {return false}
+        if _storage._recipient != rhs_storage._recipient {return false}
+        if _storage._parent != rhs_storage._parent {return false}
+        if _storage._children != rhs_storage._children {return false}
+        if _storage._formerHolders != rhs_storage._formerHolders {return false}
+        if _storage._containers != rhs_storage._containers {return false}
+        if _storage._receivedMs != rhs_storage._receivedMs {return false}
+        if _storage._away != rhs_storage._away {return false}
+        if _storage._channels != rhs_storage._channels {return false}
+        if _storage._origin != rhs_storage._origin {return false}
+        if _storage._salt != rhs_storage._salt {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1172,7 +1786,7 @@ nonisolated extension WirePackState: SwiftProtobuf.Message, SwiftProtobuf._Messa
 
 nonisolated extension WireLotHolding: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".LotHolding"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}available\0\u{3}cold_chain_broken\0\u{1}outgoing\0\u{1}incoming\0\u{1}dispensed\0\u{1}destroyed\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}available\0\u{3}cold_chain_broken\0\u{1}outgoing\0\u{1}incoming\0\u{1}dispensed\0\u{1}destroyed\0\u{1}salt\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1186,6 +1800,7 @@ nonisolated extension WireLotHolding: SwiftProtobuf.Message, SwiftProtobuf._Mess
       case 4: try { try decoder.decodeSingularInt64Field(value: &self.incoming) }()
       case 5: try { try decoder.decodeSingularInt64Field(value: &self.dispensed) }()
       case 6: try { try decoder.decodeSingularInt64Field(value: &self.destroyed) }()
+      case 7: try { try decoder.decodeSingularBytesField(value: &self.salt) }()
       default: break
       }
     }
@@ -1210,6 +1825,9 @@ nonisolated extension WireLotHolding: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if self.destroyed != 0 {
       try visitor.visitSingularInt64Field(value: self.destroyed, fieldNumber: 6)
     }
+    if !self.salt.isEmpty {
+      try visitor.visitSingularBytesField(value: self.salt, fieldNumber: 7)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1220,6 +1838,7 @@ nonisolated extension WireLotHolding: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if lhs.incoming != rhs.incoming {return false}
     if lhs.dispensed != rhs.dispensed {return false}
     if lhs.destroyed != rhs.destroyed {return false}
+    if lhs.salt != rhs.salt {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1299,6 +1918,228 @@ nonisolated extension WirePackStepState: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 
   package static func ==(lhs: WirePackStepState, rhs: WirePackStepState) -> Bool {
+    if lhs.atMs != rhs.atMs {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WirePackLink: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".PackLink"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sent\0\u{1}received\0\u{1}exit\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.sent) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.received) }()
+      case 3: try { try decoder.decodeSingularMessageField(value: &self._exit) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if self.sent != 0 {
+      try visitor.visitSingularUInt64Field(value: self.sent, fieldNumber: 1)
+    }
+    if self.received != 0 {
+      try visitor.visitSingularUInt64Field(value: self.received, fieldNumber: 2)
+    }
+    try { if let v = self._exit {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
+    } }()
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WirePackLink, rhs: WirePackLink) -> Bool {
+    if lhs.sent != rhs.sent {return false}
+    if lhs.received != rhs.received {return false}
+    if lhs._exit != rhs._exit {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WirePackExit: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".PackExit"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}claimant\0\u{1}height\0\u{3}deadline_ms\0\u{1}frozen\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.claimant) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.height) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.deadlineMs) }()
+      case 4: try { try decoder.decodeSingularBoolField(value: &self.frozen) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.claimant.isEmpty {
+      try visitor.visitSingularBytesField(value: self.claimant, fieldNumber: 1)
+    }
+    if self.height != 0 {
+      try visitor.visitSingularUInt64Field(value: self.height, fieldNumber: 2)
+    }
+    if self.deadlineMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.deadlineMs, fieldNumber: 3)
+    }
+    if self.frozen != false {
+      try visitor.visitSingularBoolField(value: self.frozen, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WirePackExit, rhs: WirePackExit) -> Bool {
+    if lhs.claimant != rhs.claimant {return false}
+    if lhs.height != rhs.height {return false}
+    if lhs.deadlineMs != rhs.deadlineMs {return false}
+    if lhs.frozen != rhs.frozen {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WirePackGroup: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".PackGroup"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}state\0\u{1}units\0\u{1}origins\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._state) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.units) }()
+      case 3: try { try decoder.decodeSingularBytesField(value: &self.origins) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    try { if let v = self._state {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
+    } }()
+    if !self.units.isEmpty {
+      try visitor.visitSingularBytesField(value: self.units, fieldNumber: 2)
+    }
+    if !self.origins.isEmpty {
+      try visitor.visitSingularBytesField(value: self.origins, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WirePackGroup, rhs: WirePackGroup) -> Bool {
+    if lhs._state != rhs._state {return false}
+    if lhs.units != rhs.units {return false}
+    if lhs.origins != rhs.origins {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireLotCopy: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".LotCopy"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}token\0\u{1}lot\0\u{1}owner\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.token) }()
+      case 2: try { try decoder.decodeSingularMessageField(value: &self._lot) }()
+      case 3: try { try decoder.decodeSingularBytesField(value: &self.owner) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if !self.token.isEmpty {
+      try visitor.visitSingularBytesField(value: self.token, fieldNumber: 1)
+    }
+    try { if let v = self._lot {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+    } }()
+    if !self.owner.isEmpty {
+      try visitor.visitSingularBytesField(value: self.owner, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireLotCopy, rhs: WireLotCopy) -> Bool {
+    if lhs.token != rhs.token {return false}
+    if lhs._lot != rhs._lot {return false}
+    if lhs.owner != rhs.owner {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WirePackTransfer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".PackTransfer"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}groups\0\u{1}lots\0\u{1}spoilt\0\u{3}at_ms\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.groups) }()
+      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.lots) }()
+      case 3: try { try decoder.decodeSingularBytesField(value: &self.spoilt) }()
+      case 4: try { try decoder.decodeSingularUInt64Field(value: &self.atMs) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.groups.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.groups, fieldNumber: 1)
+    }
+    if !self.lots.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.lots, fieldNumber: 2)
+    }
+    if !self.spoilt.isEmpty {
+      try visitor.visitSingularBytesField(value: self.spoilt, fieldNumber: 3)
+    }
+    if self.atMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.atMs, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WirePackTransfer, rhs: WirePackTransfer) -> Bool {
+    if lhs.groups != rhs.groups {return false}
+    if lhs.lots != rhs.lots {return false}
+    if lhs.spoilt != rhs.spoilt {return false}
     if lhs.atMs != rhs.atMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true

@@ -18,6 +18,8 @@ extension PackAction {
         case .undo: "Return packs to stock that were dispensed within 10 days."
         case .destroy: "Write off packs or containers as destroyed."
         case .recall: "Recall a lot and notify its holders."
+        case .move: "Move packs or containers from main into a private channel, or back."
+        case .exit: "Take the packs of a private channel that has stopped back to main."
         }
     }
 
@@ -27,7 +29,8 @@ extension PackAction {
             summary: "Repeating a request with its key changes nothing more.",
             schema: APISchema.string)
         return APIOperation(
-            summary: summary, headers: [key], body: [(APIOperation.json, APISchema.object(fields))],
+            summary: summary, query: [PackRoutes.channel], headers: [key],
+            body: [(APIOperation.json, APISchema.object(fields))],
             answers: [(200, [(APIOperation.json, APISchema.of(PackOutcome.self))])],
             problems: [404, 409, 413, 422, 429, 503, 507])
     }
@@ -47,7 +50,8 @@ extension PackAction {
             ]
         case .aggregate: [("container", text), ("codes", texts)]
         case .unpack: [("container", text), ("codes?", texts)]
-        case .ship: [("codes", texts), ("to", text)]
+        case .ship, .move: [("codes", texts), ("to", text)]
+        case .exit: []
         case .receive, .cancel: [("shipment?", APISchema.id), ("codes?", texts)]
         case .temperature:
             [("codes", texts), ("readings", APISchema.of([PackRequest.Reading].self))]
@@ -55,6 +59,12 @@ extension PackAction {
         case .recall: [("gtin", text), ("lot", text), ("reason?", text)]
         }
     }
+}
+
+extension PackRoutes {
+    static let channel = APIOperation.Parameter(
+        name: "channel", summary: "A private channel of this member; the default is main.",
+        schema: APISchema.string)
 }
 
 extension Verification: APIDescribed {

@@ -1,4 +1,5 @@
 import ConsoleKit
+import FeatureKit
 import HTTPKit
 import Hummingbird
 import Identity
@@ -7,6 +8,8 @@ import NodeSupport
 
 extension PackAction {
     var path: String { "/packs/\(rawValue)" }
+
+    func path(on channel: String?) -> String { PackPages.link(path, on: channel) }
 
     var title: String {
         switch self {
@@ -23,10 +26,12 @@ extension PackAction {
         case .undo: "Undo dispense"
         case .destroy: "Write off as destroyed"
         case .recall: "Recall a lot"
+        case .move: "Move to another channel"
+        case .exit: "Exit from a stopped channel"
         }
     }
 
-    fileprivate func fields(partners: [Field.Option]) -> [Field] {
+    fileprivate func fields(partners: [Field.Option], channels: [Field.Option]) -> [Field] {
         func codes(isRequired: Bool = true, hint: String = "") -> Field {
             Field(
                 "codes", "Codes", .lines, isRequired: isRequired,
@@ -55,6 +60,8 @@ extension PackAction {
         case .aggregate: return [container, codes()]
         case .unpack: return [container, codes(isRequired: false, hint: " Leave empty for all.")]
         case .ship: return [Field("to", "Recipient", .select(partners), isRequired: true), codes()]
+        case .move: return [Field("to", "Channel", .select(channels), isRequired: true), codes()]
+        case .exit: return []
         case .receive, .cancel: return [Field("shipment", "", .hidden), codes(isRequired: false)]
         case .temperature:
             return [codes(), Field("celsius", "Temperature", degrees, isRequired: true)]
@@ -88,9 +95,13 @@ extension PackRequest {
 }
 
 extension PackPages {
+    static func link(_ path: String, on channel: String?) -> String {
+        path + (channel.map { "?channel=\($0)" } ?? "")
+    }
+
     /// GET and POST /packs/{action}
     func packForm() async throws -> Response {
-        let (service, caller) = (node.supplyChain, try caller)
+        let (service, caller) = try (service, caller)
         guard let action = PackAction(rawValue: call.argument(0)) else {
             throw NodeError(.notFound, "there is no such page")
         }
@@ -100,14 +111,20 @@ extension PackPages {
         }
         let given = try call.parameters()
         let partners = try service.partners().map { (value: "\($0.id)", label: $0.name) }
-        let fields = action.fields(partners: partners).map { field in
+        let channel = service.channelName
+        let targets = try service.everywhere().map(\.ledger).filter {
+            $0.isMain != service.ledger.isMain
+        }
+        .map { (value: $0.name, label: $0.name) }
+        let fields = action.fields(partners: partners, channels: targets).map { field in
             var field = field
             field.initial = given.first { $0.name == field.name }?.value ?? ""
             return field
         }
         let form = Form(
-            action.title, action: action.path, fields: fields, button: action.title,
-            cancel: "/packs/stock")
+            action.title + (channel.map { " (\($0))" } ?? ""), action: action.path(on: channel),
+            fields: fields, button: action.title,
+            cancel: Self.link("/packs/stock", on: channel))
         return try await answer(form: form) { values in
             let outcome: PackOutcome
             do {
@@ -118,19 +135,21 @@ extension PackPages {
             {
                 throw FormError(nil, ConsolePage.sentence(error.message))
             }
-            return await page(title: action.title) { $0.outcome(outcome, of: action) }
+            return await page(title: action.title) { $0.outcome(outcome, of: action, on: channel) }
         }
     }
 }
 
 extension HTML {
-    fileprivate mutating func outcome(_ outcome: PackOutcome, of action: PackAction) {
+    fileprivate mutating func outcome(
+        _ outcome: PackOutcome, of action: PackAction, on channel: String?
+    ) {
         styleSheet("packs.css")
         element(
             "p", [("class", "lead"), ("role", "status")], ConsolePage.sentence(outcome.summary))
         element("p", [("class", "buttons")]) { html in
-            html.linkButton("Stock", "/packs/stock", isPrimary: true)
-            html.linkButton("Enter another", action.path)
+            html.linkButton("Stock", PackPages.link("/packs/stock", on: channel), isPrimary: true)
+            html.linkButton("Enter another", action.path(on: channel))
         }
         guard let codes = outcome.codes else { return }
         section("Codes to print", id: "codes") {

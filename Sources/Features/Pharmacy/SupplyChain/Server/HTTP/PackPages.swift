@@ -10,6 +10,9 @@ import SupplyChainContract
 struct PackPages: RouteHandler {
     let context: RouteContext
 
+    /// The supply chain on the channel that the request names.
+    var service: SupplyChain { get throws { node.supplyChain.on(try ledger) } }
+
     /// GET /packs
     func verifyPackPage() async throws -> Response {
         let caller = try caller
@@ -72,7 +75,9 @@ struct PackPages: RouteHandler {
 extension HTML {
     fileprivate mutating func verification(_ pack: Verification) {
         let verdict = pack.verdict
-        let style = verdict == .genuine ? "good" : verdict == .scannerFault ? "fault" : "stop"
+        let style =
+            verdict == .genuine
+            ? "good" : [.scannerFault, .inChannel].contains(verdict) ? "fault" : "stop"
         element("div", [("class", "result \(style)"), ("id", "result"), ("role", "status")]) {
             html in
             html.element("strong", verdict.words.prefix(1).uppercased() + verdict.words.dropFirst())
@@ -84,6 +89,7 @@ extension HTML {
             [
                 ("Product", pack.product), ("GTIN", pack.gtin), ("Serial number", pack.serial),
                 ("Lot", pack.lot), ("Expiry", pack.expiry.map(FHIRTime.words)), ("Holder", holder),
+                ("Channel", pack.channel),
             ], style: "facts pack-facts")
     }
 
@@ -95,16 +101,17 @@ extension HTML {
             html.linkButton("Journey", "/packs/journey?code=\(code)")
             if pack.isInStock, pack.verdict == .genuine, may(.dispense) {
                 html.postButton(
-                    PackAction.dispense.title, action: PackAction.dispense.path,
+                    PackAction.dispense.title, action: PackAction.dispense.path(on: pack.channel),
                     values: ["codes": pack.code])
             }
             if pack.undoUntil != nil, may(.undo) {
                 html.postButton(
-                    PackAction.undo.title, action: PackAction.undo.path,
+                    PackAction.undo.title, action: PackAction.undo.path(on: pack.channel),
                     values: ["codes": pack.code])
             }
             for action in pack.isInStock ? [PackAction.ship, .destroy] : [] {
-                html.linkButton(action.title, "\(action.path)?codes=\(code)")
+                let channel = pack.channel.map { "&channel=\($0)" } ?? ""
+                html.linkButton(action.title, "\(action.path)?codes=\(code)\(channel)")
             }
         }
     }

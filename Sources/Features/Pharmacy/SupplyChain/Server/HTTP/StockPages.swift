@@ -37,14 +37,17 @@ extension SupplyChainFeature: PageContributor {
         guard case .home = slot, let caller = call.caller, worksHere(caller),
             caller.member == handlers.node.identity.member
         else { return nil }
-        let (service, nowMs) = (handlers.node.supplyChain, handlers.clock())
-        let shipments = try service.shipments()
-        let recalls = try await service.stock { lot, holding in
-            lot.recalledMs != 0
-                && (holding.available + holding.coldChainBroken + holding.incoming > 0
-                    || nowMs < lot.recalledMs + recallShownMs)
+        let (services, nowMs) = (try handlers.node.supplyChain.everywhere(), handlers.clock())
+        let shipments = try services.flatMap { try $0.shipments() }
+        var recalls: [StockLine] = []
+        for service in services {
+            recalls += try await service.stock { lot, holding in
+                lot.recalledMs != 0
+                    && (holding.available + holding.coldChainBroken + holding.incoming > 0
+                        || nowMs < lot.recalledMs + recallShownMs)
+            }
         }
-        return { html in
+        return { [recalls] html in
             html.styleSheet("packs.css")
             html.recalls(recalls)
             html.shipments(shipments)
@@ -59,12 +62,14 @@ extension SupplyChainFeature: PageContributor {
 extension PackPages {
     /// GET /packs/stock
     func packStockPage() async throws -> Response {
-        let caller = try caller
-        let lots = try await node.supplyChain.stock()
-        let shipments = try node.supplyChain.shipments()
-        return await page(title: "Stock") { html in
+        let (service, caller) = try (service, caller)
+        let lots = try await service.stock()
+        let shipments = try service.shipments()
+        let channel = service.channelName
+        let others = try service.everywhere().map(\.channelName).filter { $0 != channel }
+        return await page(title: channel.map { "Stock on \($0)" } ?? "Stock") { html in
             html.styleSheet("packs.css")
-            html.packActions(for: caller)
+            html.packActions(for: caller, on: channel, others: others)
             html.recalls(lots.filter { $0.status == .recalled })
             if !shipments.isEmpty { html.shipments(shipments) }
             html.section("Expires within \(SupplyChain.soonDays) days", id: "expiring") { html in
@@ -94,13 +99,23 @@ extension PackPages {
 }
 
 extension HTML {
-    fileprivate mutating func packActions(for caller: Caller) {
+    fileprivate mutating func packActions(
+        for caller: Caller, on channel: String? = nil, others: [String?] = []
+    ) {
         let shown: [PackAction] = [
             .register, .commission, .aggregate, .unpack, .ship, .receive, .temperature, .destroy,
         ]
         element("p", [("class", "buttons pack-actions")]) { html in
             for action in shown where !action.roles.isDisjoint(with: caller.roles) {
-                html.linkButton(action.title, action.path)
+                html.linkButton(action.title, action.path(on: channel))
+            }
+            if !others.isEmpty {
+                html.linkButton(PackAction.move.title, PackAction.move.path(on: channel))
+            }
+            for other in others {
+                html.linkButton(
+                    "Stock on \(other ?? CairnNode.channel)",
+                    PackPages.link("/packs/stock", on: other))
             }
         }
     }
@@ -108,7 +123,7 @@ extension HTML {
     fileprivate mutating func recalls(_ lots: [StockLine]) {
         let items = lots.map { lot in
             WorkItem(
-                lot.title, path: "/packs/stock#wasted",
+                lot.title, path: PackPages.link("/packs/stock", on: lot.channel) + "#wasted",
                 detail: [lot.recallReason, lot.dispensed > 0 ? "\(lot.dispensed) dispensed" : nil]
                     .compactMap { $0 }.joined(separator: " · "),
                 badge: lot.blocked > 0 ? "\(lot.blocked) to set aside" : "None in stock",
@@ -136,17 +151,19 @@ extension HTML {
                 shipment.isIncoming
                     ? "\(packs) from \(shipment.from)" : "\(packs) to \(shipment.to)")
             html.element("span", [("class", "quiet")]) { html in
-                html.text("Shipped ")
+                html.text(shipment.channel.map { "Shipped on the channel \($0), " } ?? "Shipped ")
                 html.time(ms: Instant.parse(shipment.shippedAt) ?? 0)
             }
         }
         if shipment.isIncoming {
             postButton(
-                "Receive", action: PackAction.receive.path, values: ["shipment": shipment.id],
+                "Receive", action: PackAction.receive.path(on: shipment.channel),
+                values: ["shipment": shipment.id],
                 isPrimary: true)
         }
         postButton(
-            shipment.isIncoming ? "Refuse" : "Take back", action: PackAction.cancel.path,
+            shipment.isIncoming ? "Refuse" : "Take back",
+            action: PackAction.cancel.path(on: shipment.channel),
             values: ["shipment": shipment.id])
     }
 

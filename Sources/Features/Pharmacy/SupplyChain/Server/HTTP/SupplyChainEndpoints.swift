@@ -23,7 +23,7 @@ extension SupplyChainFeature: EndpointProvider {
                 ignoring: action == .register ? [] : .unknownFields
             ) { $0 }
             return try .json(
-                encoding: try await context.node.supplyChain.perform(
+                encoding: try await PackPages(context).service.perform(
                     action, request, by: context.caller, key: context.call.header(.idempotencyKey)))
         }
     }
@@ -46,12 +46,15 @@ extension SupplyChainFeature: EndpointProvider {
         ) { try await $0.node.supplyChain.journey($0.call.packCode() ?? "") },
         .json(
             PackRoutes.stock, name: "packStock", permission: .roles(staff),
-            summary: "This member's packs by lot.", problems: [503], ignoring: .unknownParameters
-        ) { PackRoutes.Stock(lots: try await $0.node.supplyChain.stock()) },
+            summary: "This member's packs by lot.", query: [PackRoutes.channel],
+            problems: [404, 503],
+            ignoring: .unknownParameters
+        ) { PackRoutes.Stock(lots: try await PackPages($0).service.stock()) },
         .json(
             PackRoutes.shipments, name: "packShipments", permission: .roles(staff),
-            summary: "Shipments in transit from and to this member.", ignoring: .unknownParameters
-        ) { PackRoutes.Shipments(shipments: try $0.node.supplyChain.shipments()) },
+            summary: "Shipments in transit from and to this member.", query: [PackRoutes.channel],
+            problems: [404, 503], ignoring: .unknownParameters
+        ) { PackRoutes.Shipments(shipments: try PackPages($0).service.shipments()) },
     ]
 
     private static let pages: [Endpoint] =

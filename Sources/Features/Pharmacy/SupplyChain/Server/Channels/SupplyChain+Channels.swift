@@ -1,0 +1,153 @@
+import ChannelsContract
+import Contracts
+import EPCIS
+package import FeatureKit
+package import Identity
+import LedgerCore
+import LedgerRuntime
+import MemberCalls
+import NodeSupport
+import RecordStore
+import StandardContracts
+package import SupplyChainContract
+import SwiftProtobuf
+
+/// Packs on this member's private channels.
+extension SupplyChain {
+    /// Asks a product's owner whether it commissioned a code. The answer is yes or no.
+    static let serialQuestion = "packs.serial"
+
+    func bridge(to channel: ChannelLedger) -> PackBridge {
+        PackBridge(main: ledgers.main, channel: channel, member: member, clock: records.clock)
+    }
+
+    /// The name of its ledger, unless that is main.
+    var channelName: String? { ledger.isMain ? nil : ledger.name }
+
+    /// The service on main, and on each channel that still has packs.
+    func everywhere() throws -> [SupplyChain] {
+        try ([ledgers.main] + ledgers.channels.filter { try !bridge(to: $0).isFrozen }).map(on)
+    }
+
+    /// A channel's state with main's registrations, recalls and broken cold chains, which so take
+    /// effect before their transfers arrive.
+    var channelOverlay: StateOverlay {
+        let (main, own) = (records.state, ledger.engine.state)
+        return StateOverlay(
+            contracts: .standard,
+            base: { bytes in
+                let key = StateKey(bytes: bytes)
+                if StateKey.registrationPrefixes.contains(where: { bytes.starts(with: $0) }) {
+                    return try main.overlay.value(key)
+                }
+                guard let token = key.packToken,
+                    try main.overlay.pack(token)?.coldChainBroken == true,
+                    var pack = try own.overlay.pack(token)
+                else { return try own.overlay.value(key) }
+                pack.coldChainBroken = true
+                return Wire.encode(pack)
+            }, members: { try own.members() })
+    }
+
+    /// Checks a scan on the ledger that has the pack, or on main if this member cannot see that.
+    package func locate(_ text: String) throws -> (check: PackCheck, ledger: ChannelLedger) {
+        var onMain = try on(ledgers.main).check(text)
+        if onMain.pack?.away.isEmpty == true { return (onMain, ledgers.main) }
+        var unseen = Set(onMain.channels)
+        for channel in ledgers.channels where onMain.pack?.away ?? channel.name == channel.name {
+            let check = try on(channel).check(text)
+            if check.verdict == .unknownSerial {
+                unseen.remove(channel.name)
+            } else if try check.verdict == .inChannel
+                || check.verdict == .genuine && bridge(to: channel).isFrozen
+            {
+                onMain.confirm(true)
+            } else {
+                return (check, channel)
+            }
+        }
+        if onMain.pack == nil, !onMain.channels.isEmpty, unseen.isEmpty { onMain.confirm(false) }
+        return (onMain, ledgers.main)
+    }
+
+    /// Whether the owner of a private lot knows a serial number; `nil` if it cannot be reached.
+    func askOwner(about code: PackCode) async throws -> Bool? {
+        let product = try records.state.overlay.product(PackToken.product(code.gtin))
+        guard let owner = product.flatMap({ Identifier($0.member) }), owner != member else {
+            return nil
+        }
+        return try? await services[MemberCalls.self].ask(owner, Self.serialQuestion, "\(code)")
+    }
+
+    /// Answers `serialQuestion`, for this member's own products only.
+    func hasCommissioned(_ text: String) throws -> Bool {
+        guard let code = try? PackCode(text),
+            let product = try overlay.product(PackToken.product(code.gtin)),
+            Identifier(product.member) == member
+        else { throw NodeError(.forbidden, "this member does not own the product") }
+        return try product.channels.contains {
+            try PackCheck(code, on(ledgers.require($0)).overlay, nowMs: 0).pack != nil
+        }
+    }
+
+    /// Moves units from its ledger to another, of which one is main.
+    ///
+    /// - Parameter seed: the same for each attempt at one request.
+    func move(_ units: [EventPlan.Unit], to target: ChannelLedger, by caller: Caller, seed: String)
+        async throws
+    {
+        guard ledger.isMain != target.isMain else {
+            throw NodeError(
+                .badRequest, "packs move between main and a private channel",
+                hint: "use --to NAME on main, and --channel NAME --to main for the way back")
+        }
+        let bridge = bridge(to: ledger.isMain ? target : ledger)
+        try requireActive(Packs.channelsVersion)
+        try await bridge.connect()
+        var plan = EventPlan(self, caller: caller)
+        plan.eventKey = seed
+        for unit in units { plan.name(unit.token, as: unit.epc) }
+        try plan.add(units) { step, tokens in
+            step.cross.channel = bridge.name
+            step.cross.send = tokens
+        }
+        try await submit(plan.steps)
+        do {
+            try await bridge.deliver(to: target)
+            if !target.isMain { try await bridge.confirm() }
+        } catch let error as NodeError
+            where error.code == .unavailable
+        {
+            throw NodeError(
+                .unavailable, "the packs have left \(ledger.name), but \(error.message)",
+                hint: "the node finishes the move by itself")
+        }
+    }
+
+    /// Claims that its channel has stopped.
+    func exit() async throws -> PackOutcome {
+        guard !ledger.isMain else {
+            throw NodeError(
+                .badRequest, "an exit leaves a private channel", hint: "name it with --channel")
+        }
+        return PackOutcome(summary: try await bridge(to: ledger).claimExit())
+    }
+
+    /// Moves a genuine pack out of this member's stock in a channel, if that is where it is.
+    package func bringToMain(_ text: String, by caller: Caller) async throws {
+        let (found, ledger) = try locate(text)
+        guard !ledger.isMain, found.verdict == .genuine, let pack = found.pack,
+            pack.children.isEmpty
+        else { return }
+        let code = found.code
+        let unit = EventPlan.Unit(
+            epc: .sgtin(gtin: code.gtin, serial: code.serial), token: code.token, state: pack)
+        var random = SystemRandomNumberGenerator()
+        do {
+            try await on(ledger)
+                .move([unit], to: ledgers.main, by: caller, seed: "\(Identifier(using: &random))")
+        } catch let refused as EventPlan.Refused {
+            throw NodeError(.conflict, "nothing changed: \(refused.reason)")
+        }
+    }
+}
