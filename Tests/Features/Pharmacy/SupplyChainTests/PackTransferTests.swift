@@ -129,7 +129,9 @@ import Testing
                 try add(token, pack)
             }
             for (source, target) in [(main, state), (state, main)] {
-                for number in try target.packLink(name).received..<source.packLink(name).sent {
+                let (next, end) = try (target.packLink(name).received, source.packLink(name).sent)
+                try #require(next <= end, "more transfers arrived than were sent")
+                for number in next..<end {
                     let sent = try source.value(
                         .packTransfer(name, number), as: WirePackTransfer.self)
                     for group in sent?.groups ?? [] where !group.state.lot.isEmpty {
