@@ -1,6 +1,6 @@
 package import AccessAudit
 import AccessPolicy
-package import Contracts
+import Contracts
 package import LedgerCore
 import NodeSupport
 import Proofs
@@ -59,14 +59,11 @@ extension CairnNode {
     ///
     /// - Parameters:
     ///   - subject: the patient, as `Sidecar.patient` names them.
-    ///   - isTheirs: whether it is for the patient or their guardian, who see some events late.
-    ///   - classes: sensitivity classes hidden from a guardian.
+    ///   - isTheirs: whether it is for the patient, who sees some events late.
     ///   - showsReaders: whether it says who read.
-    ///   - isHidden: for a guardian, further events to withhold.
     /// - Throws: `NodeError.unavailable` if no root covering the events reaches the ledger in time.
     package func accessList(
-        of subject: Identifier, isTheirs: Bool = false, hiding classes: Choice<Sensitivity> = .none,
-        showsReaders: Bool = true, isHidden: (WireAccessReceipt) throws -> Bool = { _ in false }
+        of subject: Identifier, isTheirs: Bool = false, showsReaders: Bool = true
     ) async throws -> [UInt8] {
         let receipts = try await access.log.commit()
         let key = StateKey.accessRoot(of: identity.node).bytes
@@ -77,10 +74,7 @@ extension CairnNode {
             let file = try await withTaskExecutorPreference(CairnNode.lists) {
                 try access.log.list(
                     of: subject, proof: proof, covering: receipts, showsReaders: showsReaders,
-                    withheld: {
-                        if try isHidden($0) { return Role.guardian.rawValue }
-                        return isTheirs ? try access.withheld($0, hiding: classes) : nil
-                    }
+                    withheld: { isTheirs ? try access.withheld($0) : nil }
                 ).map { AccessListFile.bytes($0) }
             }
             if let file { return file }

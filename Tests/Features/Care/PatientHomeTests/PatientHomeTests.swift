@@ -279,12 +279,11 @@ private struct HomeStage {
         let stream = try await access.news(after: start, for: listener).news.map(\.notice.about)
         #expect(!stream.isEmpty && !note.records.contains { stream.contains("\($0)") })
         let verifier = AccessListVerifier(trust: .genesis(hospital.node.identity.genesis.bytes))
-        for (person, isShown) in [(ada, true), (guardian, false)] {
-            let list = try await person.get(log + "/list").bytes
-            _ = try verifier.verify(list)
-            #expect(note.records.contains { list.contains($0.bytes) } == isShown)
-            #expect(list.contains(try #require(conversations.first).value.patient.bytes))
-        }
+        let list = try await ada.get(log + "/list").bytes
+        _ = try verifier.verify(list)
+        #expect(note.records.contains { list.contains($0.bytes) })
+        #expect(try await guardian.get(log + "/list").status == 403)
+        #expect(try await !guardian.page(log).contains("access/list"))
     }
 
     func leaveUnanswered() async throws {

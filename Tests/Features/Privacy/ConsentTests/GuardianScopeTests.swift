@@ -173,13 +173,6 @@ struct GuardianScopeTests {
             let written = notices.filter { $0.kind == .written }.map(\.about)
             #expect(written.contains("\(stage.plain)") && !written.contains("\(stage.hidden)"))
         }
-        let list = try await node.accessList(
-            of: subject, isTheirs: true, hiding: reader.request.unseen[subject, default: .none])
-        let verifier = AccessListVerifier(trust: .genesis(node.identity.genesis.bytes))
-        let withheld = try verifier.verify(list).entries.map { entry -> String? in
-            if case .withheld(let because) = entry { because } else { nil }
-        }
-        #expect(withheld == [nil, "guardian"])
 
         // The patient hears of what a guardian reads, and nobody of their own reads.
         let ada = try node.access.reader(

@@ -32,6 +32,13 @@ struct AccessTrace {
         subject = try node.subject(ofPatient: patient)
         isOwn = request.own.contains(subject)
         guardian = try GuardianFilter(request, of: subject, node)
+        // A proof of completeness counts hidden events. Refusing only where there are some would
+        // reveal as much.
+        guard guardian == nil || kind != .export else {
+            throw NodeError(
+                .forbidden, "guardians cannot export the audit log",
+                hint: "read it under Access log, or ask the privacy officer to verify it")
+        }
         if !isOwn { request.purpose = .hoperat }
         var note = AccessNote(kind, of: subject, nil)
         note.step = isOwn ? .own : nil

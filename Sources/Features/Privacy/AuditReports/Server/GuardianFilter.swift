@@ -9,12 +9,10 @@ import Synchronization
 
 /// Keeps records that a guardian may not read, such as private ones, out of a ward's audit events.
 final class GuardianFilter: Sendable {
-    private enum Visibility { case readable, hidden, erased }
-
     private let reader: RecordReader
     private let records: Records
     /// Years of events name the same records.
-    private let cache = Mutex<[Identifier: Visibility]>([:])
+    private let cache = Mutex<[Identifier: Bool]>([:])
 
     /// `nil` unless the caller acts for this patient as a guardian.
     init?(_ request: AccessRequest, of subject: Identifier, _ node: CairnNode) throws {
@@ -28,29 +26,20 @@ final class GuardianFilter: Sendable {
     /// The event without hidden records; `nil` if it has no others.
     func redacted(_ event: WireAccessReceipt) throws -> WireAccessReceipt? {
         var shown = event
-        try shown.records.removeAll { try visibility(Identifier($0)) == .hidden }
+        try shown.records.removeAll { try isHidden(Identifier($0)) }
         return shown.records.isEmpty && !event.records.isEmpty ? nil : shown
     }
 
-    /// Whether a verifiable list, whose events cannot be redacted, has only this event's hash.
-    ///
-    /// An erased record may have been hidden. The family's own reads, this export among them, are
-    /// hashed as well, so that every guardian's list has hashes.
-    func hidesInList(_ event: WireAccessReceipt) throws -> Bool {
-        try event.rule == AccessStep.own.rawValue
-            || event.records.contains { try visibility(Identifier($0)) != .readable }
-    }
-
-    private func visibility(_ record: Identifier?) throws -> Visibility {
-        guard let record else { return .hidden }
+    private func isHidden(_ record: Identifier?) throws -> Bool {
+        guard let record else { return true }
         if let known = cache.withLock({ $0[record] }) { return known }
-        var visibility = Visibility.erased
+        var isHidden = false
         if let found = try records.index.found(record: record) {
             let decision = try reader.judge(found, .read).decision
             // An application's AuditEvent scope need not cover the records that events name.
-            visibility = decision.isPermitted || decision.step == .scope ? .readable : .hidden
+            isHidden = !decision.isPermitted && decision.step != .scope
         }
-        cache.withLock { $0[record] = visibility }
-        return visibility
+        cache.withLock { $0[record] = isHidden }
+        return isHidden
     }
 }

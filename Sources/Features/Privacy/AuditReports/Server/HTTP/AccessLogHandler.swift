@@ -117,9 +117,7 @@ struct AccessLogHandler: RouteHandler {
         try await call.accessContext.lease?.reserve(Int(count) * GatewayLimits.listedReadBytes)
         return Response.bytes(
             try await node.accessList(
-                of: trace.subject, isTheirs: trace.isOwn, hiding: trace.unseen,
-                showsReaders: trace.readers == .name,
-                isHidden: { try trace.guardian?.hidesInList($0) ?? false }),
+                of: trace.subject, isTheirs: trace.isOwn, showsReaders: trace.readers == .name),
             mediaType: Response.octets)
     }
 

@@ -62,6 +62,7 @@ extension AccessLogHandler {
                     localized("\(later) of them were required by law and are shown later or never.")
                 )
             }
+            guard trace.guardian == nil else { return }
             html.element("p") { html in
                 html.element(
                     "a",
