@@ -294,7 +294,14 @@ struct StudyFlowTests {
                 try await stage.sign(
                     member.administrator, "research-policy", #"{"yearlyBudget":11}"#)
             }
-            try await stage.sign(stage.researcher, "studies", large)
+            let proposal = try await stage.sign(stage.researcher, "studies", large)
+            // An approval that commits while another is prepared does not count against that one.
+            let studies = stage.hospital.node.studies
+            let before = try studies.study(try required(StudyContract.id(proposedIn: proposal)))
+            try await stage.act("approve", before.id, by: officer)
+            #expect(throws: Never.self) {
+                try studies.statement(.approve, before, by: officer.caller)
+            }
         }
     }
 

@@ -100,8 +100,9 @@ extension StudyService {
         let terms = study.entry.terms
         switch action {
         case .approve:
-            if !study.entry.wasApproved,
-                let problem = try yearlyBudgetProblem(study.budget, of: study.sponsor)
+            // The study is read last: another member's approval may just have charged its budget.
+            if let problem = try yearlyBudgetProblem(study.budget, of: study.sponsor),
+                try !self.study(study.id).entry.wasApproved
             {
                 throw NodeError(.conflict, problem, hint: "`cairn study policy` shows the cap")
             }
