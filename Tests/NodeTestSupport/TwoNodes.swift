@@ -377,7 +377,9 @@ final class TwoNodes: Sendable {
     /// Waits until the second can write.
     func connect() async throws {
         try await TwoNodes.eventually("the second node is connected") {
-            node.follower?.status.isConnected == true
+            // It may have received the block that admits it, and not applied it yet.
+            try node.follower?.status.isConnected == true
+                && node.engine.state.member(node.identity.member) != nil
         }
     }
 }

@@ -42,8 +42,9 @@ struct SubmitTogetherTests {
             $0.grantAttribute.value = "3"
         }
         let last = try author.record(key, content: [])
+        let twice = try author.record(key)
         let answers = await author.submit([
-            altered, good, unreadable, command, unstamped, good, last,
+            altered, good, unreadable, command, unstamped, good, last, twice, twice,
         ])
         #expect(answers[0]?.contains("does not match its commitment") == true)
         #expect(answers[2] == "bad-request: malformed intent: notProtobuf")
@@ -51,8 +52,11 @@ struct SubmitTogetherTests {
         #expect(answers[4]?.hasPrefix("forbidden: a signature is not valid") == true)
         #expect(answers[6] == nil)
         // The same intent twice: one of them is accepted, once.
-        #expect([answers[1], answers[5]].count { $0 == nil } == 1)
-        #expect([answers[1], answers[5]].contains("duplicate"))
+        #expect(Set(answers[7...]) == [nil, "duplicate"])
+        // Groups run concurrently, so the slower one may find the record written already.
+        let refusals = [answers[1], answers[5]].compactMap { $0 }
+        #expect(refusals.count == 1)
+        #expect(refusals.allSatisfy { $0 == "duplicate" || $0.hasPrefix("conflict: ") })
         // And again in a later request: the record is there.
         #expect(await author.submit([good])[0]?.hasPrefix("conflict: ") == true)
         try await node.stop()
