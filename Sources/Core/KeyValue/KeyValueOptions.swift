@@ -42,9 +42,11 @@ package struct KeyValueOptions: Sendable {
     ///
     /// At most `bytesPerSync` of a new file is unsynced at any time. Otherwise a disk slower than
     /// `bytesPerSecond` builds a queue that delays other syncs.
+    ///
+    /// The manifest grows by a line for each flush, so 64 KiB are preallocated, not 4 MiB.
     static let further =
         "memtable_insert_with_hint_prefix_extractor=rocksdb.FixedPrefix.1;"
-        + "strict_bytes_per_sync=true"
+        + "strict_bytes_per_sync=true;manifest_preallocation_size=65536"
     /// Small blocks: the reads are points of some 100 bytes, and a block is what a miss costs.
     static let blockBytes = 4 << 10
     /// Bytes of a new file after which they are sent to the disk.

@@ -42,16 +42,22 @@ package struct MappingTables: Sendable {
     /// Tables that apply tables: deeper than this is a cycle.
     private static let depthMax = 8
 
-    /// The standard tables, with a site's text over them. Its rules for an element replace all
-    /// standard rules for that element, and its codes replace the same codes.
-    package init(overriding site: String = "") throws(HL7Error) {
-        for text in [
+    private static let standard = Result { () throws(HL7Error) in
+        try MappingTables(texts: [
             StandardTables.resources, StandardTables.datatypes, StandardTables.dosages,
             StandardTables.orders, StandardTables.codes, StandardTables.statuses,
             StandardTables.restrictions,
-        ] {
-            try read(text, firstLine: 0)
-        }
+        ])
+    }
+
+    private init(texts: [String]) throws(HL7Error) {
+        for text in texts { try read(text, firstLine: 0) }
+    }
+
+    /// The standard tables, with a site's text over them. Its rules for an element replace all
+    /// standard rules for that element, and its codes replace the same codes.
+    package init(overriding site: String = "") throws(HL7Error) {
+        self = try Self.standard.get()
         let known = Set(rules.keys)
         try read(site, firstLine: -site.utf8.count)
         var used = Set<String>()
