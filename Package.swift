@@ -391,6 +391,10 @@ let app: [Target] = [
         swiftSettings: strict),
 ]
 
+/// Delays a test target that does not import it. The targets above Replication compile one after
+/// the other, and would leave the other cores idle.
+let compiledLate: Target.Dependency = "Replication"
+
 let testing: [Target] = [
     // Seeds, long versions, shared data, an authenticator: what tests have in common.
     .target(
@@ -413,14 +417,14 @@ let testing: [Target] = [
     tests("Core", "CairnClientTests", ["TestSupport", "cairn"]),
     tests("Core", "ChildProcessTests", ["ChildProcess"]),
     tests("Core", "CivilTimeTests", ["CivilTime"]),
-    tests("Core", "ContractsTests", ["StandardContracts", "TestSupport"]),
+    tests("Core", "ContractsTests", ["StandardContracts", "TestSupport", compiledLate]),
     tests("Core", "FHIRTests", ["FHIRSearch", "TestSupport"]),
     tests("Core", "FHIRXMLTests", ["FHIRXML", "TestSupport"]),
     tests("Core", "FHIRPathTests", ["FHIRPath", "FHIRXML", "TestSupport"]),
     tests("Core", "FHIRSearchTests", ["FHIRSearch", "TestSupport"]),
-    tests("Core", "IdentityTests", ["Identity", "TestSupport"]),
+    tests("Core", "IdentityTests", ["Identity", "TestSupport", compiledLate]),
     tests("Core", "KeyValueTests", ["KeyValue", "TestSupport"]),
-    tests("Core", "LedgerCoreTests", ["TestSupport"]),
+    tests("Core", "LedgerCoreTests", ["TestSupport", compiledLate]),
     tests("Core", "OrderingTests", ["Ordering"]),
     tests("Core", "SampleDataTests", ["FHIR", "SampleData", "TestSupport"]),
     tests("Core", "StorageTests", ["SearchIndex", "TestSupport"]),

@@ -16,7 +16,9 @@ class Browser:
     def __init__(self, port, width=1280, height=860, dark=False):
         self.url = f"http://127.0.0.1:{port}/session"
         arguments = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
-                     "--hide-scrollbars", f"--window-size={width},{height}"]
+                     "--hide-scrollbars", f"--window-size={width},{height}",
+                     # The address bar is a web page too.
+                     "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup"]
         made = self.ask("POST", "", {"capabilities": {"alwaysMatch": {
             "browserName": "chrome", "goog:chromeOptions": {"args": arguments}}}})
         self.url += "/" + made["sessionId"]

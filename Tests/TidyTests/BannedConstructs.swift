@@ -77,7 +77,8 @@ enum UnfinishedMarks {
     static let marks = ["TODO", "FIXME", "XXX", "HACK"]
 
     static func findings(in file: SourceFile) -> [Finding] {
-        file.lines.enumerated().flatMap { index, line in
+        guard marks.contains(where: file.mentions) else { return [] }
+        return file.lines.enumerated().flatMap { index, line in
             marks.filter { mark in
                 line.split { !$0.isLetter && !$0.isNumber }.contains { $0 == mark }
             }.map {

@@ -109,7 +109,9 @@ enum Portability {
     ]
 
     static func machinePaths(in file: SourceFile) -> [Finding] {
-        file.lines.enumerated().flatMap { index, line in
+        let folders = folders.filter(file.mentions)
+        guard !folders.isEmpty else { return [] }
+        return file.lines.enumerated().flatMap { index, line in
             folders.filter { folder in
                 line.components(separatedBy: folder).dropLast().contains { before in
                     guard let last = before.last else { return true }

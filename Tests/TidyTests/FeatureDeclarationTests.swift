@@ -47,7 +47,9 @@ struct FeatureDeclarationTests {
 
     private static func lines(with token: String, in files: [SourceFile]) -> [Substring] {
         let wanted = Array(token.utf8)
-        return files.filter { $0.code.firstRange(of: wanted) != nil }.flatMap(\.lines)
-            .filter { $0.utf8.firstRange(of: wanted) != nil }
+        return files.filter { $0.mentions(token) && $0.code.firstRange(of: wanted) != nil }.flatMap(
+            \.lines
+        )
+        .filter { $0.utf8.firstRange(of: wanted) != nil }
     }
 }

@@ -53,6 +53,11 @@ struct SourceFile: Sendable {
     }
 
     var lines: [Substring] { text.split(separator: "\n", omittingEmptySubsequences: false) }
+
+    /// Whether the text has these bytes: far cheaper than a look at each line's characters.
+    func mentions(_ token: String) -> Bool {
+        text.utf8.contains(0) ? text.contains(token) : text.withCString { strstr($0, token) != nil }
+    }
 }
 
 /// The working copy that holds these tests.

@@ -15,37 +15,47 @@ import Testing
 /// Every role on every route, over a live socket, with people whom the ledger really knows.
 @Suite(.serialized, .sharedServer) struct RoleWalkTests {
     @Test func everyRouteAnswersEveryRoleAsTheTableSays() async throws {
+        // Alone, because an administrator's requests change the node.
+        try await walk(as: .administrator)
+        // Together, because the node delays its answers to hide their duration.
+        try await withThrowingDiscardingTaskGroup { group in
+            for role in Role.allCases where role != .administrator {
+                group.addTask { try await walk(as: role) }
+            }
+        }
+    }
+
+    private func walk(as role: Role) async throws {
         let server = try SharedServer.server
-        for (number, role) in Role.allCases.enumerated() {
-            let key = WalletKey.generate()
-            let person = try await server.enrol(key, roles: [role])
-            let token = try server.token(of: person)
-            for (route, row) in PermissionTests.rows {
-                // Streams that end by themselves.
-                let ends = ["events": "?blocks=1", "inboxEvents": "?seconds=0"]
-                var path = Self.path(route.pattern) + (ends[route.operation] ?? "")
-                // A file that another person wrote may be hidden from this role.
-                if row.route == "PUT /fhir/Binary/{id}" { path += role.rawValue }
-                let method = route.method.rawValue
-                // It takes a device's signature in the body, and no person's credential.
-                let isForDevices = route.operation == "sendDeviceReadings"
-                if role == Role.allCases.first {
-                    let stranger = try await server.send(
-                        method, path, as: TestServer.Credential.none)
-                    let needsCredential = row.who != "*" || isForDevices
-                    #expect((stranger.status == 401) == needsCredential, "\(row.route)")
-                }
-                // PermissionTests has every combination, without a socket.
-                for isSigned in Soak.isOn ? [false, true] : [number.isMultiple(of: 2)] {
-                    let answer = try await server.send(
-                        method, path, as: isSigned ? .wallet(key) : .token(token))
-                    let permitted = PermissionTests.isPermitted(
-                        row.who, role, tier: isSigned ? .ownKey : .bearer)
-                    // Introspection takes a client's bearer token, never a person's (RFC 7662).
-                    let isWrongToken = route.operation == "introspect" && !isSigned || isForDevices
-                    #expect((answer.status == 401) == isWrongToken, "\(row.route) \(role)")
-                    #expect((answer.status != 403) == permitted, "\(row.route) \(role) \(isSigned)")
-                }
+        let number = try #require(Role.allCases.firstIndex(of: role))
+        let key = WalletKey.generate()
+        let person = try await server.enrol(key, roles: [role])
+        let token = try server.token(of: person)
+        for (route, row) in PermissionTests.rows {
+            // Streams that end by themselves.
+            let ends = ["events": "?blocks=1", "inboxEvents": "?seconds=0"]
+            var path = Self.path(route.pattern) + (ends[route.operation] ?? "")
+            // A file that another person wrote may be hidden from this role.
+            if row.route == "PUT /fhir/Binary/{id}" { path += role.rawValue }
+            let method = route.method.rawValue
+            // It takes a device's signature in the body, and no person's credential.
+            let isForDevices = route.operation == "sendDeviceReadings"
+            if role == Role.allCases.first {
+                let stranger = try await server.send(
+                    method, path, as: TestServer.Credential.none)
+                let needsCredential = row.who != "*" || isForDevices
+                #expect((stranger.status == 401) == needsCredential, "\(row.route)")
+            }
+            // PermissionTests has every combination, without a socket.
+            for isSigned in Soak.isOn ? [false, true] : [number.isMultiple(of: 2)] {
+                let answer = try await server.send(
+                    method, path, as: isSigned ? .wallet(key) : .token(token))
+                let permitted = PermissionTests.isPermitted(
+                    row.who, role, tier: isSigned ? .ownKey : .bearer)
+                // Introspection takes a client's bearer token, never a person's (RFC 7662).
+                let isWrongToken = route.operation == "introspect" && !isSigned || isForDevices
+                #expect((answer.status == 401) == isWrongToken, "\(row.route) \(role)")
+                #expect((answer.status != 403) == permitted, "\(row.route) \(role) \(isSigned)")
             }
         }
     }

@@ -158,7 +158,8 @@ private struct Kept {
             let (one, other) = (changes[place].path, changes[place + 1].path)
             return (0..<256).first { one.bit($0) != other.bit($0) } ?? 256
         }
-        let close = (0..<changes.count - 1).sorted { alike($0) > alike($1) }.prefix(12)
+        let bits = (0..<changes.count - 1).map(alike)
+        let close = bits.indices.sorted { bits[$0] > bits[$1] }.prefix(12)
         #expect(alike(try #require(close.first)) >= 30)
         for place in close {
             for change in changes[place...(place + 1)] {

@@ -10,8 +10,14 @@ enum Sampling {
     static func uploads(
         _ population: SamplePopulation, _ member: SampleMember
     ) -> [SampleUpload] {
-        let records = (0..<population.patients).flatMap { population.patient($0).records }
-            .filter { $0.member == member }
+        uploads(population, (0..<population.patients).map(population.patient), member)
+    }
+
+    /// The same, from patients that have been generated already.
+    static func uploads(
+        _ population: SamplePopulation, _ patients: [SamplePatient], _ member: SampleMember
+    ) -> [SampleUpload] {
+        let records = patients.flatMap(\.records).filter { $0.member == member }
         return ([population.foundation(of: member)] + records.flatMap(\.uploads))
             .sorted { $0.name < $1.name }
     }

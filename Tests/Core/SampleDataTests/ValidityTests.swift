@@ -7,10 +7,11 @@ import Testing
 @Suite("What is written is valid FHIR in causal order")
 struct ValidityTests {
     private static let population = SamplePopulation(seed: 1, patients: 24)
+    private static let patients = (0..<population.patients).map(population.patient)
 
     @Test(arguments: SampleMember.allCases)
     func everyBundleIsATransactionOfValidResources(_ member: SampleMember) throws {
-        for upload in Sampling.uploads(Self.population, member) {
+        for upload in Sampling.uploads(Self.population, Self.patients, member) {
             try Self.check(upload)
         }
     }
@@ -38,7 +39,7 @@ struct ValidityTests {
     func referencesLeadToWhatIsThere(_ member: SampleMember) throws {
         var loaded: Set<String> = []
         var versions: [String: Int] = [:]
-        for upload in Sampling.uploads(Self.population, member) {
+        for upload in Sampling.uploads(Self.population, Self.patients, member) {
             let together = Set(upload.entries.map(\.reference))
             for entry in upload.entries {
                 for reference in entry.references {
@@ -56,7 +57,7 @@ struct ValidityTests {
     /// Also inside of one file nothing comes before what it refers to.
     @Test func thingsComeAsTheyHappen() throws {
         for index in 0..<Self.population.patients {
-            for record in Self.population.patient(index).records {
+            for record in Self.patients[index].records {
                 let first = record.uploads.flatMap(\.entries).filter { $0.version == 1 }
                 #expect(first[0].type == "Patient")
                 var place: [String: Int] = [:]
@@ -81,7 +82,7 @@ struct ValidityTests {
     @Test func ordersComeBeforeResultsAndResultsBeforePrescriptions() throws {
         var (results, decisions) = (0, 0)
         for index in 0..<12 {
-            for record in Self.population.patient(index).records {
+            for record in Self.patients[index].records {
                 let entries = record.uploads.flatMap(\.entries).filter { $0.version == 1 }
                 let byReference = Dictionary(
                     entries.map { ($0.reference, $0) }, uniquingKeysWith: { first, _ in first })
@@ -110,7 +111,7 @@ struct ValidityTests {
     /// Nothing is written about after the last day, nor before a birth.
     @Test func recordsKeepToTheirYears() throws {
         for index in 0..<24 {
-            let patient = Self.population.patient(index)
+            let patient = Self.patients[index]
             for entry in patient.records.flatMap(\.uploads).flatMap(\.entries) {
                 #expect(entry.moment.day <= Self.population.until)
                 #expect(entry.moment.day >= patient.person.birth)
