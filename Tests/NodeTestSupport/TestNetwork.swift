@@ -8,6 +8,7 @@ import LedgerRuntime
 import NodeSupport
 import RecordStore
 @testable import Replication
+import Synchronization
 
 /// Members in one process, wired as `cairn serve` wires them: each has its HTTP server and listens
 /// for the others over mutual TLS. The first one orders.
@@ -125,6 +126,20 @@ struct TestNetwork: Sendable {
     func restart(_ member: TestMember) async throws {
         try await stop(member)
         try await start(member)
+    }
+
+    /// Restarts a member with `--offline-writes`, and stops the node that orders.
+    func takeOffline(_ member: TestMember) async throws {
+        member.takesOfflineWrites.withLock { $0 = true }
+        try await stop(self[0])
+        try await restart(member)
+        try await member.administrator.wait("/readyz", for: "offline since")
+    }
+
+    /// Ends that outage, and waits until the member's outbox is sent.
+    func bringOnline(_ member: TestMember) async throws {
+        try await start(self[0])
+        try await member.administrator.wait("/readyz", for: "outbox: 0 waiting")
     }
 
     private func stopAll() async throws {

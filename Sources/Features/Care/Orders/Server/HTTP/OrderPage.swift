@@ -33,10 +33,17 @@ extension OrderHandler {
             heading(&html)
             if records.state.pending.contains(record: order.stored.row.record) {
                 html.paragraph(
-                    "Not sent: this version of the order is only on this site's worklists. Other "
-                        + "members and laboratory or imaging systems, also those on site, get it "
-                        + "once the connection is back. If it is urgent, telephone them.",
+                    "Not sent beyond this site: other members and outside systems get this "
+                        + "version of the order once the connection is back. If they need it "
+                        + "urgently, telephone them.",
                     style: "alert")
+            }
+            if result.parts.contains(where: {
+                records.state.pending.contains(record: $0.stored.row.record)
+            }), order.stored.sidecar.origin != nil {
+                html.paragraph(
+                    "Result not sent: the requester gets it once the connection is back. If it "
+                        + "is urgent, telephone them.", style: "alert")
             }
             if result.unacknowledged.contains(where: \.isCritical) {
                 html.criticalAlert(mayAcknowledge ? nil : "Telephone the requester.")

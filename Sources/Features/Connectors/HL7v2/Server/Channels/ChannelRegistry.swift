@@ -1,5 +1,6 @@
 import Contracts
 import FeatureKit
+import LedgerCore
 import Logging
 import NodeSupport
 import Synchronization
@@ -49,5 +50,11 @@ final class ChannelRegistry: BackgroundWorker, BlockObserver, ClosableService, H
             guard let count = ids?.count, count > 0 else { return nil }
             return "hl7v2 channel \(channel.settings.name): \(count) parked; see /channels"
         }
+    }
+}
+
+extension ChannelRegistry: PendingWriteObserver {
+    func notePending(_ transactions: [UnverifiedTransaction]) {
+        for channel in all { channel.notePending() }
     }
 }

@@ -55,6 +55,20 @@ struct ChannelCursor: Codable, Sendable {
     var height: UInt64
     /// Of the last change that is done in the block after `height`.
     var position: [Int] = []
+    /// What was done from the outbox, ahead of its block: the last position in each transaction.
+    var ahead: [String: [Int]]?
+
+    /// After every position in a transaction.
+    static let end = [99]
+
+    func isAhead(of change: ChangeFeed.Change) -> Bool {
+        ahead?[change.shortID]?.lexicographicallyPrecedes(change.positionInTransaction) == false
+    }
+
+    mutating func noteAhead(_ shortID: String, through position: [Int]) {
+        if ahead == nil { ahead = [:] }
+        ahead?[shortID] = position
+    }
 }
 
 /// A record whose state a receiver lacks. Its message is written anew for each attempt.

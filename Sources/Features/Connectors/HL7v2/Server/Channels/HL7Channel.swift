@@ -1,10 +1,14 @@
+import Contracts
 import FHIR
 import FeatureKit
 import LedgerCore
+import LedgerRuntime
 import Logging
 import NIOPosix
 import NodeSupport
+import OfflineWrites
 import Ordering
+import RecordStore
 
 /// The state of a running channel, which its listener, its sender and the console share.
 struct HL7Channel: Sendable {
@@ -16,6 +20,7 @@ struct HL7Channel: Sendable {
         var resends: [Identifier] = []
         /// Of the newest block that was indexed since the start.
         var height: UInt64 = 0
+        var hasPendingWrites = false
     }
 
     let settings: MLLPSettings
@@ -100,17 +105,25 @@ struct HL7Channel: Sendable {
 
     // MARK: Cursor
 
-    /// The stored cursor. A new channel's is stored now, at the ledger's tip.
-    func cursor(tip: UInt64) throws -> ChannelCursor {
+    /// The stored cursor. A new channel's is stored now, after all writes so far.
+    func cursor(at node: CairnNode) throws -> ChannelCursor {
+        let (pending, tip) = (try node.records.pendingShortIDs(), node.engine.head.tip.height)
         let stored = settings.isImplicit ? try implicitCursor() : try stores.cursors.read(key)
         if let stored, stored.height <= tip { return stored }
-        try save(ChannelCursor(height: tip))
-        return ChannelCursor(height: tip)
+        var cursor = ChannelCursor(height: tip, ahead: stored?.ahead)
+        for id in pending where stored == nil { cursor.noteAhead(id, through: ChannelCursor.end) }
+        try save(cursor)
+        return cursor
     }
 
     func save(_ cursor: ChannelCursor) throws {
         guard settings.isImplicit else { return try stores.cursors.write(cursor, as: key) }
         try FileSystem.write(Array("\(cursor.height)".utf8), to: stores.implicitCursor, mode: 0o600)
+        if cursor.ahead != nil {
+            try stores.cursors.write(cursor, as: key)
+        } else if try stores.cursors.read(key) != nil {
+            try stores.cursors.remove(key)
+        }
     }
 
     private func implicitCursor() throws -> ChannelCursor? {
@@ -122,7 +135,7 @@ struct HL7Channel: Sendable {
                 .damaged, "\(path) does not hold a block height",
                 hint: "write the height after which results are to be sent, or remove the file")
         }
-        return ChannelCursor(height: height)
+        return ChannelCursor(height: height, ahead: try stores.cursors.read(key)?.ahead)
     }
 
     // MARK: Parked messages
@@ -169,9 +182,12 @@ struct HL7Channel: Sendable {
 
     func note(height: UInt64) { state.change { $0.height = height } }
 
-    /// Waits for a resend, or for a block above a height.
+    func notePending() { state.change { $0.hasPendingWrites = true } }
+
+    /// Waits for a resend, a pending write, or a block above a height.
     func awaitWork(above height: UInt64) async {
-        await state.wait { $0.resends.isEmpty && $0.height <= height }
+        await state.wait { $0.resends.isEmpty && $0.height <= height && !$0.hasPendingWrites }
+        state.withLock { $0.hasPendingWrites = false }
     }
 
     func endResend(_ id: Identifier) { state.withLock { $0.resends.removeAll { $0 == id } } }

@@ -1,3 +1,4 @@
+import ChainStore
 import CivilTime
 import Contracts
 import FHIR
@@ -6,11 +7,12 @@ import HL7v2Parser
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import OfflineWrites
 import RecordStore
 import SearchIndex
 import Vault
 
-/// Finds in the ledger's blocks the changes that one receiver is to be told of.
+/// Finds in blocks and pending writes the changes that one receiver is to be told of.
 struct ChangeFeed {
     /// A version of one of the member's own records.
     struct Change {
@@ -19,6 +21,11 @@ struct ChangeFeed {
         let row: VersionRow
         /// All that its transaction wrote.
         let transaction: [VersionRow]
+        /// Of its transaction.
+        let shortID: String
+
+        /// The same in the outbox and in the block.
+        var positionInTransaction: [Int] { Array(position.dropFirst()) }
     }
 
     let node: CairnNode
@@ -42,11 +49,21 @@ struct ChangeFeed {
     /// Ordered by position.
     func changes(in height: UInt64) throws -> [Change] {
         guard let block = try node.reader.block(height) else { return [] }
-        let wanted = Self.types.map { $0.topics.isDisjoint(with: settings.topics) ? nil : $0.name }
         let transactions = try Batch(bytes: block.batchBytes).submissions
             .flatMap { (try? Submission(bytes: $0))?.transactions ?? [] }
             .filter { $0.intent.contract == Contracts.Name.records.rawValue }
-        var changes = [Change]()
+        // A write from the outbox may be sent again after a cut, and is then refused.
+        return try changes(in: transactions) {
+            try node.records.state.store.transaction($0)?.height == height
+        }
+    }
+
+    /// Ordered by position.
+    func changes(
+        in transactions: [UnverifiedTransaction], where counts: (Digest) throws -> Bool
+    ) throws -> [Change] {
+        let wanted = Self.types.map { $0.topics.isDisjoint(with: settings.topics) ? nil : $0.name }
+        var (changes, seen) = ([Change](), Set<Digest>())
         for (number, transaction) in transactions.enumerated() {
             let writes = (try? RecordsCommand.writes(transaction.intent.command)) ?? []
             let rows = try zip(writes, transaction.attachment.writes).map {
@@ -58,9 +75,16 @@ struct ChangeFeed {
                 return row?.locator == place.locator ? row : nil
             }
             let all = rows.compactMap { $0 }
+            guard !all.isEmpty, seen.insert(transaction.id).inserted, try counts(transaction.id)
+            else { continue }
             for case (let place, let row?) in rows.enumerated() {
-                guard let rank = wanted.firstIndex(of: row.type) else { continue }
-                changes.append(Change(position: [number, rank, place], row: row, transaction: all))
+                guard let rank = wanted.firstIndex(of: row.type),
+                    row.type != "Observation" || row.version > 1
+                else { continue }
+                changes.append(
+                    Change(
+                        position: [number, rank, place], row: row, transaction: all,
+                        shortID: transaction.id.shortID))
             }
         }
         return changes.sorted { $0.position.lexicographicallyPrecedes($1.position) }
@@ -68,7 +92,6 @@ struct ChangeFeed {
 
     /// The reports whose result changed without them.
     func reports(of change: Change) throws -> [VersionRow] {
-        guard change.row.version > 1 else { return [] }
         func parents(_ type: String, _ parameter: String, of rows: [VersionRow]) throws
             -> [VersionRow]
         {

@@ -7,11 +7,12 @@ package import LedgerCore
 import LedgerRuntime
 package import Logging
 import NodeSupport
+import OfflineWrites
 import RecordStore
 import ServiceLifecycle
 
-/// Sends the changes of the member's records to one receiver, in the order of the ledger and at
-/// least once. The ledger is its queue: it stores only a cursor, and which records are parked.
+/// Sends the changes of the member's records to one receiver, in order and at least once. Its
+/// queue is the ledger, then the outbox: it stores only a cursor, and which records are parked.
 package struct ChannelSender: Service {
     private let node: CairnNode
     private let address: MLLPSettings.Address
@@ -23,6 +24,9 @@ package struct ChannelSender: Service {
     /// The newest version of each record of which an older one went out. All up to it follow, even
     /// the receiver's own, or the receiver would be left with the older state.
     private var overtaken: [Identifier: UInt32] = [:]
+    /// The pending transactions that need no further look.
+    private var examined = Set<Digest>()
+    private var feed: ChangeFeed { ChangeFeed(node: node, settings: channel.settings) }
 
     private static let pause = Duration.milliseconds(250)
     /// Blocks without a message that a restart may have to read again.
@@ -50,7 +54,7 @@ package struct ChannelSender: Service {
             settings.isImplicit ? "hl7v2-results" : "hl7v2-channel-\(name)", node.services,
             pauses: Self.pause...(.seconds(30)))
         if settings.isImplicit || node.role?.isPrimary ?? true {
-            _ = try channel.cursor(tip: node.engine.head.tip.height)
+            _ = try channel.cursor(at: node)
         }
     }
 
@@ -70,15 +74,16 @@ package struct ChannelSender: Service {
         guard await node.role?.waitUntilPrimary() ?? true else { return }
         var (cursor, saved) = (ChannelCursor(height: 0), UInt64(0))
         let (channel, retries) = (channel, retries)
-        await retries.retry("") { cursor = try channel.cursor(tip: node.engine.head.tip.height) }
+        await retries.retry("") { cursor = try channel.cursor(at: node) }
         repeat {
             await retries.retry("") {
                 do {
                     try await resend()
-                    while try node.records.index.appliedHeight ?? 0 > cursor.height {
+                    let outbox = try await node.records.outboxSnapshot()
+                    while outbox.height > cursor.height {
                         try Task.checkCancellation()
                         try await sendBlock(after: &cursor)
-                        let next = ChannelCursor(height: cursor.height + 1)
+                        let next = ChannelCursor(height: cursor.height + 1, ahead: cursor.ahead)
                         if !cursor.position.isEmpty || next.height > saved + Self.unsavedBlocksMax {
                             try channel.save(next)
                             saved = next.height
@@ -86,6 +91,7 @@ package struct ChannelSender: Service {
                         cursor = next
                         try await resend()
                     }
+                    try await sendPending(outbox, &cursor)
                     channel.setFailure(nil)
                 } catch {
                     if !Task.isCancelled { channel.setFailure(error) }
@@ -99,29 +105,57 @@ package struct ChannelSender: Service {
     }
 
     private mutating func sendBlock(after cursor: inout ChannelCursor) async throws {
-        let feed = ChangeFeed(node: node, settings: channel.settings)
         let changes = try feed.changes(in: cursor.height + 1)
         for change in changes where cursor.position.lexicographicallyPrecedes(change.position) {
-            let isResult = change.row.type == "Observation"
-            var isSent = false
-            for row in isResult ? try feed.reports(of: change) : [change.row] {
-                var item =
-                    try channel.parked(channel.id(of: row.record))
-                    ?? ParkedMessage(row, known: isResult ? row.version : row.version - 1)
-                item.version = row.version
-                let isOwed = row.version <= overtaken[row.record] ?? 0
-                if !isOwed, try await feed.isExcluded(change, of: row) {
-                    // A resend must not take the receiver back behind its own change.
-                    if item.event != nil { try channel.park(item) }
-                } else if try await deliver(item) {
-                    isSent = true
-                }
-                if overtaken[row.record] == row.version { overtaken[row.record] = nil }
-            }
-            guard isSent else { continue }
+            guard !cursor.isAhead(of: change), try await send(change) else { continue }
             cursor.position = change.position
             if change.position != changes.last?.position { try channel.save(cursor) }
         }
+    }
+
+    /// A system on site must not wait for the ledger during an outage.
+    private mutating func sendPending(_ outbox: OutboxSnapshot, _ cursor: inout ChannelCursor)
+        async throws
+    {
+        let (transactions, pending) = (outbox.transactions, outbox.shortIDs)
+        var saved = cursor.ahead
+        cursor.ahead = cursor.ahead?.filter { pending.contains($0.key) }
+        if cursor.ahead?.isEmpty == true { cursor.ahead = nil }
+        for transaction in transactions where !examined.contains(transaction.id) {
+            try Task.checkCancellation()
+            let changes = try feed.changes(in: [transaction]) { _ in true }
+            for change in changes where !cursor.isAhead(of: change) {
+                let isSent = try await send(change)
+                cursor.noteAhead(change.shortID, through: change.positionInTransaction)
+                guard isSent else { continue }
+                try channel.save(cursor)
+                saved = cursor.ahead
+            }
+            examined.insert(transaction.id)
+        }
+        examined = Set(transactions.map(\.id))
+        if cursor.ahead != saved { try channel.save(cursor) }
+    }
+
+    /// - Returns: `false` if there was nothing to send.
+    private mutating func send(_ change: ChangeFeed.Change) async throws -> Bool {
+        let isResult = change.row.type == "Observation"
+        var isSent = false
+        for row in isResult ? try feed.reports(of: change) : [change.row] {
+            var item =
+                try channel.parked(channel.id(of: row.record))
+                ?? ParkedMessage(row, known: isResult ? row.version : row.version - 1)
+            item.version = row.version
+            let isOwed = row.version <= overtaken[row.record] ?? 0
+            if !isOwed, try await feed.isExcluded(change, of: row) {
+                // A resend must not take the receiver back behind its own change.
+                if item.event != nil { try channel.park(item) }
+            } else if try await deliver(item) {
+                isSent = true
+            }
+            if overtaken[row.record] == row.version { overtaken[row.record] = nil }
+        }
+        return isSent
     }
 
     private mutating func resend() async throws {
