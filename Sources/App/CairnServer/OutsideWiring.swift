@@ -1,6 +1,7 @@
 import CLIKit
 import CairnClient
 import FHIR
+import Inbox
 import LedgerCore
 import NodeSupport
 
@@ -33,16 +34,8 @@ extension OutsideTransport {
     }
 }
 
-/// What people are written: the same each time, and nothing of what it is about.
+/// Sends a `NoticeMail`.
 private enum NewsMail {
-    private static let lines = [
-        "You have a new notification. Log in as usual and check your inbox.", "",
-        "Email is not confidential, so this message has no details. It never contains a link:",
-        "do not follow links in messages that look like this one.", "",
-        "You receive this because the address is in your record, or because somebody subscribed",
-        "with it. That person can delete the subscription.",
-    ]
-
     static func send(to text: String, by server: MailServer) async throws {
         guard let receiver = MailAddress(text) else {
             throw NodeError(.forbidden, "the recipient is not a valid email address")
@@ -50,7 +43,7 @@ private enum NewsMail {
         var random = SystemRandomNumberGenerator()
         do {
             try await server.send(
-                to: receiver, subject: "Look into your inbox", lines,
+                to: receiver, subject: NoticeMail.subject, NoticeMail.lines,
                 date: HTTPDate.format(Int64(clamping: WallClock.nowMs())),
                 id: "\(Identifier(using: &random))")
         } catch let refusal as MailServer.Refusal {

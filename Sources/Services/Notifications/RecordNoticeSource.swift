@@ -23,7 +23,7 @@ extension RecordNoticeSource {
 }
 
 /// A source whose notices cannot wait for the next minute. Streams and subscriptions announce each
-/// with the block that writes its record.
+/// as soon as its record is written, also while the site is offline.
 package protocol UrgentNoticeSource: RecordNoticeSource {
     /// What concerns the reader's caller now, by the id of its record.
     func noticesByRecord(for reader: RecordReader) async throws -> [Identifier: Notice]

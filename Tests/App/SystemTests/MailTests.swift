@@ -48,6 +48,8 @@ struct MailTests {
             let record =
                 #"{"resourceType":"\#(type)","id":"\#(name)","identifier":[{"system":"#
                 + #""urn:cairn:person","value":"\#(person)"}],"#
+                + (name == "eve"
+                    ? #""communication":[{"language":{"coding":[{"code":"es"}]}}],"# : "")
                 + #""telecom":[{"system":"email","value":"\#(name)@home.example"}]}"#
             let put = try await client.send("PUT", "/fhir/\(type)/\(name)", Data(record.utf8))
             #expect(put.status == 201)
@@ -64,6 +66,10 @@ struct MailTests {
                 return (mails.last?.receivers == ["\(name)@home.example"], "\(mails)")
             }
         }
+        let spanish = try #require(
+            try service.mails().last { $0.receivers == ["eve@home.example"] })
+        let text = Data(base64Encoded: spanish.lines.drop { !$0.isEmpty }.joined()) ?? Data()
+        #expect(String(decoding: text, as: UTF8.self).contains("notificación"), "\(spanish)")
         #expect(try service.mails().count { $0.receivers == mail.receivers } == 1)
         #expect(try await node.stop().exit == 0)
     }

@@ -44,6 +44,27 @@ import Testing
         }
     }
 
+    @Test func anAlertAtAnOfflineSiteIsAnnouncedAtOnceAndNotAgain() async throws {
+        try await TestNetwork.with(["Hospital", "Clinic"]) { network in
+            let nurse = try await network[1].enrol(.nurse)
+            try await network[1].put("Patient", "ada")
+            let watch = try await TestDevice("ada", by: nurse, Self.policy)
+            try await network.takeOffline(network[1])
+            var headers = [String: String]()
+            func announced() async throws -> Int {
+                let text = try await nurse.get("/api/v1/inbox/events?seconds=0", headers: headers)
+                    .text
+                headers["Last-Event-ID"] = "\(text.split(separator: "\n").last?.dropFirst(4) ?? "")"
+                return text.split(separator: "device-alert").count - 1
+            }
+            #expect(try await announced() == 0)
+            _ = try await watch.send(pulses([20: 150]))
+            #expect(try await [announced(), announced()] == [1, 0])
+            try await network.bringOnline(network[1])
+            #expect(try await announced() == 0)
+        }
+    }
+
     private func filters(_ watch: TestDevice) async throws {
         let mixed = try watch.signed(
             #"[{"n":"body-weight","u":"kg","t":-60,"v":71.5},{"n":"battery","v":87.25}]"#)

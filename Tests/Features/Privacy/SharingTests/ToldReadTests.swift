@@ -187,7 +187,10 @@ struct ToldReadTests {
             for _ in 0..<2 {
                 group.addTask {
                     let start = NoticePlace(height: 0, receipts: 0, seenMs: 0)
-                    let news = try await access.streamedNews(after: start, for: listener).news
+                    var ahead = Set<String>()
+                    let news = try await access.streamedNews(
+                        after: start, ahead: &ahead, hasWrites: true, for: listener
+                    ).news
                     #expect(news.count { $0.notice.kind == .read } == 600)
                     return gateState.isOpen.withLock { $0 }
                 }

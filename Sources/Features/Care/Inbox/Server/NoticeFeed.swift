@@ -7,6 +7,7 @@ package import LedgerCore
 import LedgerRuntime
 import NodeSupport
 package import Notifications
+import OfflineWrites
 import RecordStore
 
 extension AccessControl {
@@ -25,6 +26,45 @@ extension AccessControl {
     package func news(
         after place: NoticePlace, for listener: RecordReader, about subject: Identifier? = nil
     ) async throws -> (news: [PatientNotification], place: NoticePlace) {
+        try await news(after: place, skipping: [], for: listener, about: subject)
+    }
+
+    /// The same, followed by the urgent notices, or the subject's records, that are in the outbox.
+    ///
+    /// - Parameter ahead: the short ids of the transactions that were reported before their blocks.
+    func news(
+        after place: NoticePlace, ahead: inout Set<String>, for listener: RecordReader,
+        about subject: Identifier?
+    ) async throws -> (news: [PatientNotification], place: NoticePlace) {
+        let outbox = try await records.outboxSnapshot()
+        var found = try await news(after: place, skipping: ahead, for: listener, about: subject)
+        guard found.place.height >= outbox.height else { return found }
+        ahead = ahead.isEmpty ? [] : ahead.intersection(outbox.shortIDs)
+        guard !outbox.isEmpty else { return found }
+        var pending = [(id: String, notice: Notice)]()
+        let urgent = subject == nil ? try await urgentNotices(for: listener) : [:]
+        let written = try (subject.map { try records.index.found(ofSubject: $0) } ?? []).filter {
+            try state.pending.contains(record: $0.row.record) && !$0.row.isPrivate
+                && listener.judge($0, .read).decision.isPermitted
+        }
+        for record in urgent.keys + written.map(\.row.record) {
+            for (row, place) in try records.index.places(of: record)
+            where place.isPending && !ahead.contains(place.transaction.shortID) {
+                let notice = Notice(
+                    kind: .written, atMs: UInt64(clamping: row.lastUpdatedMs), about: "\(record)")
+                pending.append((place.transaction.shortID, urgent[record] ?? notice))
+            }
+        }
+        ahead.formUnion(pending.map(\.id))
+        found.news += pending.map(\.notice).sorted { $0.atMs < $1.atMs }
+            .map { PatientNotification(notice: $0, subject: subject) }
+        return found
+    }
+
+    private func news(
+        after place: NoticePlace, skipping ahead: Set<String>, for listener: RecordReader,
+        about subject: Identifier?
+    ) async throws -> (news: [PatientNotification], place: NoticePlace) {
         let newest = try newestPlace()
         var news = [PatientNotification]()
         // The ledger may have been put back to before that place.
@@ -36,10 +76,11 @@ extension AccessControl {
             height += 1
             for one in try happenings.at(height) {
                 let found: PatientNotification?
+                let isTold = !ahead.isEmpty && ahead.contains(one.transaction.shortID)
                 if let subject {
-                    found = try change(one, about: subject, for: listener)
+                    found = isTold ? nil : try change(one, about: subject, for: listener)
                 } else if case .written(let record) = one.what, let notice = urgent[record] {
-                    found = PatientNotification(notice: notice, subject: nil)
+                    found = isTold ? nil : PatientNotification(notice: notice, subject: nil)
                 } else {
                     found = try await self.news(one, for: listener.request)
                 }
@@ -60,12 +101,17 @@ extension AccessControl {
     }
 
     /// The same for a live stream: of one person's, however many are open, one looks at a time.
+    ///
+    /// - Parameter hasWrites: whether records were written since the last look.
     package func streamedNews(
-        after place: NoticePlace, for listener: RecordReader
+        after place: NoticePlace, ahead: inout Set<String>, hasWrites: Bool,
+        for listener: RecordReader
     ) async throws -> (news: [PatientNotification], place: NoticePlace) {
         let turn = await AccessControl.lookers.take(["\(listener.request.caller.person)"])
         defer { turn.end() }
-        return try await news(after: place, for: listener)
+        return hasWrites
+            ? try await news(after: place, ahead: &ahead, for: listener, about: nil)
+            : try await news(after: place, skipping: ahead, for: listener, about: nil)
     }
 
     private func change(

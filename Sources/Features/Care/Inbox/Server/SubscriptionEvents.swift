@@ -24,9 +24,10 @@ extension Subscriptions {
     /// Looks for what is new to everybody.
     func look() async {
         await retries.attempt("look") {
+            guard !ids.isEmpty else { return }
+            var writes = try await Writes(access.records)
             let newest = try access.newestPlace()
             var failure: (any Error)?
-            var writes = Writes()
             for id in ids where !Task.isCancelled {
                 // Where that fails the place stands where it was: the next look finds the same.
                 do { try await look(id, upTo: newest, &writes) } catch { failure = error }
@@ -56,7 +57,7 @@ extension Subscriptions {
         guard kept.newest - kept.confirmed < Subscriptions.waitingMax else { return }
         if let search = entry.options.search {
             do {
-                return try await match(id, entry, search, upTo: newest.height, &writes)
+                return try await match(id, entry, search, &writes)
             } catch let error as NodeError {
                 changeInMemory(id) { $0.searchProblem = error.message }
                 // The message may quote the criteria, which the log must not have.
@@ -76,15 +77,18 @@ extension Subscriptions {
         let subject = Identifier(kept.subject)
         let isTime = now >= entry.copiesMs || entry.copiesMs > now + Subscriptions.copiesMs
         let looksForCopies = subject != nil && isTime && access.shares.mayHaveCopies
+        let revision = try access.records.revision
         let hasMore =
-            newest.height != place.height
+            newest.height != place.height || revision != entry.revision
             || subject == nil
                 && (newest.receipts != place.receipts || newest.seenMs != place.seenMs)
         guard looksForCopies || hasMore else { return }
         guard try !isAboutErasedCopy(kept), let listener = try listener(for: kept) else {
             return try end(id)
         }
-        let found = try await access.news(after: place, for: listener, about: subject)
+        var ahead = entry.options.ahead
+        let found = try await access.news(
+            after: place, ahead: &ahead, for: listener, about: subject)
         var news = found.news
         var copies = [VersionRow]()
         if looksForCopies, let subject {
@@ -111,6 +115,7 @@ extension Subscriptions {
             !news.isEmpty || found.place.height >= entry.savedHeight + Subscriptions.savedBlocks
         try change(id, saves: saves) { [news, copies] entry in
             entry.kept.note(found.place)
+            (entry.options.ahead, entry.revision) = (ahead, revision)
             if looksForCopies { entry.copiesMs = now + Subscriptions.copiesMs }
             for row in copies {
                 entry.kept.copies.removeAll { $0.record == row.record.bytes.field }

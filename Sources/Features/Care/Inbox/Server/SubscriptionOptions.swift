@@ -24,6 +24,14 @@ struct SubscriptionOptions: Codable, Equatable, Sendable {
     var keys: Set<String> = []
     /// What the receiver has missed. The subscriber acknowledges it with a PUT.
     var omissions: Set<Omission> = []
+    /// `ahead` as it is stored: files of 0.5.0 lack it.
+    var pending: Set<String>?
+
+    /// The short ids of transactions that were reported from the outbox, ahead of their blocks.
+    var ahead: Set<String> {
+        get { pending ?? [] }
+        set { pending = newValue.isEmpty ? nil : newValue }
+    }
 
     enum Omission: String, Codable {
         case unexportable, oldCopies, patients, chains

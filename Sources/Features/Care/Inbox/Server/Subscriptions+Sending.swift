@@ -4,7 +4,9 @@ import FeatureKit
 import Identity
 import LedgerCore
 import LedgerRuntime
+import Localization
 import NodeSupport
+import Notifications
 import RecordStore
 import Synchronization
 
@@ -154,6 +156,17 @@ extension Subscriptions {
         }
     }
 
+    /// No mail waits for a record that cannot be read.
+    private func language(of kept: WireSubscription) async -> Language {
+        guard let person = Identifier(kept.person),
+            let source = access.services.all((any MailLanguageSource).self).first
+        else { return .english }
+        let tag = await FailureLog.attempt("reading a mail's language") { () -> String? in
+            try await source.mailLanguage(of: person)
+        }
+        return tag.flatMap(Language.init(rawValue:)) ?? .english
+    }
+
     func post(
         _ kind: SubscriptionDocument.Message, _ events: [SubscriptionDocument.Event],
         _ entry: Entry, _ transport: NoticeTransport
@@ -164,8 +177,10 @@ extension Subscriptions {
                 guard let mail = transport.mail else {
                     throw NodeError(.unavailable, "this node has no mail server configured")
                 }
-                return try await mail(
-                    String(kept.endpoint.dropFirst(SubscriptionDocument.mailScheme.count)))
+                let address = kept.endpoint.dropFirst(SubscriptionDocument.mailScheme.count)
+                return try await Language.$current.withValue(language(of: kept)) {
+                    try await mail(String(address))
+                }
             } catch {
                 // A connection that is cancelled at shutdown has not failed.
                 if !Task.isCancelled {

@@ -6,6 +6,7 @@ package import Identity
 package import LedgerCore
 package import NodeSupport
 import Notifications
+import OfflineWrites
 import RecordStore
 import Synchronization
 
@@ -46,6 +47,10 @@ package final class Subscriptions: Sendable {
         var searchProblem: String?
         /// The events of an unconfirmed request, which the access log has already.
         var audited: Set<UInt64> = []
+        /// `Records.revision` at the last complete look.
+        var revision: UInt64?
+        /// The pending transactions that its search has seen.
+        var examined = Set<Digest>()
     }
     private let entries = Mutex<[Identifier: Entry]>([:])
     /// Until when people who ended a mail get none by another subscription: they could have an
@@ -166,6 +171,9 @@ package final class Subscriptions: Sendable {
             kept.copies = try access.copies(about: subject).map { WireToldCopy($0.row) }
         }
         var options = options
+        if options.search != nil || subject != nil {
+            options.ahead = try access.records.pendingShortIDs()
+        }
         if let search = options.search {
             // Only topics have a handshake.
             (kept.active, kept.seenMs) = (search.topic == nil, access.clock())
@@ -218,7 +226,7 @@ package final class Subscriptions: Sendable {
         }
         if options.search != nil { options.keys = try keys(of: old.kept) }
         try change(id, saves: true) {
-            options.search = $0.options.search
+            (options.search, options.ahead) = ($0.options.search, $0.options.ahead)
             ($0.options, $0.kept.untilMs, $0.audited) = (options, new.untilMs, [])
             ($0.kept.endpoint, $0.kept.authorization) = (new.endpoint, new.authorization)
             ($0.kept.timeoutSeconds, $0.kept.maxCount) = (new.timeoutSeconds, new.maxCount)

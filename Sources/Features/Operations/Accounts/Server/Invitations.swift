@@ -13,7 +13,7 @@ import Synchronization
 final class Invitations: IntentValidator {
     let store: PatientRecordStore<Invitation>
     let mailServer = Mutex<MailServer?>(nil)
-    private let records: Records
+    let records: Records
 
     init(_ context: NodeContext) {
         (store, records) = (PatientRecordStore(context), context.records)

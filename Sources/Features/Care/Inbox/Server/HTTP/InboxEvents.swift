@@ -10,18 +10,20 @@ import LedgerRuntime
 import NIOCore
 import NodeSupport
 import Notifications
+import RecordStore
 
 /// GET /api/v1/inbox/events: what concerns the caller as it happens, as server-sent events.
 ///
-/// Ids are places in ledger and receipts. Who comes back with `Last-Event-ID` is told what came
-/// after that place, and nothing twice.
+/// An id is a place in the ledger and the access log, followed by the pending transactions that
+/// were announced. A client that sends it as `Last-Event-ID` gets what came since, nothing twice.
 extension InboxHandler {
     func inboxEvents() throws -> Response {
         try call.body.requireNone()
         let seconds = try LedgerQuery(call, ["seconds"]).number("seconds")
         var place = try node.access.newestPlace()
-        if let last = call.header(.lastEventID) {
-            guard let known = NoticePlace(last) else {
+        let parts = call.header(.lastEventID)?.split(separator: "_").map(String.init)
+        if let parts {
+            guard let known = NoticePlace(parts.first ?? "") else {
                 throw NodeError(
                     .badRequest, "Last-Event-ID is not an id from this stream",
                     hint: "omit the header")
@@ -34,7 +36,8 @@ extension InboxHandler {
         }
         let now = clock()
         let follower = InboxFollower(
-            node: node, lifecycle: handlers.lifecycle, seat: seat, place: place, request: request,
+            node: node, lifecycle: handlers.lifecycle, seat: seat, place: place,
+            ahead: Set(parts?.dropFirst() ?? []), request: request,
             wantedMs: now + min(seconds ?? .max, InboxFollower.secondsMax) * 1_000,
             endMs: min(now + InboxFollower.secondsMax * 1_000, call.session?.endsMs ?? .max),
             clock: handlers.clock)
@@ -54,6 +57,7 @@ private struct InboxFollower: Sendable {
     let lifecycle: GatewayLifecycle
     let seat: LiveStreams.Place
     let place: NoticePlace
+    let ahead: Set<String>
     let request: AccessRequest
     /// When the client wants it to end, once all is told that there was at the beginning: one look
     /// takes in some blocks alone, and who comes seldom would fall ever further behind.
@@ -67,19 +71,27 @@ private struct InboxFollower: Sendable {
     private static let pauseMs = 250
     /// Looks between two signs of life, so that proxies keep the stream open.
     private static let quietLooksMax = 60
+    /// Pending transactions in an id, which must fit a header. Further open alerts may repeat.
+    private static let aheadMax = 200
 
     /// Tells until the client is gone, the time is over or the node stops.
     func run(_ writer: inout any ResponseBodyWriter) async throws {
-        var place = place
+        var (place, ahead, seen) = (place, ahead, UInt64?.none)
+        func id() -> String {
+            (["\(place)"] + ahead.sorted().prefix(Self.aheadMax)).joined(separator: "_")
+        }
         var quiet = 0
         let newest = try node.access.newestPlace().height
-        try await write("retry: 1000\nid: \(place)\n\n", to: &writer)
+        try await write("retry: 1000\nid: \(id())\n\n", to: &writer)
         // Who they are is looked up anew each time: roles and relationships end.
         let caller = request.caller
         while try node.people.canAct(caller.person, by: caller.key),
             let listener = try node.access.listener(caller.person, request.purpose)
         {
-            let found = try await node.access.streamedNews(after: place, for: listener)
+            let revision = try node.records.revision
+            let found = try await node.access.streamedNews(
+                after: place, ahead: &ahead, hasWrites: revision != seen, for: listener)
+            seen = found.place.height == place.height ? revision : nil
             try await listener.keep(told: found.news.map(\.notice), to: request)
             for one in found.news {
                 let json = JSONObject([
@@ -97,7 +109,7 @@ private struct InboxFollower: Sendable {
                 || now >= wantedMs && place.height >= newest
             if isOver || !found.news.isEmpty || quiet >= InboxFollower.quietLooksMax {
                 // An id alone is remembered, and shows nothing.
-                try await write("id: \(place)\n\n", to: &writer)
+                try await write("id: \(id())\n\n", to: &writer)
                 quiet = 0
             }
             if isOver { break }

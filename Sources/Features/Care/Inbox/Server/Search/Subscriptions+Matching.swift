@@ -1,17 +1,32 @@
 import AccessAudit
 import AccessPolicy
+import Contracts
 import FeatureKit
 import Identity
 import LedgerCore
 import NodeSupport
 import Notifications
+import OfflineWrites
 import RecordStore
 import SearchIndex
 
 /// Finds the versions that match a subscription's search.
 extension Subscriptions {
-    /// The records written in the blocks after a height, and the last of these blocks.
-    typealias Writes = [UInt64: (records: [Identifier], last: UInt64)]
+    /// What was written up to the start of a look.
+    struct Writes {
+        let revision: UInt64
+        let outbox: OutboxSnapshot
+        /// The records written in the blocks after a height, and the last of these blocks.
+        var blocks: [UInt64: (records: [Identifier], last: UInt64)] = [:]
+        lazy var pending = outbox.transactions
+        lazy var pendingIDs = Set(pending.map(\.id))
+
+        init(_ records: Records) async throws {
+            revision = try records.revision
+            outbox = try await records.outboxSnapshot()
+        }
+    }
+
     private typealias Match = (row: VersionRow, subject: Identifier?)
 
     /// Blocks, or records, after which one look ends.
@@ -23,11 +38,11 @@ extension Subscriptions {
 
     /// - Parameter writes: shared by the subscriptions of one look.
     func match(
-        _ id: Identifier, _ entry: Entry, _ search: SubscriptionSearch, upTo newest: UInt64,
+        _ id: Identifier, _ entry: Entry, _ search: SubscriptionSearch,
         _ writes: inout Writes
     ) async throws {
-        let arrivals = access.shares.arrivals.height
-        guard entry.kept.height != newest || entry.arrivals != arrivals else { return }
+        let (arrivals, newest) = (access.shares.arrivals.height, writes.outbox.height)
+        guard entry.revision != writes.revision || entry.arrivals != arrivals else { return }
         // During an outage copies are matched all the same, and wait at delivery.
         guard let reader = try listener(for: entry.kept)?.unattended.heard else {
             return try end(id)
@@ -36,9 +51,19 @@ extension Subscriptions {
         if let hold = access.hold(on: reader.request.caller.person) { throw hold }
         let (current, previous) = try await search.matchers(reader)
         let first = min(entry.kept.height, newest)
-        let (records, last) = try writes[first] ?? written(after: first, upTo: newest)
-        writes[first] = (records, last)
-        var found = try await versions(of: records, in: first + 1..<last + 1, current)
+        var (records, last) = try writes.blocks[first] ?? written(after: first, upTo: newest)
+        writes.blocks[first] = (records, last)
+        let pending = try unexamined(last == newest ? writes.pending : [], entry, adding: &records)
+        let isComplete = last == newest && records.count < Self.lookMax
+        var ahead = entry.options.ahead
+        let own = try await versions(of: records, current) { place in
+            if let rank = pending[place.transaction] { return last + 1 + rank }
+            let isNew = (first + 1..<last + 1).contains(place.height)
+            return isNew && !ahead.contains(place.transaction.shortID) ? place.height : nil
+        }
+        if last == newest, !ahead.isEmpty { ahead.formIntersection(writes.outbox.shortIDs) }
+        ahead.formUnion(own.map(\.transaction).filter { pending[$0] != nil }.map(\.shortID))
+        var found = own.map(\.match)
         var mayMiss = try stride(from: 0, to: records.count, by: Self.candidatesMax).contains {
             try current.mayMiss([.record(anyOf: Array(records[$0...].prefix(Self.candidatesMax)))])
         }
@@ -56,7 +81,9 @@ extension Subscriptions {
         let saves = mayMiss || !found.isEmpty || last >= entry.savedHeight + Self.savedBlocks
         try change(id, saves: saves) {
             if mayMiss { $0.options.omissions.insert(.chains) }
-            $0.kept.height = last
+            ($0.kept.height, $0.options.ahead) = (last, ahead)
+            $0.revision = isComplete ? writes.revision : nil
+            $0.examined = isComplete ? writes.pendingIDs : $0.examined.union(pending.keys)
             ($0.arrivals, $0.searchProblem) = (hasMore ? nil : arrivals, nil)
             if progress.seenMs > $0.kept.seenMs { $0.options.omissions.insert(.oldCopies) }
             ($0.kept.copies, $0.kept.seenMs) = (progress.copies, progress.seenMs)
@@ -67,10 +94,30 @@ extension Subscriptions {
                 $0.kept.append(PatientNotification(notice: notice, subject: subject))
             }
         }
-        if last < newest || hasMore { work.step() }
+        if !isComplete || hasMore { work.step() }
     }
 
-    private func written(after first: UInt64, upTo newest: UInt64) throws -> Writes.Value {
+    /// Ranks the next pending transactions that a search has not seen, and adds their records.
+    private func unexamined(
+        _ pending: [UnverifiedTransaction], _ entry: Entry, adding records: inout [Identifier]
+    ) throws -> [Digest: UInt64] {
+        guard !pending.isEmpty else { return [:] }
+        var (ranks, all) = ([Digest: UInt64](), Set(records))
+        for transaction in pending
+        where all.count < Self.lookMax && !entry.examined.contains(transaction.id)
+            && !entry.options.ahead.contains(transaction.id.shortID)
+        {
+            ranks[transaction.id] = UInt64(ranks.count)
+            let written = try RecordsCommand.writes(transaction.intent.command).map(\.record)
+            all.formUnion(written.filter { !NodeRecords.contains($0) })
+        }
+        records = Array(all)
+        return ranks
+    }
+
+    private func written(after first: UInt64, upTo newest: UInt64) throws -> (
+        records: [Identifier], last: UInt64
+    ) {
         var (records, last) = (Set<Identifier>(), first)
         while last < newest, last - first < Self.lookMax, records.count < Self.lookMax {
             last += 1
@@ -81,32 +128,34 @@ extension Subscriptions {
         return (Array(records), last)
     }
 
-    /// This member's matching versions in some blocks, in the order in which they were written.
+    /// This member's matching versions, in the order in which they were written.
+    ///
+    /// - Parameter rank: orders the versions; `nil` leaves one out.
     private func versions(
-        of records: [Identifier], in heights: Range<UInt64>, _ matcher: SearchMatcher
-    ) async throws -> [Match] {
-        var all = [(height: UInt64, match: Match)]()
+        of records: [Identifier], _ matcher: SearchMatcher, rank: (Records.Place) -> UInt64?
+    ) async throws -> [(rank: UInt64, transaction: Digest, match: Match)] {
+        var all = [(rank: UInt64, transaction: Digest, match: Match)]()
         for start in stride(from: 0, to: records.count, by: Self.candidatesMax) {
             let some = Array(records[start...].prefix(Self.candidatesMax))
             let among: [IndexClause] = [.record(anyOf: some), CopyMark.absent]
             let matching = Set(try matcher.matches(among).map(\.row))
             for found in try matcher.visible(among)
             where found.row.version > 1 || matching.contains(found.row) {
-                for (row, place) in try access.records.index.places(of: found.row.record)
-                where heights.contains(place.height) {
+                for (row, place) in try access.records.index.places(of: found.row.record) {
+                    guard let rank = rank(place) else { continue }
                     if !matching.contains(row) {
                         guard row != found.row, try await matcher.matches(version: row) else {
                             continue
                         }
                     }
-                    all.append((place.height, (row, found.data.subject)))
+                    all.append((rank, place.transaction, (row, found.data.subject)))
                 }
             }
         }
         return all.sorted {
-            ($0.height, $0.match.row.version, $0.match.row.lastUpdatedMs)
-                < ($1.height, $1.match.row.version, $1.match.row.lastUpdatedMs)
-        }.map(\.match)
+            ($0.rank, $0.match.row.version, $0.match.row.lastUpdatedMs)
+                < ($1.rank, $1.match.row.version, $1.match.row.lastUpdatedMs)
+        }
     }
 
     /// Other members' matching records that were written since `seenMs`, and not yet reported.

@@ -5,6 +5,7 @@ import HTTPKit
 import LedgerCore
 import Localization
 import NodeSupport
+import Notifications
 import RecordStore
 import Synchronization
 import Vault
@@ -33,7 +34,9 @@ extension AccountHandler {
         else { return }
         do {
             let (member, language) = (
-                try node.memberName, try await language(of: recipient, account)
+                try node.memberName,
+                try await services[Invitations.self].language(of: recipient, account)
+                    ?? Language.current.base
             )
             let (subject, lines) = Language.$current.withValue(language) {
                 let advice = localized("If you did not expect this, tell the privacy officer.")
@@ -48,17 +51,27 @@ extension AccountHandler {
                 hint: translatable("tell the person yourself"))
         }
     }
+}
 
-    /// The language on record, else the one in which an invitation was accepted, else the caller's.
-    private func language(of recipient: JSONView, _ account: Identifier) async throws -> Language {
-        let spoken = recipient.items("communication")
+extension Invitations: MailLanguageSource {
+    func mailLanguage(of person: Identifier) async throws -> String? {
+        var own = try await records.introduction("Patient", of: person)
+        if own == nil { own = try await records.introduction("RelatedPerson", of: person) }
+        return try await language(of: own?.parsed(), person)?.rawValue
+    }
+
+    /// The language on record, else the one in which an invitation was accepted.
+    fileprivate func language(of recipient: JSONView?, _ account: Identifier) async throws
+        -> Language?
+    {
+        let spoken = recipient?.items("communication") ?? []
         var tags = (spoken.filter { $0["preferred"]?.bool == true } + spoken).map {
             $0["language"]?.code
         }
-        for person in recipient.identifiers.compactMap(\.person) + [account] {
+        for person in (recipient?.identifiers ?? []).compactMap(\.person) + [account] {
             tags.append(try await store.get("\(person)")?.value.language)
         }
         return tags.compactMap { $0?.prefix { $0 != "-" }.lowercased() }
-            .compactMap(Language.init(rawValue:)).first ?? Language.current.base
+            .compactMap(Language.init(rawValue:)).first
     }
 }

@@ -40,7 +40,7 @@ struct InviteeHandler: RouteHandler {
             ("data-member", member),
         ]
         return Response.page(
-            page.html { html in
+            page.showing(handlers.siteNotices(for: nil)).html { html in
                 html.styleSheet("accounts.css")
                 html.element("section", attributes) { html in
                     html.element("h1", localized("Welcome to \(member)"))
