@@ -77,7 +77,7 @@ extension SignInHandler {
         let page = ConsolePage(
             title: localized("One moment"), kind: "login", network: node.identity.genesis.body.name)
         var response = Response.page(
-            page.html { html in
+            page.showing(handlers.siteNotices(for: nil)).html { html in
                 html.element("section", [("class", "notice")]) { html in
                     html.element("p") { $0.element("a", [("href", next)], localized("Continue")) }
                 }

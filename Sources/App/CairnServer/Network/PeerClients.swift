@@ -37,7 +37,9 @@ final class PeerClients: Sendable {
         PeerDialer(
             ownURL: { await self.listening.address() },
             post: { address, path, body, answerBytesMax in
-                if path == "/peer/v1/copies" { try await self.yieldToWrites(body.count) }
+                if ["/peer/v1/copies", "/peer/v1/copy-parts"].contains(path) {
+                    try await self.yieldToWrites(body.count)
+                }
                 let client = try await self.client(address)
                 do throws(PeerError) {
                     return try await client.post(path, body, answerBytesMax: answerBytesMax)

@@ -51,6 +51,7 @@ struct HeldWritePageTests {
             ])
             let page = try await officer.get("/outbox")
             #expect(page.shows("Dr Vale", "Ada Reed", "lost the role") && !page.shows("Asthma"))
+            #expect(page.shows("may already have it"))
             #expect(try await colleague.get("/").shows("privacy officer: 3"))
             #expect(try await !site.ada.get("/").shows("site-notice"))
 

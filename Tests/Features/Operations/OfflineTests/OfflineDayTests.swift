@@ -1,8 +1,11 @@
+import Contracts
 import FHIR
 import FeatureKit
 import LedgerCore
 @testable import NodeTestSupport
 import OfflineWrites
+import RecordStore
+@testable import Sharing
 import Testing
 
 @Suite("A clinic's day without the network")
@@ -20,8 +23,11 @@ struct OfflineDayTests {
             _ = try await site.sign("permit", to: site.hospital)
             try await doctor.wait("/fhir/Patient", for: "Frost")
             let earlier = try #require(try await prescribe("earlier", site).json.at("token"))
-            #expect(try await !doctor.get("/").shows("site-notice"))
+            try await awaitNoNotice(site)
             try await site.cut()
+            let check = try await doctor.post(
+                "/api/v1/prescriptions/check", json: #"{"patient":"ada","medicine":"warfarin"}"#)
+            #expect(check.shows("records may be out of date"), "\(check.text)")
             try await site.network.pass(days: 1)
 
             try await chart(site)
@@ -30,8 +36,12 @@ struct OfflineDayTests {
             try await expectRefusals(site, pharmacist)
             try await expectStatus(site)
 
+            let writtenMs = site.network.nowMs
+            try await site.network.pass(days: 2)
             try await site.reconnect()
-            #expect(try await !doctor.get("/patients/ada").shows("site-notice"))
+            // A restart now must still find the orders that are not shared yet.
+            #expect(Orders.startMs(site.clinic.node.engine) < writtenMs)
+            try await awaitNoNotice(site)
             #expect(try await !doctor.get("/patients/ada/timeline").shows(#""pending""#))
             #expect(try await doctor.get("/prescriptions/new").shows(#"id="token""#, "Verified"))
             let dispense = try await pharmacist.post(
@@ -39,6 +49,12 @@ struct OfflineDayTests {
             #expect(dispense.status == 409 && dispense.shows("cancelled"), "\(dispense.text)")
             try await site.hospital.administrator.wait("/fhir/ServiceRequest", for: "4548-4")
             try await site.hospital.administrator.wait("/fhir/AllergyIntolerance", for: "Latex")
+        }
+    }
+
+    private func awaitNoNotice(_ site: OfflineSite) async throws {
+        try await site.network.eventually("the copies are current") {
+            try await !site.doctor.get("/patients/ada").shows("site-notice")
         }
     }
 
@@ -54,6 +70,14 @@ struct OfflineDayTests {
         let (doctor, now) = (site.doctor, site.now)
         try await doctor.save(
             "/care/patients/ada/note", ["type": "11506-3", "text": "Cough", "time": now])
+        try await site.clinic.put(
+            "Observation", "early",
+            #","status":"final","code":{"text":"x"},"encounter":{"reference":"Encounter/visit"}"#)
+        try await site.write("Encounter", "visit", #","status":"arrived","class":{"code":"AMB"}"#)
+        try await site.network.eventually("it is filed under the visit's patient") {
+            try site.clinic.node.records.index.found(type: "Observation", fhirID: "early")?.data
+                .subject != nil
+        }
         try await doctor.save("/care/patients/ada/allergy", ["substance": "Latex"])
         let order = try await doctor.save(
             "/new-order/ada",
@@ -137,6 +161,7 @@ struct OfflineDayTests {
             let page = try await site.doctor.get(path, headers: ["Accept": "text/html"])
             #expect(page.shows("offline since", "to be sent: \(waiting)."), "\(path)")
         }
+        #expect(try await site.ada.get("/invitations/\(site.ada.id)").shows("offline since"))
         let home = try await site.ada.get("/")
         #expect(home.shows("offline since") && !home.shows("to be sent"))
         let ready = try await administrator.get("/readyz")

@@ -92,3 +92,7 @@ final class LateFiler: PrimaryWorker, BlockObserver, HealthSource {
         return []
     }
 }
+
+extension LateFiler: PendingWriteObserver {
+    func notePending(_ transactions: [UnverifiedTransaction]) { note([]) }
+}

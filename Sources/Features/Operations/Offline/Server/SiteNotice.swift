@@ -1,3 +1,4 @@
+import AccessPolicy
 import Consent
 package import ConsoleKit
 import FeatureKit
@@ -19,6 +20,7 @@ extension OfflineFeature: SiteNoticeContributor, LogInPageContributor {
         let node = handlers.node
         let notice = SiteNotice(
             status: node.outbox.status, withdrawals: node.services[OfflineWithdrawals.self].waiting,
+            hasStaleCopies: node.access.copiesMayBeStale,
             caller: caller?.member == node.identity.member ? caller : nil)
         return { notice.write(&$0) }
     }
@@ -28,6 +30,7 @@ extension OfflineFeature: SiteNoticeContributor, LogInPageContributor {
 private struct SiteNotice {
     let status: OutboxStatus
     let withdrawals: [OfflineWithdrawals.Waiting]
+    let hasStaleCopies: Bool
     let caller: Caller?
 
     private var isStaff: Bool {
@@ -48,6 +51,7 @@ private struct SiteNotice {
             notice("sending") { $0.text(localized("The connection is back.") + " " + waiting) }
         }
         guard let caller else { return }
+        if hasStaleCopies, status.offlineSinceMs == nil { notice("stale") { $0.text(stale) } }
         let own = withdrawals.filter { $0.people.contains(caller.person) }
         // Staff who signed for a patient would take it to be about each chart that they open.
         if !own.isEmpty, caller.holds(.patient) || caller.holds(.guardian) {
@@ -69,6 +73,10 @@ private struct SiteNotice {
         localized("Changes waiting to be sent: \(status.waiting + withdrawals.count).")
     }
 
+    private var stale: String {
+        localized("Records from other providers may be missing or out of date.")
+    }
+
     private var consequences: [String] {
         guard caller != nil else { return [] }
         let saving =
@@ -77,9 +85,7 @@ private struct SiteNotice {
                 "What you save reaches other providers and systems once the connection is back."
             )
             : localized("Records cannot be saved until the connection is back.")
-        return (isStaff ? [waiting] : []) + [
-            saving, localized("Records from other providers may be missing or out of date."),
-        ]
+        return (isStaff ? [waiting] : []) + [saving, stale]
     }
 
     private static func words(for own: [OfflineWithdrawals.Waiting]) -> String {

@@ -5,6 +5,7 @@ import ConsoleKit
 import Contracts
 import FHIR
 import FHIRSearch
+import FeatureKit
 import Identity
 import LedgerCore
 import LedgerRuntime
@@ -82,7 +83,11 @@ extension MedicationProfile {
             }
         }
         gaps += try await reader.missingMembers(asking: patient.row.record).map(\.sentence)
-        if reader.withheldCopies != nil { gaps.append("Other members' records are unavailable.") }
+        if reader.withheldCopies != nil {
+            gaps.append("Other members' records are unavailable.")
+        } else if reader.access.copiesMayBeStale {
+            gaps.append("Other members' records may be out of date.")
+        }
     }
 
     static func isCurrent(allergy: JSONView) -> Bool {

@@ -28,6 +28,8 @@ final class MemberRoutes: Sendable {
         (self.peers, self.state, own) = (peers, state, member)
     }
 
+    var isLinkSlow: Bool { peers.isLinkSlow }
+
     /// How many members have an address.
     var count: Int { known.withLock { $0.nodes.count } }
 
@@ -73,7 +75,7 @@ final class MemberRoutes: Sendable {
     }
 
     private func transport(_ node: Identifier) -> SharingTransport {
-        SharingTransport(
+        var transport = SharingTransport(
             peer: { [state] in
                 guard let found = try PeerDirectory(state: state).node(node) else {
                     throw NodeError(.notFound, "the ledger does not know node \(node)")
@@ -83,6 +85,8 @@ final class MemberRoutes: Sendable {
             fetch: { try await self.post($0, to: node, "/peer/v1/shares") },
             hand: { try await self.post($0, to: node, "/peer/v1/copies") },
             list: { try await self.post($0, to: node, "/peer/v1/directory") })
+        transport.post = { try await self.post($1, to: node, $0) }
+        return transport
     }
 
     /// Every message may arrive twice.

@@ -49,10 +49,19 @@ final class Orders: Sendable {
         records = access.records
         self.eraser = eraser
         self.bases = bases
-        let lastMs = eraser.engine.head.tip.timeMs
         // What an index that was built anew has is no news.
         _ = records.committer.indexer.changes.takeOldestMs()
-        state = Mutex(State(fromMs: lastMs - min(lastMs, Orders.lookBackMs)))
+        state = Mutex(State(fromMs: Orders.startMs(eraser.engine)))
+    }
+
+    /// From when writes are looked at after a start. At a node that has sent offline writes, the
+    /// last blocks may hold some that are a month old.
+    static func startMs(_ engine: LedgerEngine) -> UInt64 {
+        let sent = FailureLog.attempt("reading the outbox's counter") {
+            try Deferrals.head(of: engine.node, engine.state.overlay).counter
+        }
+        let lastMs = engine.head.tip.timeMs
+        return lastMs - min(lastMs, lookBackMs + (sent == 0 ? 0 : Duration.days(30).ms))
     }
 
     private var member: Identifier { records.committer.member }

@@ -50,7 +50,7 @@ final class Relationships: Sendable {
         self.eraser = eraser
         self.bases = bases
         records = access.records
-        startMs = Int64(clamping: eraser.engine.head.tip.timeMs) - Int64(Orders.lookBackMs)
+        startMs = Int64(clamping: Orders.startMs(eraser.engine))
     }
 
     private var ledger: LedgerState { records.state }

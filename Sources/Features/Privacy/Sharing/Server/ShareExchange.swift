@@ -33,6 +33,8 @@ package final class ShareExchange: Sendable {
     private let retries: RetryQueue<String>
     /// What does not go on.
     private let problems = Mutex<[Job: String]>([:])
+    /// The members whose last fetch failed, or left more to come.
+    private let lagging = Mutex(Set<Identifier>())
 
     /// The loops that run side by side, in the order in which their problems are reported.
     private enum Job: Hashable, Comparable {
@@ -116,8 +118,9 @@ package final class ShareExchange: Sendable {
             for (index, partner) in partners.enumerated() {
                 // Nor does what takes its time for another member.
                 group.addTask(executorPreference: SerialThread("cairn.partner")) { [self] in
+                    let link = ShareLink(receiver, isSlow: peers.isLinkSlow)
                     await repeating(.partner(index), isCalled: true) {
-                        try await exchange(with: partner, mayGive: mayGive)
+                        try await exchange(with: partner, link, mayGive: mayGive)
                     }
                 }
                 group.addTask { [self] in
@@ -151,9 +154,10 @@ package final class ShareExchange: Sendable {
                 for member in members
                 where table.isPartner(member) && sharing.insert(member).inserted {
                     group.addTask(executorPreference: SerialThread("cairn.partner")) { [self] in
+                        let link = ShareLink(receiver, isSlow: routes.isLinkSlow)
                         await repeating(.member(member), isCalled: true) {
                             try await routes.reach(member) {
-                                try await exchange(with: $0, mayGive: mayGive)
+                                try await exchange(with: $0, link, mayGive: mayGive)
                             }
                         }
                     }
@@ -236,6 +240,7 @@ package final class ShareExchange: Sendable {
         let now = sender.engine.certainMs(sender.clock())
         for (id, share) in table.had(where: { $0.isOver(atMs: now) }) {
             await receiver.abandon(id)
+            Identifier(share.custodian).map { receiver.partials.remove(id, of: $0) }
             guard !share.receipt.isEmpty else {
                 eraser.carryOutSoon(id)
                 continue
@@ -250,48 +255,71 @@ package final class ShareExchange: Sendable {
         try await suspendPortalShares()
     }
 
-    private func exchange(with transport: SharingTransport, mayGive: () -> Bool) async throws {
+    private func exchange(with transport: SharingTransport, _ link: ShareLink, mayGive: () -> Bool)
+        async throws
+    {
         // Nobody is bothered who shares nothing with this member.
         guard table.hasPartners else { return }
         let peer = try await transport.peer()
         guard table.isPartner(peer.member), try sender.state.member(peer.member)?.isStruck != true
         else { return }
         // What cannot be taken keeps nothing back that this member gives, or its patients forbid.
-        var problem: (any Error)?
-        do { try await fetch(from: peer, transport) } catch { problem = error }
-        if mayGive() { try await hand(to: peer, transport) }
-        if let problem { throw problem }
+        var (isDone, problem) = (false, (any Error)?.none)
+        do { isDone = try await fetch(from: peer, transport, link) } catch { problem = error }
+        lagging.withLock { _ = isDone ? $0.remove(peer.member) : $0.update(with: peer.member) }
+        do {
+            if mayGive(), try await hand(to: peer, transport, link), isDone { link.noteIdle() }
+            if let problem { throw problem }
+        } catch {
+            link.noteCut()
+            throw error
+        }
     }
 
-    /// What the other member shares with this one.
+    /// What the other member shares with this one; returns whether that was all.
     private func fetch(
-        from peer: PeerDirectory.Node, _ transport: SharingTransport
-    ) async throws {
+        from peer: PeerDirectory.Node, _ transport: SharingTransport, _ link: ShareLink
+    ) async throws -> Bool {
         var progress = try receiver.progress(for: peer.member)
         var hasBrought = false
         let end = ContinuousClock.now + ShareExchange.turn
         while !Task.isCancelled, ContinuousClock.now < end {
-            let batch = try Wire.decode(
-                WireShareBatch.self, from: try await transport.fetch(Wire.encode(progress)),
-                what: "batch", limitBytes: ShareSender.messageBytesMax)
+            let batch = try await link.fetch(Wire.encode(progress), from: peer.member, transport)
+            guard let batch else {
+                progress = try receiver.progress(for: peer.member)
+                continue
+            }
             progress = try await receiver.take(batch, from: peer.member)
             // Receipts that are refused are not brought for ever.
             let hasNews = !progress.receipts.isEmpty || !progress.reads.isEmpty
             let brings = hasNews && !hasBrought
-            guard !batch.share.isEmpty || brings else { return }
+            guard !batch.share.isEmpty || brings else { return true }
             hasBrought = hasBrought || brings
         }
+        return false
     }
 
-    /// What this member shares with the other.
-    private func hand(to peer: PeerDirectory.Node, _ transport: SharingTransport) async throws {
+    /// What this member shares with the other; returns whether that was all.
+    private func hand(to peer: PeerDirectory.Node, _ transport: SharingTransport, _ link: ShareLink)
+        async throws -> Bool
+    {
         var batch = sender.nothing(for: peer.member)
         await sender.reads.mark(&batch, for: peer.id)
         let end = ContinuousClock.now + ShareExchange.turn
         while !Task.isCancelled, ContinuousClock.now < end {
-            let progress = try await transport.hand(Wire.encode(batch))
+            let progress = try await link.hand(Wire.encode(batch), transport)
             batch = try await sender.answer(progress, to: peer)
-            guard !batch.share.isEmpty else { return }
+            guard !batch.share.isEmpty else { return true }
+        }
+        return false
+    }
+}
+
+extension ShareExchange: CopyLagSource {
+    package var isBehind: Bool {
+        let now = sender.clock()
+        return lagging.withLock { $0 }.contains { member in
+            table.had(from: member, first: [], atMs: now).contains { !$0.share.isOver(atMs: now) }
         }
     }
 }

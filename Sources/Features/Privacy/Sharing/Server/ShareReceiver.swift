@@ -51,6 +51,7 @@ package final class ShareReceiver: Sendable {
     /// Shares of which something was refused, and until when they are left alone: others go on.
     private let refused = Mutex<[Digest: ContinuousClock.Instant]>([:])
     private static let refusedFor = Duration.seconds(10)
+    let partials = PartialBatches()
 
     /// Files that are asked for before further records; a batch names fewer.
     static let filesMax = 16_384
@@ -77,7 +78,10 @@ package final class ShareReceiver: Sendable {
     func progress(for custodian: Identifier) throws -> WireShareProgressList {
         // Neither an emergency nor what is under way waits for its turn.
         let urgent = emergencies.asking().map(\.id)
-        let first = urgent + arriving.shares.filter { !urgent.contains($0) }
+        var first = urgent
+        for id in partials.shares(of: custodian) + arriving.shares where !first.contains(id) {
+            first.append(id)
+        }
         let wanted = urgent.isEmpty ? awaited.turn(of: custodian, in: table) : nil
         var list = try progress(
             of: wanted ?? table.had(from: custodian, first: first, atMs: clock()))
@@ -109,9 +113,7 @@ package final class ShareReceiver: Sendable {
 
     /// Takes what a custodian's node hands over; gives how far this node has come then.
     package func take(_ batch: [UInt8], from custodian: Identifier) async throws -> [UInt8] {
-        let batch = try Wire.decode(
-            WireShareBatch.self, from: batch, what: "batch", limitBytes: ShareSender.messageBytesMax
-        )
+        let batch = try WireShareBatch(decoding: batch)
         return Wire.encode(try await take(batch, from: custodian, isAsked: false))
     }
 
@@ -121,6 +123,7 @@ package final class ShareReceiver: Sendable {
     ) async throws -> WireShareProgressList {
         reads.note(batch, from: custodian)
         if let id = Digest(batch.share) {
+            partials.remove(id, of: custodian)
             do { try await take([batch], from: custodian) } catch {
                 refused.withLock { $0[id] = ContinuousClock.now + ShareReceiver.refusedFor }
                 throw error

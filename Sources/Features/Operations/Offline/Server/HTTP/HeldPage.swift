@@ -68,7 +68,9 @@ extension HTML {
                 let later = " Later writes that are destroyed with it: \(write.dependents)."
                 html.element(
                     "p",
-                    "This destroys the write and cannot be undone."
+                    "This destroys the write and cannot be undone. Connected systems, such as a "
+                        + "laboratory's, may already have it and are not told: have a clinician "
+                        + "cancel or correct it in the chart first."
                         + (write.dependents > 0 ? later : ""))
                 html.element(
                     "button",

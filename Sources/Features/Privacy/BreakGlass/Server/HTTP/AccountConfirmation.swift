@@ -71,7 +71,7 @@ extension EmergencyHandler {
         let page = ConsolePage(
             title: "Emergency", kind: "login", network: node.identity.genesis.body.name)
         return Response.page(
-            page.html { html in
+            page.showing(handlers.siteNotices(for: nil)).html { html in
                 html.element("section", [("class", "notice")]) { html in
                     html.element("h1", "Emergency")
                     html.element(

@@ -46,6 +46,12 @@ extension SharingFeature: PeerEndpointProvider {
         if call.posts(to: "shares") {
             return try await responder.exchange(call, limitBytes: limit, node.share)
         }
+        if call.posts(to: "share-parts") {
+            return try await responder.exchange(call, limitBytes: limit, node.sharePart)
+        }
+        if call.posts(to: "copy-parts") {
+            return try await responder.exchange(call, limitBytes: limit, node.takePart)
+        }
         // It hands over what it shares, and hears how far this one has come.
         guard call.posts(to: "copies") else { return nil }
         return try await responder.exchange(call, limitBytes: limit, node.takeShared)
