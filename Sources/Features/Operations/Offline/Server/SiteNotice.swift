@@ -82,7 +82,7 @@ private struct SiteNotice {
         let saving =
             status.isEnabled && status.problem == nil
             ? localized(
-                "What you save reaches other providers and systems once the connection is back."
+                "What you save reaches other providers once the connection is back."
             )
             : localized("Records cannot be saved until the connection is back.")
         return (isStaff ? [waiting] : []) + [saving, stale]

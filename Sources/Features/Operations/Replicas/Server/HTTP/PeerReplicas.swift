@@ -26,7 +26,8 @@ extension ReplicasFeature: PeerEndpointProvider {
     {
         let prefix = "/peer/v1/replica-"
         let node = responder.node
-        if node.role?.isPrimary == false, call.posts(to: "shares") || call.posts(to: "copies") {
+        let sharing: [Substring] = ["shares", "copies", "share-parts", "copy-parts"]
+        if node.role?.isPrimary == false, sharing.contains(where: call.posts) {
             throw NodeError(.unavailable, "this node is a replica; its member's primary shares")
         }
         guard let path = call.request.head.path, path.hasPrefix(prefix) else { return nil }
