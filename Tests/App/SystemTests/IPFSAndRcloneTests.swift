@@ -64,7 +64,7 @@ struct IPFSAndRcloneTests {
 
         // A drain recalls nothing from IPFS, so the certificate goes on naming the backend.
         for step in [
-            ["add", "next", "--ipfs", kubo.url, "--prefix", "next"], ["drain", "kubo"],
+            ["add", "next", "--ipfs", kubo.url], ["drain", "kubo"],
             ["remove", "kubo"],
         ] {
             let result = try await node.run(["vault", "provider"] + step + ["--data", data])
@@ -75,6 +75,23 @@ struct IPFSAndRcloneTests {
         node = try await RunningServer.start(data)
         #expect(try await erase("Lindqvist", node).contains("keys only  backend next"))
         #expect(try await node.stop().exit == 0)
+    }
+
+    @Test func theDoctorTakesNoLoopbackServiceForAnotherMachine() async throws {
+        let kubos = (1...6).map { ["name": "k\($0)", "ipfs": kubo.url, "prefix": "p\($0)"] }
+        try folder.write(
+            JSONSerialization.data(withJSONObject: ["providers": kubos]), to: "data/providers.json")
+        let node = try await RunningServer.start(data)
+        let away = try TempFolder("ipfs", in: data.hasPrefix("/dev/shm") ? "/var/tmp" : "/dev/shm")
+        let backup = try await CairnBinary.run(
+            ["backup", "--data", data, "--to", away.path, "--keys", folder.path + "/keys"],
+            environment: ["CAIRN_PASSPHRASE": "for the backup"])
+        try #require(backup.exit == 0, "\(backup)")
+        let report = try await node.run(["doctor"]).stdout
+        #expect(report.contains(/FAILED +backup +Records would be lost/), "\(report)")
+        #expect(report.contains(/storage +The node cannot see/), "\(report)")
+        #expect(try await node.stop().exit == 0)
+        withExtendedLifetime(away) {}
     }
 
     private func write(_ id: String, _ node: RunningServer) async throws {

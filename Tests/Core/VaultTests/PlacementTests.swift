@@ -1,3 +1,4 @@
+import IPFSBackend
 import LedgerCore
 @testable import S3Backend
 import TestSupport
@@ -93,5 +94,17 @@ import Testing
         // None is left.
         let (all, pack) = (folders(1...6), Identifier(using: &random))
         #expect(Placement(providers: all, spare: 2).choose(1, for: pack, beside: all).isEmpty)
+    }
+
+    @Test func aKuboOnLoopbackIsThisMachine() throws {
+        var random = SeededGenerator(announcing: #function)
+        let kubos: [any StorageBackend] = try ["127.0.0.1", "localhost", "[::1]"].map {
+            try IPFSProvider(name: $0, api: "http://\($0):5001")
+        }
+        let buckets = try ["a", "b", "c", "d"].map { try bucket($0, at: "\($0).example", $0) }
+        for _ in 0..<50 {
+            let chosen = choose(Identifier(using: &random), folders(1...2) + kubos + buckets)
+            #expect(chosen.count { $0 is S3Provider } == 4)
+        }
     }
 }

@@ -1,3 +1,5 @@
+import LedgerCore
+import CairnClient
 import ArgumentParser
 import CLIKit
 import NodeSupport
@@ -116,6 +118,8 @@ struct ProviderAddCommand: AsyncParsableCommand {
     var jurisdiction: String?
 
     func run() async throws {
+        // Two nodes with one prefix at a kubo would delete each other's fragments.
+        let prefix = prefix ?? ipfs.map { _ in "cairn-\(Fresh.identifier())" }
         let settings: [(name: String, value: String?)] = [
             ("name", editing.name), ("directory", directory), ("bucket", bucket),
             ("endpoint", endpoint), ("region", region), ("prefix", prefix),

@@ -54,8 +54,14 @@ extension StorageBackend {
     fileprivate func surroundings(_ hasCountries: Bool) -> [String] {
         // The host part of the URL.
         let host = place.split(separator: "/").dropFirst().first
-        let service = isNear ? "this machine" : "service \(host ?? place[...])"
+        let isHere = isNear || self is any PinningBackend && isLoopbackURL(place)
+        let service = isHere ? "this machine" : "service \(host ?? place[...])"
         guard hasCountries, let jurisdiction else { return [service] }
         return [service, "country \(jurisdiction)"]
     }
+}
+
+/// Whether a backend's place is a service on this machine. An S3 service may still store elsewhere.
+package func isLoopbackURL(_ place: String) -> Bool {
+    place.starts(with: #/(?i)https?://(?:localhost|127\.[\d.]+|0\.0\.0\.0|\[::1\])(?:[:/]|$)/#)
 }

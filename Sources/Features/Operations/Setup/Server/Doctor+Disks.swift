@@ -86,15 +86,33 @@ extension Doctor {
     private func strandedFragments() throws -> Check? {
         let copied = try ProvidersFile.folders(directory).count { !$0.isDraining }
         let (backends, needed) = (backends, backends.count - spare)
-        guard copied < needed,
-            try backends.count(where: { try !$0.isNear || Machine.isRemote($0.place) }) < needed
-        else { return nil }
+        guard copied < needed else { return nil }
+        let remote = try backends.count {
+            $0.isNear ? try Machine.isRemote($0.place) : !$0.isLoopback
+        }
+        guard remote < needed else { return nil }
+        // Such as rclone, which may lead to a cloud.
+        let gateways = backends.filter { $0.isLoopback && !$0.isPinning }
+        guard remote + gateways.count < needed else {
+            return Self.unseen(
+                gateways,
+                remedy:
+                    "Backups omit them. Check that \(needed - remote) store on other machines."
+            )
+        }
         return Check(
             .failed,
             "Records would be lost with this machine: the backup has only \(copied) of "
                 + "\(backends.count) storage backends.",
             remedy: "Keep \(needed) in the data directory's providers folder, where you can mount "
                 + "other disks, or \(needed) on other machines. See docs/operations/backup.md.")
+    }
+
+    private static func unseen(_ services: [ProviderStanding], remedy: String) -> Check {
+        let names = services.map(\.name).joined(separator: ", ")
+        return Check(
+            .unknown, "The node cannot see where these backends on loopback store: \(names).",
+            remedy: remedy)
     }
 
     private func backupCommand(to folder: String) -> String {
@@ -111,8 +129,14 @@ extension Doctor {
         let disks = try Dictionary(grouping: backends.filter(\.isNear)) {
             try Machine.disk(of: $0.place)
         }
-        guard let crowded = disks.values.max(by: { $0.count < $1.count }), crowded.count > spare
-        else { return Check(.passed, "No disk holds more than \(spare) storage backends.") }
+        let crowded = disks.values.max { $0.count < $1.count } ?? []
+        guard crowded.count > spare else {
+            let services = backends.filter(\.isLoopback)
+            let rule = "disk holds more than \(spare) storage backends."
+            return crowded.count + services.count > spare
+                ? Self.unseen(services, remedy: "Check that no \(rule)")
+                : Check(.passed, "No \(rule)")
+        }
         let names = crowded.map(\.name).joined(separator: ", ")
         return Check(
             .failed,
@@ -122,4 +146,8 @@ extension Doctor {
                 + "`cairn vault provider drain`.",
             command: commands.local("vault provider add NAME --directory FOLDER"))
     }
+}
+
+extension ProviderStanding {
+    fileprivate var isLoopback: Bool { isLoopbackURL(place) }
 }
