@@ -110,7 +110,9 @@ import Testing
         let handOver = ["guest", "hand-over", "valle", "--data", network.hospitalData] + keys
         try await host(handOver + [key, "--to", safe + "/backup"], refused: "Not a directory")
         let last = try await register("Rivas")
+        let pending = try await registerOffline()
         try await host(handOver + [key, "--to", folder + "/backup"])
+        try await network.startHospital()
         try await host(["guest", "start", "valle"], refused: "must not run again")
         try await host(
             ["serve", "--data", hosted, "--listen", "127.0.0.1:0"], refused: "must not run again")
@@ -124,11 +126,25 @@ import Testing
         #expect(try guestFolders() == [])
         try await network.agree()
         let client = try await network.second().client()
-        for id in [patient, last] {
+        for id in [patient, last, pending] {
             #expect(try await client.get("/fhir/Patient/\(id)").status == 200)
+        }
+        try await Network.eventually("the pending write is final") {
+            let answer = try await client.get("/api/v1/proofs/Patient/\(pending)")
+            return (answer.status == 200, "\(answer)")
         }
         _ = try await register("Soto", by: client)
         for result in try await network.stopAndVerify() { #expect(result.exit == 0, "\(result)") }
+    }
+
+    /// The host orders, so the guest is offline only while it runs without its host.
+    private func registerOffline() async throws -> String {
+        _ = try await network.hospital.stop()
+        let alone = try await RunningServer.start(hosted, arguments: ["--offline-writes"])
+        let id = try await register("Mora", by: alone.client())
+        #expect(try await alone.client().get("/api/v1/proofs/Patient/\(id)").status == 409)
+        _ = try await alone.stop()
+        return id
     }
 
     @discardableResult

@@ -77,10 +77,11 @@ final class Workload: Sendable {
         }
     }
 
-    /// Waits for a proof of each pending write, which gives the position that its answer lacked.
-    func provePending(at member: MemberNode) async throws {
-        for (index, write) in state.withLock({ $0.writes }).enumerated() where write.isPending {
-            guard let version = write.acknowledged else { continue }
+    /// Waits for a proof of each write whose answer had no position: pending and repeated ones.
+    func proveUnplaced(at member: MemberNode) async throws {
+        for (index, write) in state.withLock({ $0.writes }).enumerated() where write.position == nil
+        {
+            guard write.member == member.name, let version = write.acknowledged else { continue }
             let position = try await member.provenPosition(of: version)
             state.withLock { $0.writes[index].position = position }
         }

@@ -82,13 +82,14 @@ struct WriteHistory: Sendable {
     /// A write that began after another was acknowledged follows it on the ledger. Only another
     /// member's write may overtake a pending one.
     private var orderAnomalies: [Anomaly] {
-        Self.reordered(writes.filter { !$0.isPending })
+        Self.reordered(writes) { !$0.isPending }
             + Set(writes.filter(\.isPending).map(\.member)).flatMap { member in
-                Self.reordered(writes.filter { $0.member == member })
+                Self.reordered(writes.filter { $0.member == member }, binds: \.isPending)
             }
     }
 
-    private static func reordered(_ writes: [Write]) -> [Anomaly] {
+    /// - Parameter binds: whether later writes must follow this one.
+    private static func reordered(_ writes: [Write], binds: (Write) -> Bool) -> [Anomaly] {
         let placed = writes.compactMap { write in write.position.map { (write: write, at: $0) } }
         var found: [Anomaly] = []
         // Of the writes later on the ledger, the one that was acknowledged first.
@@ -97,7 +98,7 @@ struct WriteHistory: Sendable {
             if let earliest, earliest.ended < write.began {
                 found.append(Anomaly(kind: .reordered, detail: "\(write) precedes \(earliest)"))
             }
-            if write.ended < earliest?.ended ?? .max { earliest = write }
+            if binds(write), write.ended < earliest?.ended ?? .max { earliest = write }
         }
         return found
     }

@@ -61,4 +61,16 @@ struct WriteHistoryTests {
         ])
         #expect(history.anomalies.map(\.kind) == (member == "Clinic" ? [.reordered] : []))
     }
+
+    @Test func aPendingWriteOvertakesNobody() {
+        let history = WriteHistory(writes: [
+            .init(
+                value: "a", began: 1, ended: 2,
+                position: .init(height: 2, index: 0, blockHash: "")),
+            .init(
+                value: "b", began: 3, ended: 4, position: .init(height: 1, index: 0, blockHash: ""),
+                member: "Clinic", isPending: true),
+        ])
+        #expect(history.anomalies.map(\.kind) == [.reordered])
+    }
 }

@@ -32,7 +32,12 @@ struct OfflineFaultTests {
                         try await endure(outage, site, workload)
                     }
                 }
-                try await workload.provePending(at: site.clinic)
+                try await workload.proveUnplaced(at: site.clinic)
+                try await Network.eventually("the outbox is empty") {
+                    let body = try await site.clinic.client().get("/readyz").body
+                    let text = String(decoding: body, as: UTF8.self)
+                    return (text.contains("outbox: 0 waiting, 0 held"), text)
+                }
                 let anomalies = try await workload.anomalies()
                 #expect(anomalies == [], "\(item) after \(outages)")
                 try await site.network.stopAndVerify()
