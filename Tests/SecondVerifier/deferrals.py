@@ -1,6 +1,7 @@
 """The rules of docs/reference/proof-format.md: "Deferred writes"."""
 
 import keys
+from parsing import read_command
 from refusals import demand
 
 
@@ -15,6 +16,15 @@ def window_time(ledger, transaction):
     purposes = {stamp.purpose for stamp in transaction.stamps}
     demand(not purposes & {keys.HAND_OVER, keys.ACCEPT}, "deferral")
     return deferral.claimed_ms
+
+
+def may_be_late(ledger, intent):
+    """Whether an intent is a revocation that is accepted after its window."""
+    if intent.contract != "people" or not ledger.versions.nodes_write():
+        return False
+    command = read_command(intent)
+    others = command.revoke_role or command.revoke_attribute or command.leave
+    return bool(command.revoke_key or others and intent.contract_version >= 5)
 
 
 def releaser(ledger, transaction):

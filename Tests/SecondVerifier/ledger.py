@@ -167,7 +167,8 @@ class Ledger:
             self.versions.demand_active(intent)
         demand(intent.network == self.network and intent.channel == self.channel.name, "ledger")
         time = deferrals.window_time(self, transaction)
-        demand(intent.not_before_ms <= time <= intent.not_after_ms, "window")
+        demand(intent.not_before_ms <= time, "window")
+        demand(time <= intent.not_after_ms or deferrals.may_be_late(self, intent), "window")
         length = intent.not_after_ms - intent.not_before_ms
         demand(length <= self.parameters.window_max_ms, "window")
         demand(transaction.id not in self.accepted, "duplicate")

@@ -123,6 +123,7 @@ package enum Contracts {
         try state.attempt { state in
             switch name {
             case .members, .people:
+                try Revocation.admit(transaction, &state)
                 try govern(intent, as: name, authority, context, state: &state)
             case .records:
                 try Records.apply(transaction, authority, context, reads: reads, state: &state)
@@ -181,7 +182,10 @@ package enum Contracts {
         guard intent.notBeforeMs <= timeMs else { throw Refusal(.outsideWindow) }
         // Accept late break-glass events, since a node may have been offline for days.
         if name == .emergency { return }
-        guard try timeMs <= intent.notAfterMs || Deferrals.isWithdrawal(intent, state) else {
+        guard
+            try timeMs <= intent.notAfterMs || Deferrals.isWithdrawal(intent, state)
+                || Revocation.mayBeLate(intent, state)
+        else {
             throw Refusal(.outsideWindow)
         }
         guard try intent.notAfterMs - intent.notBeforeMs <= state.memo.windowMaxMs(state) else {

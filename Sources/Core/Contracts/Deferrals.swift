@@ -1,3 +1,4 @@
+import SwiftProtobuf
 package import LedgerCore
 
 /// The rules for writes that a node accepted while offline (docs/design/ledger.md).
@@ -5,8 +6,7 @@ package import LedgerCore
 /// A deferral changes only the time against which the intent's window is judged. Keys, roles and
 /// records are judged as of the block, so a false claimed time gains no authority.
 package enum Deferrals {
-    /// Whether the ledger takes deferred writes, as it does from version 4 of `records`. A node
-    /// MUST NOT submit one earlier, because older releases cannot decode it.
+    /// Whether the ledger takes deferred writes, as it does from version 4 of `records`.
     package static func areActive(_ state: StateOverlay) throws -> Bool {
         try NodeRecords.areActive(state)
     }
@@ -54,7 +54,6 @@ package enum Deferrals {
         state: inout StateOverlay
     ) throws {
         guard let deferral = transaction.deferral, let next = transaction.outboxHead else { return }
-        guard try areActive(state) else { throw Refusal(.versionNotActive) }
         guard let submitter = try state.value(.node(node), as: WireNodeState.self),
             let member = Identifier(submitter.description_p.member), try state.takesPart(member)
         else { throw Refusal(.unknownNode) }
@@ -82,6 +81,7 @@ package enum Deferrals {
             let key = try state.value(.key(stamp.key), as: WireKeyState.self)
             guard key?.fromMs ?? 0 <= context.timeMs else { throw Refusal(.keyNotYet) }
         }
+        try requireNew(transaction, state)
         // A repeat whose records have newer versions fails on those instead. Marking its writes as
         // satisfied must not hide it.
         let command: WireRecordsCommand = try Contracts.command(transaction.intent.command)
@@ -106,6 +106,21 @@ package enum Deferrals {
         case .open(let basis): return basis.kind == AccessRule.Kind.objection.rawValue
         case .policy, nil: return false
         }
+    }
+
+    /// Keeps the id of a transaction whose late repeat no other entry would reveal.
+    static func remember(_ transaction: UnverifiedTransaction, _ state: inout StateOverlay) {
+        state.set(key(transaction), Google_Protobuf_BoolValue(true))
+    }
+
+    /// Refuses a transaction whose id is remembered.
+    static func requireNew(_ transaction: UnverifiedTransaction, _ state: StateOverlay) throws {
+        guard try state.value(key(transaction)) == nil else { throw Refusal(.duplicate) }
+    }
+
+    private static func key(_ transaction: UnverifiedTransaction) -> StateKey {
+        let contract = Contracts.Name(rawValue: transaction.intent.contract)
+        return StateKey(contract: contract, Array("id".utf8) + transaction.id.bytes)
     }
 
     private static func key(_ node: Identifier) -> StateKey {

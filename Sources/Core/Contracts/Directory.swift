@@ -170,7 +170,7 @@ package enum Directory {
     }
 
     /// Whether the person has the administrator role and a key with which to use it.
-    static func canAdminister(_ person: WirePersonState) -> Bool {
+    package static func canAdminister(_ person: WirePersonState) -> Bool {
         person.roles.contains(Role.administrator.rawValue) && !person.keys.isEmpty
     }
 

@@ -152,7 +152,12 @@ package struct Execution {
         var run = Run(
             context: context, verified: verified, refused: refused, isAccepted: isAccepted,
             lookUp: lookUp)
-        for submission in submissions { try run.apply(submission, state: &state) }
+        // Earlier releases cannot decode a deferral, and so leave out its whole submission.
+        for submission in try submissions.filter({
+            try !$0.hasDeferral || Deferrals.areActive(state)
+        }) {
+            try run.apply(submission, state: &state)
+        }
         return try seal(
             height: height, timeMs: timeMs, previous: tip.hash, before: tip, batch: batch,
             outcomes: run.outcomes, state: state)

@@ -53,6 +53,9 @@ enum Records {
                 state.set(.record(record), next)
             }
         }
+        if attachment.writes.allSatisfy({ $0.satisfiedBy != nil }), try Deferrals.areActive(state) {
+            Deferrals.remember(transaction, &state)
+        }
         try release(attachment.released, authority, context, &state)
         try claim(transaction, command, authority, context, &state)
     }

@@ -141,7 +141,7 @@ extension WirePersonState {
         return found.sorted { $0.text < $1.text }
     }
 
-    fileprivate mutating func removeAttribute(_ text: String) {
+    mutating func removeAttribute(_ text: String) {
         attributes.removeAll { $0 == text }
         vouched.removeAll { $0.attribute == text }
     }

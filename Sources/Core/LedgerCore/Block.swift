@@ -14,7 +14,7 @@ package struct Batch: Hashable, Sendable {
     /// Exact bytes of submissions, in order.
     package var submissions: [[UInt8]]
 
-    /// The submissions that decode. Execution skips the others, so all readers must too.
+    /// The submissions that decode. To count positions, use `Block.executedSubmissions`.
     package var decodedSubmissions: some Sequence<Submission> {
         submissions.lazy.compactMap { try? Submission(bytes: $0) }
     }

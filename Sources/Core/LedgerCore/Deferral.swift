@@ -83,3 +83,23 @@ extension UnverifiedTransaction {
             deferral: deferral)
     }
 }
+
+extension Submission {
+    /// Whether any of its transactions is deferred.
+    package var hasDeferral: Bool { transactions.contains { $0.deferral != nil } }
+}
+
+extension Block {
+    /// The submissions whose transactions have a position in the block.
+    ///
+    /// Execution skips those that do not decode and, until the ledger takes deferrals, all that
+    /// have one. The header's counts show whether it did.
+    package func executedSubmissions() throws(MalformedBytes) -> [Submission] {
+        let all = Array(try Batch(bytes: batchBytes).decodedSubmissions)
+        guard all.contains(where: { $0.hasDeferral }) else { return all }
+        let header = try Header(bytes: headerBytes)
+        let count = all.reduce(0) { $0 + $1.transactions.count }
+        return count == header.acceptedCount + header.refusedCount
+            ? all : all.filter { !$0.hasDeferral }
+    }
+}

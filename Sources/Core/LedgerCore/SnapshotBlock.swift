@@ -192,7 +192,7 @@ package struct SnapshotBlock: Sendable {
         var refused = [Digest]()
         var refusals = block.refusals[...]
         var index = 0
-        for submission in try Batch(bytes: block.batchBytes).decodedSubmissions {
+        for submission in try block.executedSubmissions() {
             for (place, transaction) in submission.transactions.enumerated() {
                 defer { index += 1 }
                 if let refusal = refusals.first, refusal.index == index {

@@ -38,7 +38,7 @@ extension LedgerReader {
 
     /// A block's transactions in order, refused ones included.
     package func transactions(of block: Block) throws -> [UnverifiedTransaction] {
-        try Batch(bytes: block.batchBytes).decodedSubmissions.flatMap(\.transactions)
+        try block.executedSubmissions().flatMap(\.transactions)
     }
 
     /// The height of the block that a leaf is in; `nil` where the log is not that long.

@@ -60,7 +60,7 @@ extension LedgerReader {
         _ ids: Set<Digest>, at height: UInt64
     ) throws -> [Digest: UnverifiedTransaction] {
         var found: [Digest: UnverifiedTransaction] = [:]
-        for submission in try Batch(bytes: whole(height).batchBytes).decodedSubmissions {
+        for submission in try whole(height).executedSubmissions() {
             for transaction in submission.transactions where ids.contains(transaction.id) {
                 found[transaction.id] = transaction
             }

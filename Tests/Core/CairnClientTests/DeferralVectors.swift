@@ -56,6 +56,17 @@ enum DeferralVectors {
             try $0.appointOfficer()
             return try $0.entry(isApproved: true)
         }
+        try add("after-late-revocations", holds: true) { outage in
+            let (ledger, nurse) = (outage.ledger, outage.nurse)
+            let late = try [
+                ledger.people(.revokeKey(person: nurse, key: outage.key.publicKey().id)),
+                ledger.people(.leave(person: nurse, reason: "left"), version: 5),
+            ]
+            ledger.passedMs += 86_400_000
+            try outage.appointOfficer()
+            for revocation in late { try ledger.append(revocation) }
+            return try outage.entry(isApproved: true)
+        }
         try add("deferred-by-a-revoked-key") {
             try $0.revokeKey()
             return try $0.entry()

@@ -207,14 +207,53 @@ extension RefusedCase {
         let consent = BasisCommands.open("consent", as: "patient", to: try stage.guest().member)
         let id = try stage.acceptedID(stage.act(.basis, consent, by: patient))
         let end = try stage.act(.basis, BasisCommands.end(id), by: patient)
-        let late =
-            try stage.chained(stage.note()) + [end, end, stage.act(.basis, consent, by: patient)]
+        let home = stage.home
+        let lostKey = try PeopleCommands.revokeKey(home.nurse.key, of: home.nurse.id)
+        let late = try [
+            end, end, stage.act(.basis, consent, by: patient),
+            stage.people(lostKey, by: home.administrator),
+        ]
+        let submissions = try [stage.chained(stage.note()), late].map { try stage.submission($0) }
         try stage.waitNinetyDays()
+        // Before version 4 the deferral has no outcome, as at a release that cannot decode it.
         let expected: [RefusalReason?] =
             version == 4
-            ? [nil, nil, .basisOver, .outsideWindow]
-            : [.versionNotActive, .outsideWindow, .outsideWindow, .outsideWindow]
-        #expect(try stage.submit(late) == expected)
+            ? [nil, nil, .basisOver, .outsideWindow, nil] : late.map { _ in .outsideWindow }
+        let executed = try stage.ledger.apply(submissions)
+        #expect(executed.outcomes.map(\.refusal) == expected)
+        let read = try executed.block.executedSubmissions().flatMap(\.transactions)
+        #expect(read.map(\.digest) == executed.outcomes.map(\.transaction.digest))
         #expect(try stage.head().counter == (version == 4 ? 1 : 0))
+    }
+
+    @Test func anIDThatWroteNothingIsAcceptedOnce() throws {
+        let stage = try Stage()
+        let existing = try stage.written()[0]
+        let first = try stage.records(
+            [stage.write(stage.draw(), conditional: true)], by: stage.home.doctor
+        ) {
+            $0.writes[0].satisfiedBy = existing
+        }
+        try stage.accept(first)
+        try stage.waitNinetyDays()
+        var attachment = first.attachment
+        attachment.writes[0].satisfiedBy = nil
+        let second = try UnverifiedTransaction(
+            intentBytes: first.intentBytes, stamps: first.stamps, attachment: attachment)
+        #expect(try stage.submitDeferred(second) == .duplicate)
+    }
+
+    @Test func aLateRevocationCannotUndoALaterGrant() throws {
+        let stage = try Stage()
+        func signed(_ command: WirePeopleCommand, _ version: UInt32) throws -> UnverifiedTransaction
+        {
+            try stage.act(.people, command, by: stage.home.administrator, version: version)
+        }
+        let revoke = PeopleCommands.revoke("practitioner", of: stage.home.doctor.id)
+        let grant = PeopleCommands.grant("practitioner", to: stage.home.doctor.id)
+        let late = try [signed(revoke, 4), signed(revoke, 5), signed(grant, 5)]
+        try stage.waitNinetyDays()
+        #expect(try stage.submit(late) == [.outsideWindow, nil, .outsideWindow])
+        #expect(try stage.submit([signed(grant, 5), late[1]]) == [nil, .duplicate])
     }
 }

@@ -105,11 +105,11 @@ package struct AuditDiff {
             .blockMismatch, "the block at height \(height) does not match its header")
         let block: Block
         let header: Header
-        let submissions: [[UInt8]]
+        let submissions: [Submission]
         do {
             block = try Block(bytes: bytes)
             header = try Header(bytes: block.headerBytes)
-            submissions = try Batch(bytes: block.batchBytes).submissions
+            submissions = try block.executedSubmissions()
         } catch {
             throw AuditRefusal(.damaged, "the block at height \(height) is malformed")
         }
@@ -125,9 +125,7 @@ package struct AuditDiff {
         var refused = [Digest]()
         var refusals = block.refusals[...]
         var index = 0
-        for bytes in submissions {
-            // Malformed submissions were skipped when the block was built.
-            guard let submission = try? Submission(bytes: bytes) else { continue }
+        for submission in submissions {
             for transaction in submission.transactions {
                 if let refusal = refusals.first, refusal.index == index {
                     refusals.removeFirst()

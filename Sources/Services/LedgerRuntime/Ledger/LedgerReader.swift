@@ -137,7 +137,7 @@ package struct LedgerReader: Sendable {
 
     /// The transaction at a place of a block.
     func found(_ place: TransactionPlace, in block: Block) throws -> Found? {
-        let submissions = try Batch(bytes: block.batchBytes).decodedSubmissions
+        let submissions = try block.executedSubmissions()
         return try found(place, in: block, submissions)
     }
 
@@ -191,7 +191,7 @@ package struct LedgerReader: Sendable {
                 submissions = []
                 block = try self.block(place.height)
                 if let block {
-                    submissions = Array(try Batch(bytes: block.batchBytes).decodedSubmissions)
+                    submissions = try block.executedSubmissions()
                 }
             }
             // Older transactions came with the snapshot.

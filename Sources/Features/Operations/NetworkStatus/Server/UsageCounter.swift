@@ -95,9 +95,7 @@ final class UsageCounter: Sendable {
         let month = String(FHIRTime.date(Int64(clamping: timeMs)).dropLast("-DD".count))
         let refused = Set(block.refusals.map(\.index))
         var index = 0
-        for bytes in try Batch(bytes: block.batchBytes).submissions {
-            // Execution skips these too, and gives their transactions no index.
-            guard let submission = try? Submission(bytes: bytes) else { continue }
+        for submission in try block.executedSubmissions() {
             var usage = Usage()
             for transaction in submission.transactions {
                 defer { index += 1 }
