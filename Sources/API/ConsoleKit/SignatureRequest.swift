@@ -1,3 +1,5 @@
+import OfflineWrites
+import Contracts
 import FeatureKit
 package import HTTPKit
 package import Hummingbird
@@ -101,7 +103,11 @@ package struct SignatureRequest: Sendable {
 extension RouteHandler {
     /// The page that shows what is about to be signed, and signs and submits it.
     package func signaturePage(_ request: SignatureRequest) async throws -> Response {
-        try records.requireOnline()
+        let worksOffline = try request.commands.allSatisfy {
+            try Revocation(contract: $0.contract, command: $0.bytes).map(node.outbox.mayDefer(_:))
+                == true
+        }
+        if !worksOffline || request.followUp != nil { try records.requireOnline() }
         let stamping = try Stamping(try handlers.ledgerPerson(call), node)
         let page = await page(title: request.title, kind: "signature")
         return Response.page(

@@ -15,6 +15,9 @@ package final class LocalBases: Sendable {
     /// By the ids of their transactions.
     package var objections: [Digest: WireBasisState] { opened.withLock { $0 } }
 
+    /// How many there are.
+    package var count: Int { objections.count + endings.withLock { $0.count } }
+
     /// Adds an objection, or removes it.
     package func setObjection(_ entry: WireBasisState?, _ id: Digest) {
         opened.withLock { $0[id] = entry }

@@ -89,9 +89,15 @@ extension LedgerState {
     /// The writes that wait in this node's outbox.
     package var pending: PendingWrites { provisional.writes }
 
-    /// The applied entries, with the pending values of some keys.
+    /// Whether all versions of a record wait in the outbox, so that no command can name it.
+    package func isOnlyPending(_ record: Identifier) throws -> Bool {
+        try pending.contains(record: record)
+            && store.value(for: StateKey.record(record).bytes) == nil
+    }
+
+    /// The applied entries, with the local revocations and the pending values of some keys.
     package func overlay(withPending keys: [StateKey]) throws -> StateOverlay {
-        var values = [[UInt8]: [UInt8]?]()
+        var values = try revokedEntries()
         for key in keys { values[key.bytes] = .some(try pendingOrApplied(key)) }
         return StateOverlay(
             contracts: .standard, base: { [values] in try values[$0] ?? store.value(for: $0) },

@@ -70,6 +70,9 @@ final class PeopleCache: Sendable {
         return person
     }
 
+    /// Forgets all people, after a change that no block made.
+    func clear() { state.withLock { ($0.changes, $0.people) = ($0.changes + 1, [:]) } }
+
     /// Takes note of what a block wrote. Called once the state has it, before anybody is told of
     /// the block.
     func note(_ writes: [StateWrite]) {

@@ -11,6 +11,7 @@ package final class ProvisionalShares: Sendable {
     let writes = PendingWrites()
     /// The withdrawals and objections that it does not have yet.
     package let bases = LocalBases()
+    let revocations = LocalRevocations()
 
     package subscript(id: Digest) -> WireShareState? {
         get { shares.withLock { $0[id] } }

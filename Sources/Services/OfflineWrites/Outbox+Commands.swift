@@ -1,4 +1,8 @@
+package import Contracts
+package import LedgerCore
+import LedgerRuntime
 import NodeSupport
+import RecordStore
 import Ordering
 
 /// For commands of other contracts, which cannot wait in the outbox.
@@ -8,6 +12,31 @@ extension Outbox {
 
     /// Whether the node may take anything while offline, for however long that lasts.
     package var mayDefer: Bool { state.withLock { $0.isEnabled && $0.obstacle == nil } }
+
+    /// Whether a revocation can take effect here without the ledger. Other members' people sign in
+    /// elsewhere, and an escrow release is between members.
+    package func mayDefer(_ revocation: Revocation) throws -> Bool {
+        if case .attribute(let text) = revocation.target, text.hasPrefix(EscrowRelease.prefix) {
+            return false
+        }
+        let person = try records.state.person(revocation.person)
+        return mayDefer && person.flatMap { Identifier($0.member) } == member
+    }
+
+    /// Throws unless a block would accept a command now.
+    ///
+    /// - Returns: that block's time.
+    @discardableResult
+    package func requireAcceptable(_ verified: VerifiedTransaction, _ overlay: inout StateOverlay)
+        throws -> UInt64
+    {
+        try engine.checkPasskeys(of: verified.transaction)
+        let nowMs = nowMs
+        if let reason = try refusal(of: verified, atMs: nowMs, &overlay) {
+            throw LedgerProblem.error(reason.rawValue)
+        }
+        return nowMs
+    }
 
     /// For a command that names records: throws `NodeError.unavailable` while the node is offline
     /// or writes still wait.

@@ -53,9 +53,13 @@ extension Outbox {
         state.withLock { $0.queue.dependents(of: [id]) }
     }
 
-    /// Whether a write to an erased record, or about an erased patient, awaits a decision.
-    package func keepsErasedData() throws -> Bool {
-        try state.withLock { $0.queue.entries }.values.contains { try erasureHold(of: $0) != nil }
+    /// Whether a write to an erasure's records, or about its patients, awaits a decision.
+    package func keepsErased(_ erased: Set<Identifier>, patients: Set<Identifier>) throws -> Bool {
+        try state.withLock { $0.queue.entries }.values.contains { entry in
+            try entry.versions.contains { erased.contains($0.record) }
+                || !patients.isDisjoint(with: entry.patients.values)
+                    && erasureHold(of: entry) != nil
+        }
     }
 
     /// The content of a held write, also where the index hides it. A file's bytes are left out.
@@ -83,7 +87,7 @@ extension Outbox {
             let deferral = Deferral(after: .empty, claimedMs: entry.claimedMs)
             let approved = try entry.transaction.stamped([approval]).deferred(deferral)
             _ = try await engine.verify([approved])[0].get()
-            guard try Deferrals.releaser(of: approved, records.state.overlay) != nil else {
+            guard try Deferrals.releaser(of: approved, records.state.localOverlay) != nil else {
                 throw NodeError(
                     .forbidden, "the approval is not that of a privacy officer of this member",
                     hint: "an officer other than the write's author must sign it")
@@ -111,6 +115,7 @@ extension Outbox {
                     .conflict, "later writes depend on this one: \(others.count)",
                     hint: "review them, and discard them together with it")
             }
+            try requireNoChart(beyond: ids)
             // Otherwise a block could yet name the destroyed content.
             try requireOnline()
             guard state.withLock({ $0.awaited.isEmpty }) else {
@@ -120,6 +125,23 @@ extension Outbox {
             try update(entries)
             state.change { $0.needsReview = true }
             try await destroyDiscarded()
+        }
+    }
+
+    /// Throws if held writes that can be released register a patient who has other records, which
+    /// no chart would show once those writes were discarded.
+    package func requireNoChart(beyond ids: [Digest]) throws {
+        let entries = try ids.map(heldEntry)
+        guard entries.contains(where: isReleasable) else { return }
+        let created = Set(entries.flatMap(\.versions).filter { $0.number == 1 }.map(\.record))
+        for record in created where try records.index.current(record: record)?.type == "Patient" {
+            guard let subject = try records.index.subject(of: record) else { continue }
+            let others = try records.index.records(ofSubject: subject)
+                .count { !created.contains($0.record) && !$0.deleted && !$0.isPrivate }
+            guard others > 0 else { continue }
+            throw NodeError(
+                .conflict, "this write registers a patient who has other records: \(others)",
+                hint: "release it, or first discard, move or delete those records")
         }
     }
 

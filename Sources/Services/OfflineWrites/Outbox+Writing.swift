@@ -10,10 +10,14 @@ extension Outbox: WriteQueue {
     /// The decision on one transaction.
     package typealias Answer = Result<CommittedTransaction, any Error>
 
-    /// No version whose window ends from this time on may be collected as an orphan.
+    /// No version whose window ends from this time on may be collected as an orphan. Held entries
+    /// may stay for months, so they are exempted one by one instead.
     package var earliestEndMs: UInt64 {
         state.withLock { state in
-            let ends = state.queue.entries.values.lazy.map { $0.transaction.intent.notAfterMs }
+            let queue = state.queue
+            let ends = queue.entries.values.lazy.filter { !queue.blocked.contains($0.id) }.map {
+                $0.transaction.intent.notAfterMs
+            }
             return min(ends.min() ?? .max, state.underWay.keys.min() ?? .max)
         }
     }
@@ -88,7 +92,10 @@ extension Outbox: WriteQueue {
         var (answers, logged) = ([Answer](), [Int: OutboxEntry]())
         let isDirect = try await exclusively {
             let isDirect =
-                engine.ordering.isConnected && !usesPending(entries)
+                try engine.ordering.isConnected && !usesPending(entries)
+                && !transactions.contains {
+                    try records.state.isRevokedLocally($0.intent.author, $0.stamps)
+                }
                 && state.withLock { $0.queue.waitingCount == 0 }
             (answers, logged) = try check(entries, verified, withPasskeys: !isDirect)
             guard !logged.isEmpty else { return isDirect }

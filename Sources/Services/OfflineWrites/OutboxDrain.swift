@@ -118,7 +118,7 @@ package struct OutboxDrain {
     /// Chains the oldest waiting entries, and holds those that the ledger would refuse.
     private func plan(bytes limit: Int) throws -> [UnverifiedTransaction] {
         let start = try Deferrals.head(of: engine.node, engine.state.overlay)
-        var (overlay, head) = (engine.state.overlay, start)
+        var (overlay, head) = (try engine.state.localOverlay, start)
         var (planned, bytes) = ([UnverifiedTransaction](), 0)
         var (held, heldKeys) = ([OutboxEntry](), Set<StateKey>())
         for var entry in outbox.state.withLock({ $0.queue.waiting }) {

@@ -43,7 +43,21 @@ extension Records {
         let found = Dictionary(
             (rows + attached + following).map { ($0.record, $0) },
             uniquingKeysWith: { first, _ in first })
-        return found.values.sorted { $0.record < $1.record }
+        let sorted = found.values.sorted { $0.record < $1.record }
+        return all ? sorted : try withoutPending(sorted)
+    }
+
+    /// Leaves out records that the ledger lacks, and that the outbox holds once their Patient is
+    /// erased.
+    private func withoutPending(_ rows: [VersionRow]) throws -> [VersionRow] {
+        let subjects = try rows.filter {
+            try $0.type == "Patient" && !state.isOnlyPending($0.record)
+        }
+        .compactMap { try index.subject(of: $0.record) }
+        return try rows.filter {
+            try !state.isOnlyPending($0.record)
+                || index.subject(of: $0.record).map(subjects.contains) != true
+        }
     }
 
     /// Adds the Provenances that would have no target left. An import's go with its original.
@@ -135,7 +149,7 @@ extension Records {
         guard let subject = try index.subject(of: patient.record) else { return [] }
         let left = try index.records(ofSubject: subject).filter { row in
             guard try isOwn(row), !going.contains(row.record) else { return false }
-            return try state.erasure(of: row.record) == nil
+            return try state.erasure(of: row.record) == nil && !state.isOnlyPending(row.record)
                 && state.recordGuard(row.record).asked.isEmpty
         }
         let areNew = try left.allSatisfy { row in

@@ -21,6 +21,10 @@ extension OrphanCollector {
                 return min(engine.head.tip.timeMs, indexer.queue?.earliestEndMs ?? .max)
             },
             accepted: { transaction in
+                // A held write is kept as if accepted; discarding it destroys its keys.
+                if let held = ledger.state.pending.transaction(transaction) {
+                    return Set(Self.versions(of: held).map(\.locator))
+                }
                 guard try ledger.state.store.transaction(transaction) != nil else { return [] }
                 guard let found = try ledger.transaction(transaction) else {
                     throw NodeError(.damaged, "an accepted transaction is missing from the chain")

@@ -94,12 +94,18 @@ struct OutboxTests {
             }
             let free = try await stage.put("c", "Free")
             try await stage.reconnect()
+            await #expect(throws: (any Error).self) {
+                try await stage.put("d", "Refused", by: nurse.caller)
+            }
             try await TestNode.replace([.stamp], at: stage.nodes.node, stage.nodes.clocks)
             // Past every window, so that the content would count as orphaned.
             stage.nodes.clocks.pass(3_600_000)
             try await stage.put("c", "Later")
-            _ = try await stage.nodes.node.orphans.round()
+            try await TwoNodes.eventually("the refused write alone is collected") {
+                stage.nodes.node.orphans.tally.versions == 1
+            }
             try await stage.nodes.stopSecond()
+            #expect(try await stage.damage() == [])
             try await stage.start()
             try await stage.reconnect()
             let (outbox, pair) = (stage.outbox, ["policy-not-met", "depends-on-held"])
@@ -189,7 +195,7 @@ struct OutboxTests {
             try await stage.outbox.release(held[1].id, approval: stamp)
             try await stage.reconnect()
             #expect(try await stage.count("Condition") == 1)
-            #expect(try stage.leaf(held[1].id) != nil && !stage.outbox.keepsErasedData())
+            #expect(try stage.leaf(held[1].id) != nil && stage.outbox.held.isEmpty)
         }
     }
 

@@ -6,22 +6,30 @@ import OfflineWrites
 import RecordStore
 
 /// What people and monitors see of a site that takes writes while it is offline.
-package enum OfflineFeature: NodeFeature {
+package enum OfflineFeature: NodeFeature, StoreOwner {
+    package static let stores = [OfflineRevocations.declaration]
     package static let requiredServices: [any Sendable.Type] = [OfflineWithdrawals.self]
 
-    package static func open(_ context: NodeContext) {
+    package static func open(_ context: NodeContext) throws {
+        let revocations = try OfflineRevocations(context)
+        context.services.add(revocations)
         let withdrawals = context.services[OfflineWithdrawals.self]
-        context.services.add(OutboxWatch(records: context.records, withdrawals: withdrawals))
+        context.services.add(
+            OutboxWatch(
+                records: context.records, withdrawals: withdrawals, revocations: revocations))
     }
 }
 
-private struct OutboxWatch: HealthSource, ErasureParticipant {
+private struct OutboxWatch: HealthSource {
     let records: Records
     let withdrawals: OfflineWithdrawals
+    let revocations: OfflineRevocations
 
     var healthWarnings: [String] {
         let refused = withdrawals.waiting.count { $0.refusal != nil }
         var lines = [refused == 0 ? nil : "withdrawals to be signed again: \(refused); see /outbox"]
+        let unsigned = revocations.waiting.count { $0.refusal != nil }
+        if unsigned > 0 { lines.append("revocations to be signed again: \(unsigned); see /outbox") }
         if let status = records.outbox?.status {
             lines += [
                 status.offlineSinceMs.map {
@@ -33,10 +41,5 @@ private struct OutboxWatch: HealthSource, ErasureParticipant {
             ]
         }
         return lines.compactMap(\.self)
-    }
-
-    func confirmErased() throws {
-        guard try records.outbox?.keepsErasedData() == true else { return }
-        throw ErasurePending("offline writes about erased records await a decision at /outbox")
     }
 }

@@ -63,6 +63,12 @@ extension LedgerEngine {
     package func submit(
         _ transactions: [UnverifiedTransaction]
     ) async -> [Result<CommittedTransaction, any Error>] {
+        await submit(transactions, checksPasskeys: true)
+    }
+
+    func submit(
+        _ transactions: [UnverifiedTransaction], checksPasskeys: Bool
+    ) async -> [Result<CommittedTransaction, any Error>] {
         guard !transactions.isEmpty else { return [] }
         do {
             try await submissionGuard.withLock { $0 }?.willSubmit(transactions)
@@ -83,7 +89,9 @@ extension LedgerEngine {
             for (place, result) in checked.enumerated() {
                 do {
                     let verified = try result.get()
-                    if let problem = try doubt(about: verified.transaction) { throw problem }
+                    if checksPasskeys, let problem = try doubt(about: verified.transaction) {
+                        throw problem
+                    }
                     valid.append((verified, Waiter(gathering: gathering, place: place)))
                 } catch { gathering.put(.failure(StampRefusal.error(error)), at: place) }
             }

@@ -50,7 +50,11 @@ package struct LedgerState: Sendable {
 
     /// A person's member, roles and live keys.
     package func person(_ id: Identifier) throws -> WirePersonState? {
-        try value(.person(id), as: WirePersonState.self)
+        // First, because each is removed once the ledger has it.
+        let revocations = localRevocations.values.filter { $0.person == id }
+        return try value(.person(id), as: WirePersonState.self).map { entry in
+            revocations.reduce(entry) { $1.applied(to: $0) }
+        }
     }
 
     /// A person's built-in roles, including those implied by custom roles.
@@ -66,7 +70,12 @@ package struct LedgerState: Sendable {
 
     /// A key with its holder, also a revoked one.
     package func keyState(_ id: Digest) throws -> WireKeyState? {
-        try value(.key(id), as: WireKeyState.self)
+        let revocations = localRevocations.values
+        guard var key = try value(.key(id), as: WireKeyState.self) else { return nil }
+        for revocation in revocations where revocation.person == Identifier(key.person) {
+            if [.key(id), .everything].contains(revocation.target) { key.revoked = true }
+        }
+        return key
     }
 
     /// A node with its keys; it counts as retired if its member was removed.

@@ -22,6 +22,25 @@ extension LedgerEngine {
         if let problem = try doubt(about: transaction) { throw problem }
     }
 
+    /// Submits a command that this node carried out while offline. Its passkeys were checked then,
+    /// and their counters would by now look like a clone's.
+    ///
+    /// - Returns: why the ledger refuses it for good, if it does.
+    /// - Throws: if it is to be sent again.
+    package func submitLate(_ transaction: UnverifiedTransaction) async throws -> RefusalReason? {
+        var refusal: RefusalReason? = .contractPaused
+        if try !ContractVersions.isPaused(transaction.intent.contract, state.overlay) {
+            do {
+                refusal = try await submit([transaction], checksPasskeys: false)[0].get().refusal
+            } catch let error as NodeError where error.code == .forbidden {
+                return .stampInvalid
+            }
+        }
+        let isEarly = refusal == .outsideWindow && head.tip.timeMs <= transaction.intent.notAfterMs
+        guard let passing = refusal, isEarly || passing == .contractPaused else { return refusal }
+        throw NodeError(.unavailable, "the ledger does not take it yet: \(passing)")
+    }
+
     /// The answer for a transaction that this node has queued, or refused by itself.
     package func localAnswer(
         _ transaction: UnverifiedTransaction, refusal: RefusalReason?, timeMs: UInt64

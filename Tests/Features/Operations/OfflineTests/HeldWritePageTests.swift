@@ -1,3 +1,4 @@
+import Vault
 import CairnClient
 import Erasure
 import FHIR
@@ -79,6 +80,42 @@ struct HeldWritePageTests {
             }
             #expect(try await colleague.find("Condition").map { $0.at("id") } == ["kept"])
             #expect(try await officer.get("/outbox").shows("Nothing is held"))
+        }
+    }
+
+    @Test func heldWritesStopNoErasureAndStrandNoChart() async throws {
+        try await OfflineSite.with { site in
+            let (clinic, officer) = (site.clinic, site.officer)
+            try await clinic.put("Patient", "ben")
+            try await site.cut()
+            try await site.write("Condition", "held")
+            _ = try await site.doctor.put(
+                "/fhir/Patient/cy", json: #"{"resourceType":"Patient","id":"cy"}"#)
+            try await clinic.put("Condition", "sent", #","subject":{"reference":"Patient/cy"}"#)
+            try await site.reconnect(unseen: [
+                .revokeRole(person: site.doctor.id, role: "practitioner")
+            ])
+            let node = clinic.node
+            let reply = try await officer.byOwnKey.post(
+                "/api/v1/outbox/\(try #require(node.outbox.held.last).id)/discard",
+                json: #"{"dependents":0}"#)
+            #expect(reply.status == 409 && reply.shows("other records: 1"), "\(reply.text)")
+
+            func erase(_ patient: String) async throws -> Digest {
+                let scope = try await node.records.erasureScope(.subject(patient)).map(\.record)
+                let command = ErasureContractCommand.request(
+                    records: scope, ground: "unlawful", reason: "checked")
+                return try await officer.stamp("erasure", command.bytes)
+            }
+            let error = await #expect(throws: SharingParty.Refused.self) { try await erase("cy") }
+            #expect(error?.reason.contains("written offline") == true)
+            let locator = try node.records.row(named: "ada", type: "Patient").locator
+            let (ada, _) = (try await erase("ada"), try await erase("ben"))
+            try await site.network.eventually("only Ada's report waits") {
+                try node.engine.state.openErasures().map(\.0) == [ada]
+                    && !node.records.vault.keystore.keeps(locator)
+                    && node.outbox.held.first?.reason == "patient-erased"
+            }
         }
     }
 }

@@ -219,7 +219,7 @@ struct Participant: Sendable {
         // It has no routes. DICOMNetworkTests hides and erases what it serves.
         .init(withoutPatientData: DICOMNetworkFeature.self),
         // It shows only writes that were made offline. OfflineTests holds and erases some.
-        .init(withoutPatientData: OfflineFeature.self),
+        .init(withoutPatientData: OfflineFeature.self, stores: ["revocations"]),
         // Emergency sets need a fourth member. KeyEscrowTests reads and erases them.
         .init(withoutPatientData: KeyEscrowFeature.self),
 

@@ -44,11 +44,18 @@ struct OutboxListCommand: AsyncParsableCommand {
             let link = report.offlineSinceMs.map { "offline since \(Self.time($0))" } ?? "online"
             let withdrawals = report.withdrawals.map {
                 "\($0.isObjection ? "objection" : "withdrawal of consent") \($0.consent): "
-                    + ($0.refusal.map { "refused (\($0)); sign it again" } ?? "waiting")
+                    + Self.outcome($0.refusal)
+            }
+            let revocations = report.revocations.map {
+                "\($0.command): \(Self.outcome($0.refusal))"
             }
             return ["\(link); \(report.waiting) waiting, \(report.held) held"] + withdrawals
-                + report.writes.flatMap(Self.lines)
+                + revocations + report.writes.flatMap(Self.lines)
         }
+    }
+
+    private static func outcome(_ refusal: String?) -> String {
+        refusal.map { "refused (\($0)); sign it again" } ?? "waiting"
     }
 
     private static func time(_ ms: UInt64) -> String { FHIRTime.minute(Int64(clamping: ms)) }

@@ -175,6 +175,13 @@ struct Doctor: RouteHandler {
         guard status.held == 0 else {
             return Check(.failed, counts, remedy: "Ask a privacy officer to decide at /outbox.")
         }
+        let state = node.engine.state
+        let local = state.localRevocations.count + state.provisional.bases.count
+        guard local == 0 else {
+            return Check(
+                .failed, "Withdrawals and revocations that apply only at this site: \(local).",
+                remedy: "A privacy officer sees at /outbox which must be signed again.")
+        }
         return Check(.passed, "The site is online. \(counts)")
     }
 }

@@ -3,7 +3,6 @@ package import CLIKit
 import CairnClient
 import Contracts
 import LedgerCore
-import LedgerRuntime
 
 /// `cairn consent`
 struct ConsentCommand: ParsableCommand {
@@ -134,15 +133,8 @@ extension SigningOptions {
         let act = ConsentContractCommand.end(id, reason: reason)
         try await server.withClient { client, wallet in
             let receipt = try await act.receipt(client, wallet, witness: witness, channel)
-            tell("ended \(id)", (kind, "\(id)"), receipt)
+            output.tell("ended \(id)", [(kind, "\(id)")], receipt)
         }
-    }
-
-    /// Prints a result, and says if the ledger does not have it.
-    func tell(_ line: String, _ field: (String, String), _ receipt: WriteReceipt) {
-        guard receipt.isPending else { return output.tell(line, [field]) }
-        output.tell(line, [field, ("ledger", "pending")])
-        Output.error("this applies at this site only; other members do not know yet\n")
     }
 }
 

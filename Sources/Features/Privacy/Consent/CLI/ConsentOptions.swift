@@ -196,7 +196,7 @@ struct ConsentOptions: ParsableArguments {
             let receipt = try await ConsentContractCommand.open(command).receipt(
                 client, wallet, witness: witness, signing.channel)
             let (what, id) = (kind == .duty ? "duty" : "consent", receipt.transaction)
-            signing.tell("\(what) \(id)", (what, "\(id)"), receipt)
+            signing.output.tell("\(what) \(id)", [(what, "\(id)")], receipt)
         }
     }
 }

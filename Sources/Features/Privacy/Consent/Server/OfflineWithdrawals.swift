@@ -120,18 +120,14 @@ extension OfflineWithdrawals: IntentValidator, OfflineCommandHandler {
             let id = try ShareTable.changed(transaction),
             let outbox = records.outbox, outbox.mayDefer
         else { return false }
-        var overlay = records.state.overlay
+        var overlay = try records.state.localOverlay
         let isRefused = id != transaction.id && known.withLock { $0[id]?.refusal != nil }
         let refused = isRefused ? local.objections[id] : nil
         if let refused { overlay.set(.basis(id), refused) }
         guard try refused != nil || narrowsAccess(command, id) else { return false }
         let verified = try await engine.verify([transaction])[0].get()
         try await records.requireSpeaker(transaction.intent, transaction.stamps)
-        try engine.checkPasskeys(of: transaction)
-        let nowMs = max(records.clock(), engine.head.tip.timeMs)
-        if let refusal = try outbox.refusal(of: verified, atMs: nowMs, &overlay) {
-            throw LedgerProblem.error(refusal.rawValue)
-        }
+        let nowMs = try outbox.requireAcceptable(verified, &overlay)
         guard refused == nil else {
             try forget(id)
             return true
@@ -178,18 +174,9 @@ extension OfflineWithdrawals: BackgroundWorker {
     /// - Returns: whether it is settled.
     private func submit(_ id: Digest) async throws -> Bool {
         guard let stored = try store.read(Self.name(id)) else { return false }
-        guard try !ContractVersions.isPaused(Contracts.Name.basis.rawValue, records.state.overlay)
-        else { throw LedgerProblem.error(RefusalReason.contractPaused.rawValue) }
         let transaction = try UnverifiedTransaction(bytes: [UInt8](stored.transaction))
-        let refusal: RefusalReason?
-        do { refusal = try await engine.submit(transaction).refusal } catch let error as NodeError
-            where error.code == .forbidden
-        { refusal = .stampInvalid }
+        let refusal = try await engine.submitLate(transaction)
         if try isSettled(id) { return true }
-        // These pass by themselves: this node's clock was ahead, or the pause was not known yet.
-        if let refusal, [.outsideWindow, .contractPaused].contains(refusal) {
-            throw LedgerProblem.error(refusal.rawValue)
-        }
         known.withLock { $0[id]?.refusal = refusal?.rawValue }
         return false
     }

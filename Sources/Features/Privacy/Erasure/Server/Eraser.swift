@@ -1,3 +1,4 @@
+import OfflineWrites
 package import AccessPolicy
 package import Contracts
 import FeatureKit
@@ -252,6 +253,12 @@ package final class Eraser: Sendable {
         CrashPoint.afterLettingGo.pass()
         if isAwaited {
             try await confirmErased()
+            if let outbox = indexer.queue as? Outbox,
+                try outbox.keepsErased(
+                    Set(records), patients: patients(of: erasure, id)?.subjects ?? [])
+            {
+                throw ErasurePending("offline writes about its records await a decision at /outbox")
+            }
             try await report(plan, work, id)
         }
         CrashPoint.afterReporting.pass()

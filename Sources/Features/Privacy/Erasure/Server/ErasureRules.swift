@@ -1,3 +1,4 @@
+import OfflineWrites
 import AccessPolicy
 import Contracts
 import FHIR
@@ -135,6 +136,7 @@ extension Records {
         case .request(let request):
             let rows = try rows(request.records)
             try await requireOwn(rows, intent.author)
+            try requireOnLedger(rows)
             // What stands in the way tells of the records: those hear of it who may decide.
             guard try !request.reason.isEmpty && mayDecide(intent.author) else { return }
             try await requireErasable(rows, ground: request.ground)
@@ -144,10 +146,20 @@ extension Records {
                 try mayDecide(intent.author)
             else { return }
             let rows = try rows(erasure.records)
+            // A waiting write could reach the ledger first, and so outlast its patient.
+            try await outbox?.requireSent()
             try await requireApprovable(rows, id, ground: erasure.ground)
             try await reader?.noteErasure(of: rows)
+        case .hold(let hold): try requireOnLedger(rows(hold.records))
         default: return
         }
+    }
+
+    private func requireOnLedger(_ rows: [VersionRow]) throws {
+        guard try rows.contains(where: { try state.isOnlyPending($0.record) }) else { return }
+        throw NodeError(
+            .conflict, "some of these records were written offline and are not on the ledger yet",
+            hint: "if they are held, a privacy officer first releases or discards them at /outbox")
     }
 
     /// Refuses to approve a request that something stands in the way of.

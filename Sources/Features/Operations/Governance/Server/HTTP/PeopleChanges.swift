@@ -1,3 +1,4 @@
+import OfflineWrites
 package import CairnClient
 import CivilTime
 package import ConsoleKit
@@ -125,6 +126,13 @@ extension PeopleHandler {
         _ listed: ListedPerson, _ title: String, _ sentence: String,
         _ changes: [PeopleCommand], detail: String? = nil
     ) async throws -> Response {
+        var detail = detail
+        if node.outbox.status.offlineSinceMs != nil {
+            detail =
+                (detail.map { $0 + " " } ?? "")
+                + "This applies at this site at once, and cannot be reversed until the connection "
+                + "is back. Their unsent writes may then need a privacy officer's release."
+        }
         let request = SignatureRequest(
             title: title, sentence: sentence, detail: detail, commands: try changes.map(command),
             next: listed.path)

@@ -30,6 +30,16 @@ extension OutboxHandler {
                     $0.element("code", "cairn consent end \(one.consent) --witness WALLET")
                 }
             }
+            for (place, one) in report.revocations.enumerated() {
+                guard let refusal = one.refusal else { continue }
+                html.section("A revocation must be signed again", id: "r-\(place)") {
+                    $0.element(
+                        "p",
+                        "The ledger refused it (\(refusal)), so it applies only at this site. "
+                            + "Ask an administrator to run:")
+                    $0.element("code", one.command)
+                }
+            }
             for write in report.writes { html.held(write) }
             if report.held > report.writes.count {
                 html.paragraph(

@@ -43,7 +43,7 @@ struct OutboxHandler: RouteHandler {
             writes: writes,
             withdrawals: services[OfflineWithdrawals.self].waiting.map {
                 .init(consent: $0.consent, isObjection: $0.isObjection, refusal: $0.refusal)
-            })
+            }, revocations: services[OfflineRevocations.self].waiting)
     }
 
     private func auditedNames(of subject: Identifier) async throws -> [String] {
@@ -96,6 +96,7 @@ struct OutboxHandler: RouteHandler {
                 hint: "review them, then confirm that number with --dependents or reload the page")
         }
         try await node.outbox.requireSent()
+        try node.outbox.requireNoChart(beyond: [id] + dependents)
         var notes: [AccessNote] = []
         for one in [id] + dependents {
             let versions = try await node.outbox.versions(of: one)

@@ -1,3 +1,4 @@
+import Contracts
 import HTTPKit
 import LedgerCore
 import NodeSupport
@@ -24,6 +25,30 @@ struct OutboxReport: Codable, APIDescribed {
     let waiting, held: Int
     let writes: [ListedWrite]
     let withdrawals: [Withdrawal]
+    let revocations: [ListedRevocation]
+}
+
+/// A revocation that is in effect at the site, and not on the ledger.
+struct ListedRevocation: Codable, APIDescribed {
+    static let fieldDescriptions = [
+        "command": "The command that makes the same revocation.",
+        "refusal": "Why the ledger refused it, so that it must be signed again.",
+    ]
+
+    let person: Identifier
+    let command: String
+    let refusal: String?
+
+    init(_ revocation: Revocation, refusal: RefusalReason?) {
+        (person, self.refusal) = (revocation.person, refusal?.rawValue)
+        command =
+            switch revocation.target {
+            case .key(let key): "cairn person revoke-key \(revocation.person) \(key)"
+            case .role(let name), .attribute(let name):
+                "cairn person revoke \(name) \(revocation.person)"
+            case .everything: "cairn person leave \(revocation.person)"
+            }
+    }
 }
 
 /// A held write, without its content: officers do not read clinical records.

@@ -1,3 +1,4 @@
+import OfflineWrites
 import AccessPolicy
 import FeatureKit
 import HTTPKit
@@ -39,6 +40,8 @@ struct ErasureHandler: RouteHandler {
     /// nothing stands in the way.
     func erasureScope() async throws -> ErasureScope {
         let parameters = try parameters
+        // The scope omits writes that the ledger lacks, so none may be on its way there.
+        if parameters.value("ground") != nil { try await node.outbox.requireSent() }
         let rows = try await reader.erasureScope(try handlers.erasureTarget(parameters))
         if let ground = parameters.value("ground") {
             try await records.requireErasable(rows, ground: ground)
