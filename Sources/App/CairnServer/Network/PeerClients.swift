@@ -53,7 +53,9 @@ final class PeerClients: Sendable {
         PeerDialer(
             ownURL: { await self.listening.address() },
             post: { address, path, body, answerBytesMax in
-                if path == "/peer/v1/copies" { try await self.yieldToWrites(body.count) }
+                if ["/peer/v1/copies", "/peer/v1/copy-parts"].contains(path) {
+                    try await self.yieldToWrites(body.count)
+                }
                 let client = try await self.client(address)
                 let path = PeerAddress.path(path, on: address.channel)
                 do throws(PeerError) {

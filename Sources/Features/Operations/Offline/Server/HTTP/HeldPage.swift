@@ -30,6 +30,16 @@ extension OutboxHandler {
                     $0.element("code", "cairn consent end \(one.consent) --witness WALLET")
                 }
             }
+            for (place, one) in report.revocations.enumerated() {
+                guard let refusal = one.refusal else { continue }
+                html.section("A revocation must be signed again", id: "r-\(place)") {
+                    $0.element(
+                        "p",
+                        "The ledger refused it (\(refusal)), so it applies only at this site. "
+                            + "Ask an administrator to run:")
+                    $0.element("code", one.command)
+                }
+            }
             for write in report.writes { html.held(write) }
             if report.held > report.writes.count {
                 html.paragraph(
@@ -68,7 +78,9 @@ extension HTML {
                 let later = " Later writes that are destroyed with it: \(write.dependents)."
                 html.element(
                     "p",
-                    "This destroys the write and cannot be undone."
+                    "This destroys the write and cannot be undone. Connected systems, such as a "
+                        + "laboratory's, may already have it and are not told: have a clinician "
+                        + "cancel or correct it in the chart first."
                         + (write.dependents > 0 ? later : ""))
                 html.element(
                     "button",
