@@ -18,6 +18,7 @@ extension DemoCommerce {
             try await catchUp(.manufacturer, with: .pharmacy)
             try await supply(Self.lot)
         }
+        try await setUpRebate(channel: Self.channel)
     }
 
     private func agree(at member: DemoMember, with partner: DemoMember) async throws {

@@ -22,7 +22,7 @@ final class FullDemo: Sendable {
         folder = try TempFolder("full-demo")
         demo = try await RunningDemo(in: folder, isBasic: false)
         // The setup's last step follows the ready line, and must not meet a test's kill.
-        let last = folder.url("demo/hospital/demo-steps/private-lot").path
+        let last = folder.url("demo/hospital/demo-steps/rebate").path
         try await Network.eventually("the private channel is set up", seconds: 180) {
             (FileManager.default.fileExists(atPath: last), demo.process.stderr)
         }

@@ -11,6 +11,15 @@ struct WholePathTests {
 
     private var demo: FullDemo { get throws { try FullDemo.current } }
 
+    @Test func onlyItsPartiesSeeTheSettledRebate() async throws {
+        let path = "/programs/rebate?channel=trade"
+        for label in ["pharmacist", "supply-chain-officer"] {
+            let page = try await demo.client(label).get(path).text
+            #expect(page.contains("q1/rebate-cents</code></td><td><code>496791<"), "\(label)")
+        }
+        #expect(try await demo.client("hospital-pharmacist").get(path).status == 404)
+    }
+
     @Test func aKilledMemberLosesAndDoublesNothing() async throws {
         let (sold, kept) = try await supply()
         let dispense = try await prescribeAndDispense(sold)
