@@ -14,25 +14,50 @@ func agree() {
 
 /// `ID INVOICE UNITS`: adds a delivery to the volume, once for each invoice.
 @_expose(wasm, "deliver") @_cdecl("deliver")
-func deliver() {
+func deliver() { recordInvoice(isCorrection: false) }
+
+/// `ID INVOICE UNITS`: replaces an invoice's units, after a mistake or a return. 0 cancels it.
+@_expose(wasm, "correct") @_cdecl("correct")
+func correct() { recordInvoice(isCorrection: true) }
+
+func recordInvoice(isCorrection: Bool) {
     let words = words(Cairn.input, count: 3...3)
     let agreement = Agreement(unsettled: words[0])
-    let invoice = agreement.key("invoice/") + name(words[1])
-    guard Cairn.get(invoice) == nil else { Cairn.refuse("already-delivered") }
-    let units = agreement.units + number(words[2])
+    let invoice = invoiceKey(agreement.id, words[1])
+    let (former, units) = (Cairn.get(invoice).map(number), number(words[2]))
+    guard (former != nil) == isCorrection else {
+        Cairn.refuse(isCorrection ? "not-delivered" : "already-delivered")
+    }
+    guard units != former else { Cairn.refuse("already-correct") }
+    let volume = agreement.units - (former ?? 0) + units
     // A volume that could never be settled is refused now.
-    _ = agreement.rebate(for: units)
+    _ = agreement.rebate(for: volume)
     guard agreement.isSignedByBoth(invoice) else { return }
-    Cairn.set(invoice, words[2])
-    Cairn.set(agreement.key("units"), decimal(units))
-    Cairn.event("delivered", Cairn.input)
+    Cairn.set(invoice, decimal(units))
+    Cairn.set(agreement.key("units"), decimal(volume))
+    Cairn.event(isCorrection ? "corrected" : "delivered", Cairn.input)
 }
 
-/// `ID`: the rebate for the volume so far.
+/// `ID [INVOICE]`: takes back a signature that the other party has not matched: that of an invoice,
+/// or else that of the terms or the settlement.
+@_expose(wasm, "withdraw") @_cdecl("withdraw")
+func withdraw() {
+    let words = words(Cairn.input, count: 1...2)
+    let id = name(words[0])
+    let terms = id + bytes("/terms")
+    let step = Cairn.get(terms) == nil ? terms : id + bytes("/rebate-cents")
+    let key = signatureKey(words.count == 2 ? invoiceKey(id, words[1]) : step, by: signer())
+    guard Cairn.get(key) != nil else { Cairn.refuse("nothing-to-withdraw") }
+    Cairn.set(key, [])
+    Cairn.event("withdrawn", Cairn.input)
+}
+
+/// `ID`: the rebate for the volume so far, or the settled one.
 @_expose(wasm, "due") @_cdecl("due")
 func due() {
-    let agreement = Agreement(unsettled: Cairn.input)
-    Cairn.output(decimal(agreement.rebate(for: agreement.units)))
+    let agreement = Agreement(id: Cairn.input)
+    let settled = Cairn.get(agreement.key("rebate-cents"))
+    Cairn.output(settled ?? decimal(agreement.rebate(for: agreement.units)))
 }
 
 /// `ID CENTS`: ends the agreement. The amount is in the input, so that each signature covers it.
@@ -72,9 +97,13 @@ struct Agreement {
         }
     }
 
-    init(unsettled id: Bytes) {
+    init(id: Bytes) {
         guard let terms = Cairn.get(name(id) + bytes("/terms")) else { Cairn.refuse("not-agreed") }
         self.init(terms)
+    }
+
+    init(unsettled id: Bytes) {
+        self.init(id: id)
         guard Cairn.get(key("rebate-cents")) == nil else { Cairn.refuse("already-settled") }
     }
 
@@ -91,16 +120,39 @@ struct Agreement {
 
     /// Records the caller's signature of the input, in place of their party's earlier one.
     func isSignedByBoth(_ subject: Bytes) -> Bool {
-        let member = hex(Cairn.caller.member)
+        let member = signer()
         guard member == seller || member == buyer else { Cairn.refuse("not-a-party") }
-        guard Cairn.hasRole("administrator") else { Cairn.refuse("not-an-administrator") }
-        let prefix = subject + bytes("/signed-by/")
-        let other = prefix + (member == seller ? buyer : seller)
-        let isComplete = Cairn.get(other) == Cairn.input
-        Cairn.set(prefix + member, isComplete ? [] : Cairn.input)
-        if isComplete { Cairn.set(other, []) } else { Cairn.event("signed", Cairn.input) }
-        return isComplete
+        let own = signatureKey(subject, by: member)
+        let other = signatureKey(subject, by: member == seller ? buyer : seller)
+        let otherInput = Cairn.get(other)
+        if otherInput == Cairn.input {
+            for key in [own, other] { Cairn.set(key, []) }
+            return true
+        }
+        Cairn.set(own, Cairn.input)
+        Cairn.event("signed", Cairn.input)
+        if let otherInput { Cairn.event("other-party-differs", otherInput) }
+        return false
     }
+}
+
+/// The member that the caller signs for.
+func signer() -> Bytes {
+    guard Cairn.hasRole("administrator") else { Cairn.refuse("not-an-administrator") }
+    return hex(Cairn.caller.member)
+}
+
+/// Too long to be an invoice's key.
+func signatureKey(_ subject: Bytes, by member: Bytes) -> Bytes {
+    subject + bytes("/signed-by/") + member
+}
+
+/// In upper-case ASCII, so that neither `inv-1` nor a pasted dash counts `INV-1` a second time.
+func invoiceKey(_ id: Bytes, _ invoice: Bytes) -> Bytes {
+    guard invoice.count <= 32, invoice.allSatisfy({ (0x21...0x7e).contains($0) }) else {
+        Cairn.refuse("bad-invoice-number")
+    }
+    return id + bytes("/invoice/") + invoice.map { (0x61...0x7a).contains($0) ? $0 - 0x20 : $0 }
 }
 
 func words(_ text: Bytes, count: ClosedRange<Int>) -> [Bytes] {
@@ -109,7 +161,7 @@ func words(_ text: Bytes, count: ClosedRange<Int>) -> [Bytes] {
     return words
 }
 
-/// A part of a key. With a slash, it could name another entry.
+/// An agreement's id. With a slash, it could name another entry.
 func name(_ word: Bytes) -> Bytes {
     guard word.count <= 32, !word.contains(UInt8(ascii: "/")) else { Cairn.refuse("bad-name") }
     return word

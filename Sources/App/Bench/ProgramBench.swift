@@ -11,6 +11,9 @@ import Wasm
 
 /// Calls of a program through the ledger in process, beside transactions of one record each.
 enum ProgramBench {
+    /// This many calls of `counter` fit into one person's share of a block's fuel.
+    private static let callsInFlight = 4_096
+
     static func run(seconds: Int, folder: BenchFolder) async throws -> BenchResult {
         do { try Wasmtime.load() } catch let failure as ExecutionFailure {
             throw CommandFailure(.server, "unavailable", failure.message, hint: failure.hint)
@@ -19,7 +22,8 @@ enum ProgramBench {
         let records = try await measure(seconds, at: folder.path + "/records") { node, author in
             try await LedgerLoad.prepare(count, writes: 1, author: author, node: node)
         }
-        let calls = try await measure(seconds, at: folder.path + "/calls") { node, author in
+        let calls = try await measure(seconds, at: folder.path + "/calls", inFlight: callsInFlight)
+        { node, author in
             @Sendable func signed(_ command: ProgramCommand) throws -> UnverifiedTransaction {
                 try LedgerLoad.signed(
                     command.bytes, to: .programs, by: author, at: node, Attachment())
@@ -40,7 +44,7 @@ enum ProgramBench {
 
     /// Submits transactions to a new node, as `LedgerBench` does.
     private static func measure(
-        _ seconds: Int, at path: String,
+        _ seconds: Int, at path: String, inFlight: Int = LedgerBench.inFlight,
         prepare: (CairnNode, LedgerLoad.Author) async throws -> [UnverifiedTransaction]
     ) async throws -> Measured {
         let data = DataDirectory(path)
@@ -49,7 +53,7 @@ enum ProgramBench {
         async let running: Void = node.engine.run { _ in }
         let prepared = try await prepare(node, LedgerLoad.enrol(node, data))
         let measured = await LedgerLoad.submit(
-            prepared, to: node, inFlight: LedgerBench.inFlight, seconds: seconds)
+            prepared, to: node, inFlight: inFlight, seconds: seconds)
         node.engine.stop()
         try await running
         try node.close()

@@ -22,7 +22,7 @@ final class BlockMemo {
     var decoder: (any EntryDecoder)?
     /// Whether the state has only what membership transactions wrote.
     var isMembershipOnly = false
-    var fuel = 0
+    var fuel: [[Identifier]: Int] = [:]
 
     /// The cache key for a transaction signed only by its author, or on their behalf.
     private struct AuthorityKey: Hashable {

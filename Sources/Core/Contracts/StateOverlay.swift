@@ -34,8 +34,8 @@ package struct StateOverlay {
         baseMembers = members
     }
 
-    /// The fuel that programs have used in this block. A refusal does not undo it.
-    package var blockFuel: Int {
+    /// The fuel that programs have used in this block, by account. A refusal does not undo it.
+    package var blockFuel: [[Identifier]: Int] {
         get { memo.fuel }
         nonmutating set { memo.fuel = newValue }
     }

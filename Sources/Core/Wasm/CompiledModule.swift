@@ -49,10 +49,17 @@ package final class CompiledModule: Sendable {
     package let methods: [String]
     private let instanceFuel: Int
     private let handle: UInt
+    /// The CPU time that compiling took on this machine. No contract may depend on it.
+    package let compileTime: Duration
+
+    /// Locked while its module compiles, so that a second thread waits and does not start over.
+    private final class Slot: Sendable {
+        let module = Mutex<CompiledModule?>(nil)
+    }
 
     /// The programs of four full ledgers. The least recently used one goes first.
     private static let cacheSize = 256
-    private static let cache = Mutex<[(code: Digest, module: CompiledModule)]>([])
+    private static let cache = Mutex<[(code: Digest, slot: Slot)]>([])
 
     /// The module with this digest, compiled at its first use. `imports` must always be the same.
     ///
@@ -60,24 +67,44 @@ package final class CompiledModule: Sendable {
     package static func cached(
         _ digest: Digest, imports: [WasmImport], code: () throws -> [UInt8]
     ) throws -> CompiledModule {
-        let known = cache.withLock { cache -> CompiledModule? in
-            guard let place = cache.lastIndex(where: { $0.code == digest }) else { return nil }
-            cache.append(cache.remove(at: place))
-            return cache.last?.module
+        let slot = cache.withLock { cache in
+            var entry = (code: digest, slot: Slot())
+            if let place = cache.lastIndex(where: { $0.code == digest }) {
+                entry = cache.remove(at: place)
+            }
+            if cache.count == cacheSize { cache.removeFirst() }
+            cache.append(entry)
+            return entry.slot
         }
-        if let known { return known }
-        let module = try CompiledModule(code(), imports: imports)
-        cache.withLock { $0 = $0.suffix(cacheSize - 1) + [(digest, module)] }
-        return module
+        return try slot.module.withLock { known in
+            let module = try known ?? CompiledModule(code(), imports: imports)
+            known = module
+            return module
+        }
     }
 
-    private init(_ code: [UInt8], imports: [WasmImport]) throws {
-        let metered = try MeteredModule(code, imports: imports)
+    /// Checks what `MeteredModule` does not, in linear time and without compiling.
+    ///
+    /// - Throws: `InvalidModule` or `ExecutionFailure`.
+    package static func validate(_ code: [UInt8]) throws {
         try Wasmtime.load()
         var message = cairn_wasm_message()
         guard cairn_wasm_validate(code, code.count, &message) else {
             throw InvalidModule("it is not valid WebAssembly: \(message.string)")
         }
+    }
+
+    private static var threadTime: Duration {
+        var time = timespec()
+        clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
+        return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
+    }
+
+    private init(_ code: [UInt8], imports: [WasmImport]) throws {
+        let metered = try MeteredModule(code, imports: imports)
+        try Self.validate(code)
+        var message = cairn_wasm_message()
+        let start = Self.threadTime
         let offered = imports.map {
             cairn_wasm_import(
                 name: strdup($0.name), parameters: $0.parameters, result_bits: $0.resultBits)
@@ -87,6 +114,7 @@ package final class CompiledModule: Sendable {
             metered.bytes, metered.bytes.count, offered, offered.count, &message)
         guard handle != 0 else { throw Self.failure("compile", message) }
         (self.handle, methods, instanceFuel) = (handle, metered.methods, metered.instanceFuel)
+        compileTime = Self.threadTime - start
     }
 
     deinit { cairn_wasm_free(handle) }

@@ -6,7 +6,7 @@ package struct MeteredModule {
     /// The exported functions without parameters and results, sorted.
     package private(set) var methods: [String] = []
     /// Of all functions.
-    package private(set) var weight = 0
+    private var weight = 0
     private(set) var bytes = MeteredModule.header
     /// The price of a new instance: its memory, table, globals and segments.
     private(set) var instanceFuel = 0

@@ -14,8 +14,8 @@ package enum WasmLimit {
     static let methods = 64
     static let parameters = 32
     static let locals = 1_024
-    /// Compiling takes more than linear time in the size of one function.
-    static let functionWeight = 40_000
+    /// Compiling can take time quadratic in the size of one function.
+    static let functionWeight = 20_000
     static let moduleWeight = 300_000
     /// The sum over the functions that have been entered and have not returned.
     static let stackWeight = 250_000

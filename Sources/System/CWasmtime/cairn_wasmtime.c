@@ -68,9 +68,9 @@ bool cairn_wasm_load(const char *path, cairn_wasm_message *message) {
 
     void *config = wasm_config_new();
     wasmtime_config_cranelift_nan_canonicalization_set(config, true);
-    // With the default register allocator, 3 kB of nested blocks take seconds to compile.
+    // The single-pass register allocator would compile faster, but wasmtime's documentation advises
+    // against it wherever security matters.
     wasmtime_config_cranelift_opt_level_set(config, OPTIMISE_NONE);
-    wasmtime_config_cranelift_regalloc_algorithm_set(config, REGISTERS_SINGLE_PASS);
     wasmtime_config_parallel_compilation_set(config, false);
     wasmtime_config_max_wasm_stack_set(config, GUEST_STACK);
     wasmtime_config_async_stack_size_set(config, STACK);

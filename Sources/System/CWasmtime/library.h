@@ -34,7 +34,7 @@ typedef union {
 typedef void *(*host_function)(void *environment, void *caller, slot *slots, size_t count);
 
 enum { KIND_I32 = 0, KIND_I64 = 1 };
-enum { OPTIMISE_NONE = 0, REGISTERS_SINGLE_PASS = 1 };
+enum { OPTIMISE_NONE = 0 };
 // From "out of bounds" to "unreachable". 0 is an overflow of the native stack.
 enum { TRAP_SPECIFIED_FIRST = 1, TRAP_SPECIFIED_LAST = 9 };
 
@@ -50,7 +50,6 @@ enum { TRAP_SPECIFIED_FIRST = 1, TRAP_SPECIFIED_LAST = 9 };
     F(void, wasmtime_config_async_stack_size_set, void *, size_t)                                 \
     F(void, wasmtime_config_cranelift_nan_canonicalization_set, void *, bool)                     \
     F(void, wasmtime_config_cranelift_opt_level_set, void *, uint8_t)                             \
-    F(void, wasmtime_config_cranelift_regalloc_algorithm_set, void *, uint8_t)                    \
     F(void, wasmtime_config_max_wasm_stack_set, void *, size_t)                                   \
     F(void, wasmtime_config_memory_guard_size_set, void *, uint64_t)                              \
     F(void, wasmtime_config_memory_init_cow_set, void *, bool)                                    \

@@ -31,7 +31,7 @@ struct ProgramCommandTests {
         for ledger in [main, trade] {
             try await Network.eventually("it takes transactions") {
                 let call = try await ledger.result(["call", "counter", "add", "1"])
-                return (call.stderr.contains("unknown-program"), "\(call)")
+                return (call.stderr.contains("has no program counter"), "\(call)")
             }
             try await ledger.decide(["deploy", project.module], "counter, with SHA-256 \(digest)")
             #expect(try await ledger.run("call", "counter", "add", "40").hasSuffix("output: 40\n"))
@@ -40,6 +40,9 @@ struct ProgramCommandTests {
         try await trade.refuses(["call", "counter", "add", "x"], "program refused: not-a-number")
         try await trade.refuses(["query", "counter", "add", "1"], "program-read-only")
         try await trade.refuses(["query", "count", "total"], "its programs are: counter")
+        try await trade.refuses(["call", "counter", "sub", "1"], "no such method; nothing was")
+        try await main.refuses(["call", "rebate", "agree", "1999"], "main has no program rebate")
+        try await trade.refuses(["pause", "count"], "trade has no program count")
         try await Ledger(network, "other").refuses(["list"], "channel")
 
         try await trade.decide(["pause", "counter"], "pause the program counter")

@@ -71,7 +71,7 @@ struct ProgramProjectTests {
         try #require(Data(base64Encoded: base64, options: .ignoreUnknownCharacters))
             .write(to: URL(filePath: project.module))
         try project.write(text("Examples/Rebate/tests.json"), to: "tests.json")
-        try await project.expectPassing(steps: 28)
+        try await project.expectPassing(steps: 48)
     }
 
     @Test func eachWrongExpectationFails() async throws {
@@ -83,8 +83,8 @@ struct ProgramProjectTests {
             (#""call":"add","input":"1","refused":"too-large""#, "accepted, expected too-large"),
             (#""call":"add","input":"1","events":[]"#, #"events are ["added"], expected []"#),
             (#""query":"total","state":{"key":"3"}"#, #"key is "", expected "3""#),
-            (#""query":"add","input":"1""#, "program-read-only"),
-            (#""call":"subtract""#, "unknown-method"),
+            (#""query":"add","input":"1""#, "read-only, expected success; the method writes"),
+            (#""call":"subtract""#, "unknown-method, expected success; the methods are add, total"),
         ]
         try project.write("[{" + steps.map(\.0).joined(separator: "},{") + "}]", to: "tests.json")
         let tested = try await project.run("test", project.module)

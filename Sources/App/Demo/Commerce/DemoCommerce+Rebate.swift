@@ -17,6 +17,9 @@ extension DemoCommerce {
             try await submit(
                 .deploy(name: "rebate", version: 1, code: .sha256(code)), on: channel, by: seller,
                 with: buyer.wallet)
+            try await waitUntil("the pharmacy lacks the program", log: layout.log(.pharmacy)) {
+                try await buyer.get("/api/v1/programs/rebate/state?channel=\(channel)") != nil
+            }
             let parties = [seller, buyer].compactMap(\.wallet.member?.description)
                 .joined(separator: " ")
             for (method, input) in [

@@ -81,7 +81,7 @@ struct EngineTests {
     }
 
     @Test func modulesOutsideTheRulesAreRefusedInWords() throws {
-        let long = String(repeating: "nop ", count: 39_000)
+        let long = String(repeating: "nop ", count: 19_000)
         let cases = [
             (#"(import "wasi" "random_get" (func)) (memory 1)"#, "wasi.random_get"),
             (#"(import "cairn" "time" (func)) (memory 1)"#, "signature"),
@@ -100,7 +100,7 @@ struct EngineTests {
             ("(memory 1) (func (local.set 0 (i32.const 0)))", "well-formed"),
             ("(memory 1) (func i32.add)", "not valid"),
             ("(memory 1) (func \(long) \(long))", "too large"),
-            ("(memory 1)" + String(repeating: "(func \(long))", count: 8), "too much code"),
+            ("(memory 1)" + String(repeating: "(func \(long))", count: 16), "too much code"),
         ]
         for (text, words) in cases {
             let code = try Guest.assemble(#"(module \#(text) (func (export "run")))"#)

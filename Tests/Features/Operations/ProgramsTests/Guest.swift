@@ -76,7 +76,9 @@ enum Guest {
         ("key", op("call $set", 0, 129, 0, 1), .programLimit),
         ("value", op("call $set", 0, 1, 0, 16_385), .programLimit),
         ("chatter", "(loop \(op("call $event", 100, 5, 0, 0)) (br 0))", .programLimit),
-        ("nameless", op("call $refuse", 0, 5), .programLimit),
+        ("nameless", op("call $refuse", 0, 5), .programBadName),
+        ("wordy", op("call $refuse", 100, 41), .programBadName),
+        ("overflow", "\(op("i32.div_s", -1 << 31, -1)) drop", .programTrap),
         ("decline", count + op("call $refuse", 100, 5), RefusalReason("refused-nurse")),
     ]
 

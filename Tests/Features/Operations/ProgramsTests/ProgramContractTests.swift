@@ -1,5 +1,7 @@
+import ChainStore
 import Contracts
 import LedgerCore
+@testable import Programs
 @testable import ProgramsContract
 import StandardContracts
 import Testing
@@ -18,7 +20,6 @@ final class ProgramContractTests {
         -> RefusalReason?
     {
         let code = try Guest.module(["run": body])
-        defer { state.blockFuel = 0 }
         return try attempt {
             try ProgramContract.deploy(code, as: name, version: version, atMs: 1, &$0)
         }
@@ -45,11 +46,53 @@ final class ProgramContractTests {
         #expect(try call("b") == .unknownProgram)
     }
 
-    @Test func refusedCallsUseUpTheBlock() throws {
+    @Test func noPersonOrMemberUsesUpTheBlock() throws {
         try deploy("a", Guest.op("memory.fill", 0, 0, -1))
-        for _ in 0..<20 { #expect(try call("a") == .programFuel) }
-        #expect(try call("a") == .blockFuel)
-        #expect(try deploy("b") == .blockFuel)
+        /// How many calls run, each of which takes a twentieth of the block.
+        func flood(_ member: UInt8, _ person: UInt8) throws -> Int {
+            let call = ProgramCall(
+                method: "run", input: [], member: try #require(Identifier(member..<member + 16)),
+                person: try #require(Identifier(person..<person + 16)), roles: [], timeMs: 1)
+            let reasons = try (0..<21).map { _ in
+                try attempt { try ProgramContract.call("a", call, in: .zero, &$0) }
+            }
+            #expect(reasons.last == .blockFuel)
+            return reasons.count { $0 == .programFuel }
+        }
+        #expect(try (1...4).map { try flood(1, $0) } == [7, 2, 1, 0])
+        #expect(try (2...7).map { try flood($0, 1) } == [4, 2, 2, 1, 1, 0])
+    }
+
+    @Test func aBlockDeploysWithoutCompiling() throws {
+        #expect(try deploy("a", "(i32.const 4711) drop") == nil)
+        let digest = Digest.sha256(try #require(try state.programCode("a")))
+        #expect(throws: CancellationError.self) {
+            try Program(digest) { throw CancellationError() }
+        }
+    }
+
+    @Test func aQuerySeesNoHalfOfATransfer() throws {
+        let store = MemoryLedgerStore()
+        let (from, to) = (
+            StateKey.programValue("a", key: [0]), StateKey.programValue("a", key: [1])
+        )
+        var moved: UInt8 = 0
+        func transfer() throws {
+            var commit = LedgerCommit(
+                height: UInt64(moved), head: [],
+                block: BlockPlace(
+                    position: ChainPosition(segment: 0, offset: 0, length: 1), firstLeaf: 0))
+            moved += 1
+            commit.stateWrites = [(from.bytes, [100 - moved]), (to.bytes, [moved])]
+            try store.commit(commit)
+        }
+        try transfer()
+        let balances = try ProgramRunner.readConsistently(store) { state in
+            let first = try state.value(from)
+            try transfer()
+            return [first, try state.value(to)]
+        }
+        #expect(balances == [[98], [2]])
     }
 
     @Test func aFullStateCanOnlyShrink() throws {

@@ -11,6 +11,7 @@ import NodeSupport
 @testable import Programs
 @testable import ProgramsContract
 import Proofs
+import Synchronization
 import Testing
 
 @Suite("Programs in a network")
@@ -19,12 +20,12 @@ struct ProgramNetworkTests {
         try await TestNetwork.with(["A", "B", "C"]) { network in
             try await badModulesAreRefused(network)
             try await theMajorityDecides(network)
+            try await slowAndOutdatedModulesGetNoVote(network)
             for (place, fault) in Guest.faults.enumerated() {
                 let reason = try await network[place % 3].administrator.call(fault.method)
                 #expect(reason == fault.reason, "\(fault.method)")
             }
-            #expect(try await network[1].enrol(.patient).call("count") == .policyNotMet)
-            #expect(try await network[2].enrol(.nurse).call("count") == nil)
+            try await allStaffAndNoPatientsCall(network)
             // A follower halts at a block whose refusals or writes differ from its own.
             try await network.agree()
             for member in network.members {
@@ -43,6 +44,18 @@ struct ProgramNetworkTests {
         }
     }
 
+    private func allStaffAndNoPatientsCall(_ network: TestNetwork) async throws {
+        let patient = try await network[1].enrol(.patient)
+        #expect(try await patient.call("count") == .policyNotMet)
+        let call = ProgramCommand.call(name: "faulty", method: "count", input: []).bytes
+        let error = await #expect(throws: SharingParty.Refused.self) {
+            try await patient.stamp("programs", call)
+        }
+        #expect(error?.reason.contains("only members' staff") == true)
+        // A role that writes no records.
+        try await network[2].enrol(.auditor).stamp("programs", call)
+    }
+
     private func badModulesAreRefused(_ network: TestNetwork) async throws {
         let (first, second) = (network[0].administrator, network[1].administrator)
         let whole = try Guest.faulty()
@@ -59,7 +72,7 @@ struct ProgramNetworkTests {
         #expect(try await second.approve(proposal) == .programInvalid)
         let vote = try second.signed(.approvals, Act.approve(proposal))
         let error = await #expect(throws: NodeError.self) {
-            try await ProgramPreflight(state: network[1].node.engine.state)
+            try await network[1].node.services[ProgramPreflight.self]
                 .validate(vote.intent, vote.stamps, nil)
         }
         #expect(error?.message.contains("not valid WebAssembly") == true)
@@ -87,6 +100,25 @@ struct ProgramNetworkTests {
         let upload = try first.signed(.programs, ProgramCommand.upload(code: code).bytes)
         #expect(
             try await first.submit(.approvals, Act.propose(upload.intent.bytes)) == .notProposable)
+    }
+
+    private func slowAndOutdatedModulesGetNoVote(_ network: TestNetwork) async throws {
+        let digest = Digest.sha256(try Guest.faulty())
+        var preflight = network[0].node.services[ProgramPreflight.self]
+        try await network.eventually("a node that did not vote compiles the program") {
+            preflight.runner.compiled.withLock { $0.contains(digest) }
+        }
+        preflight.compileTimeMax = .zero
+        for (version, words) in [(UInt32(1), "already deployed"), (2, "ms to compile")] {
+            let proposal = try await network[1].administrator.propose(
+                .deploy(name: "faulty", version: version, code: digest))
+            try await network.agree()
+            let vote = try network[0].administrator.signed(.approvals, Act.approve(proposal))
+            let error = await #expect(throws: NodeError.self) {
+                try await preflight.validate(vote.intent, vote.stamps, nil)
+            }
+            #expect(error?.message.contains(words) == true)
+        }
     }
 
     private func aChannelHasItsOwnVotesAndState(_ network: TestNetwork) async throws {

@@ -89,7 +89,7 @@ extension Acting {
         _ command: ProgramCommand, _ client: CairnHTTPClient, _ wallet: Wallet,
         _ about: [(String, String)] = []
     ) async throws {
-        if !output.json { Output.error("signing: \(command.summary)\n") }
+        if !output.json { Output.error("signing on \(channel.channel): \(command.summary)\n") }
         let status = try await client.contracts(channel: channel.channel)
         try await act(
             command.bytes, of: (ProgramCommands.contract, 1), status, client, wallet, about: about)

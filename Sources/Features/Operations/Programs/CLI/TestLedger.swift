@@ -27,7 +27,7 @@ struct TestLedger {
     /// Runs a step in a block of its own, and compares the outcome with what it expects.
     mutating func run(_ step: TestStep) throws -> Result {
         timeMs = step.timeMs ?? timeMs
-        state.blockFuel = 0
+        state.blockFuel = [:]
         func id(_ byte: UInt8) throws -> Identifier {
             try Identifier(field: [UInt8](repeating: byte, count: 16).field, of: "id")
         }
@@ -48,15 +48,25 @@ struct TestLedger {
             refusal = error.reason
         }
         return Result(
-            method: step.method, fuel: done?.fuel ?? state.blockFuel,
+            method: step.method, fuel: done?.fuel ?? state.blockFuel[[], default: 0],
             failures: try failures(of: step, done, refusal?.rawValue))
+    }
+
+    private func explanation(of refusal: String) throws -> String? {
+        if refusal.hasPrefix("refused-") { return nil }
+        let reason = RefusalReason(refusal)
+        guard reason == .unknownMethod else { return reason.programExplanation }
+        let methods = try state.program(Self.name)?.methods ?? []
+        return "the methods are \(methods.joined(separator: ", ")) (exported functions with a "
+            + "lower-case initial, and without parameters and results)"
     }
 
     private func failures(of step: TestStep, _ done: ProgramResult?, _ refusal: String?) throws
         -> [String]
     {
         guard [step.refused, step.refused.map { "refused-" + $0 }].contains(refusal) else {
-            return ["\(refusal ?? "accepted"), expected \(step.refused ?? "success")"]
+            let failure = "\(refusal ?? "accepted"), expected \(step.refused ?? "success")"
+            return [failure] + [try refusal.flatMap(explanation)].compactMap { $0 }
         }
         var failures: [String] = []
         func compare(_ what: String, _ found: [UInt8], _ expected: [UInt8]?) {

@@ -47,6 +47,8 @@ package struct Program: Sendable {
 
     /// The names that can be called, sorted.
     package var methods: [String] { module.methods }
+    /// The CPU time that compiling took on this machine. No contract may depend on it.
+    package var compileTime: Duration { module.compileTime }
 
     /// Checks and compiles a module.
     ///

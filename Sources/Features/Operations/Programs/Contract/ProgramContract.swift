@@ -16,6 +16,7 @@ package enum ProgramContract: GovernedContract {
         switch ProgramCommand(bytes: transaction.intent.command) {
         case .upload(let code):
             try authority.require(.role(.administrator), at: authority.member)
+            try payForChecking(code, authority, state)
             try upload(code, by: authority.member, &state)
         case .call(let name, let method, let input):
             let roles = authority.signers.first { $0.person == authority.author }?.roles ?? []
@@ -45,6 +46,7 @@ package enum ProgramContract: GovernedContract {
             guard let code = try state.uploadedCode(digest, by: authority.member) else {
                 throw Refusal(.unknownCode)
             }
+            try payForChecking(code, authority, state)
             try deploy(code, as: name, version: version, atMs: context.timeMs, &state)
         case .pause(let name): try pause(name, true, &state)
         case .resume(let name): try pause(name, false, &state)
@@ -52,14 +54,20 @@ package enum ProgramContract: GovernedContract {
         }
     }
 
-    private static func isOfStaff(_ role: String) -> Bool {
+    /// Whether a role may call programs.
+    package static func isOfStaff(_ role: String) -> Bool {
         role != Role.patient.rawValue && role != Role.guardian.rawValue
     }
 
-    /// Checks a module as far as that is possible without wasmtime, at the block's expense.
-    private static func check(_ code: [UInt8], _ state: StateOverlay) throws -> MeteredModule {
-        guard state.blockFuel < Fuel.perBlock else { throw Refusal(.blockFuel) }
-        state.blockFuel += Fuel.call + code.count * Fuel.uploadedByte
+    private static func payForChecking(
+        _ code: [UInt8], _ authority: Authority, _ state: StateOverlay
+    ) throws {
+        try FuelAccount(member: authority.member, person: authority.author, state)
+            .charge(Fuel.call + code.count * Fuel.uploadedByte, state)
+    }
+
+    /// Checks a module as far as that is possible without wasmtime.
+    private static func check(_ code: [UInt8]) throws -> MeteredModule {
         do {
             return try MeteredModule(code, imports: ProgramHost.imports)
         } catch is InvalidModule {
@@ -70,7 +78,7 @@ package enum ProgramContract: GovernedContract {
     private static func upload(_ code: [UInt8], by member: Identifier, _ state: inout StateOverlay)
         throws
     {
-        _ = try check(code, state)
+        _ = try check(code)
         let digest = Digest.sha256(code)
         var kept = try state.list(.uploads(of: member))
         kept.items = kept.items.filter { $0 != digest.description } + [digest.description]
@@ -95,13 +103,11 @@ package enum ProgramContract: GovernedContract {
             all.items = (all.items + [name]).sorted()
             state.set(.programs, all)
         }
-        let weight = try check(code, state).weight
-        do {
-            program.methods = try Program(code: code).methods
-        } catch is InvalidProgram {
+        program.methods = try check(code).methods
+        // Compiling can take seconds, so nodes do that outside the block.
+        do { try CompiledModule.validate(code) } catch is InvalidModule {
             throw Refusal(.programInvalid)
         }
-        state.blockFuel += weight * Fuel.compiledUnit
         program.version = version
         program.code = Digest.sha256(code).bytes.field
         program.codeBytes = UInt32(code.count)
@@ -124,11 +130,11 @@ package enum ProgramContract: GovernedContract {
     ) throws -> ProgramResult {
         guard var program = try state.program(name) else { throw Refusal(.unknownProgram) }
         guard !program.paused else { throw Refusal(.programPaused) }
-        guard state.blockFuel < Fuel.perBlock else { throw Refusal(.blockFuel) }
+        let account = try FuelAccount(member: call.member, person: call.person, state)
         let digest = try Digest(field: program.code, of: "program")
         let result = try Program(digest) { try state.programCode(name) ?? [] }
             .run(call, readOnly: false) { try state.bytes(.programValue(name, key: $0)) }
-        state.blockFuel += result.fuel
+        account.charge(result.fuel, state)
         if let reason = result.refusal { throw Refusal(reason) }
 
         // The order does not matter: the keys differ, and only the final size is judged.

@@ -26,7 +26,7 @@ struct ProgramHost {
     mutating func serve(_ guest: HostCall, read: ([UInt8]) throws -> [UInt8]?) throws -> Int {
         try guest.pay(Fuel.hostCall)
         switch Self.functions[guest.function].function {
-        case .input: return try guest.give(call.input, at: guest[0], room: guest[1])
+        case .input: return try guest.give(call.input, at: guest[0], capacity: guest[1])
         case .output:
             result.output = try guest.take(0, atMost: ProgramLimit.valueBytes)
             try guest.pay(Fuel.write + result.output.count * Fuel.writtenByte)
@@ -34,7 +34,7 @@ struct ProgramHost {
             let key = try guest.take(0, atMost: ProgramLimit.keyBytes)
             try guest.pay(Fuel.read)
             guard let value = try result.writes[key] ?? read(key), !value.isEmpty else { return -1 }
-            return try guest.give(value, at: guest[2], room: guest[3])
+            return try guest.give(value, at: guest[2], capacity: guest[3])
         case .set:
             let key = try guest.take(0, atMost: ProgramLimit.keyBytes)
             let value = try guest.take(2, atMost: ProgramLimit.valueBytes)
@@ -42,7 +42,7 @@ struct ProgramHost {
             result.writes[key] = value
         case .caller:
             let ids = call.member.bytes + call.person.bytes
-            return try guest.give(ids, at: guest[0], room: ids.count)
+            return try guest.give(ids, at: guest[0], capacity: ids.count)
         case .hasRole:
             let role = try guest.take(0, atMost: WireLimit.nameBytes)
             return call.roles.contains { $0.utf8.elementsEqual(role) } ? 1 : 0
@@ -77,15 +77,16 @@ extension HostCall {
     }
 
     fileprivate func takeName() throws -> String {
+        guard self[1] <= ProgramLimit.nameBytes else { throw Refusal(.programBadName) }
         let name = String(decoding: try take(0, atMost: ProgramLimit.nameBytes), as: UTF8.self)
-        guard Name.isValid(name) else { throw Refusal(.programLimit) }
+        guard Name.isValid(name) else { throw Refusal(.programBadName) }
         return name
     }
 
     /// Copies what fits, and returns the whole count.
-    fileprivate func give(_ bytes: [UInt8], at address: Int, room: Int) throws -> Int {
+    fileprivate func give(_ bytes: [UInt8], at address: Int, capacity: Int) throws -> Int {
         try pay(bytes.count)
-        let fitting = bytes.prefix(room)
+        let fitting = bytes.prefix(capacity)
         try memory(at: address, count: fitting.count).copyBytes(from: fitting)
         return bytes.count
     }

@@ -28,7 +28,7 @@ package enum ProgramLimit {
 package enum Fuel {
     /// The most for one call or query.
     package static let perCall = 50_000_000
-    /// A block that has used this much refuses further calls, uploads and deployments.
+    /// For a block's calls, uploads and deployments, shared by `FuelAccount`.
     static let perBlock = 1_000_000_000
     static let call = 10_000
     static let hostCall = 200
@@ -37,6 +37,4 @@ package enum Fuel {
     /// Keeps what a block writes to about 10 MB.
     static let writtenByte = 100
     static let uploadedByte = 200
-    /// For each unit of a module's weight.
-    static let compiledUnit = 20_000
 }

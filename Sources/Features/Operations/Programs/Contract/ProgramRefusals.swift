@@ -12,6 +12,7 @@ extension RefusalReason {
     package static let programMemory = RefusalReason("program-memory")
     package static let programStack = RefusalReason("program-stack")
     package static let programLimit = RefusalReason("program-limit")
+    package static let programBadName = RefusalReason("program-bad-name")
     package static let programReadOnly = RefusalReason("program-read-only")
     package static let programsFull = RefusalReason("programs-full")
     package static let blockFuel = RefusalReason("block-fuel")
@@ -40,10 +41,12 @@ extension RefusalReason {
         case .programFuel: "the program ran out of fuel"
         case .programMemory: "the program asked for more memory than it may have"
         case .programStack: "the program's calls are nested too deeply"
-        case .programLimit: "an input, output, key, value, event, name or the state exceeds a limit"
+        case .programLimit: "an input, output, key, value, event or the state exceeds a limit"
+        case .programBadName:
+            "event names and refusal reasons must match [a-z0-9-]{1,\(ProgramLimit.nameBytes)}"
         case .programReadOnly: "the method writes, so it must be called and not queried"
         case .programsFull: "the ledger has \(ProgramLimit.programs) programs already"
-        case .blockFuel: "the block had no fuel left; try again"
+        case .blockFuel: "the caller's share of the block's fuel was used up; try again"
         case _ where rawValue.hasPrefix(Self.programPrefix):
             "the program refused: \(rawValue.dropFirst(Self.programPrefix.count))"
         default: nil

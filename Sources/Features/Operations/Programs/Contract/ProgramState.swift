@@ -56,16 +56,12 @@ extension StateOverlay {
     }
 
     /// Runs a method, even of a paused program, and changes nothing. Blocks the thread meanwhile.
-    ///
-    /// - Parameter readOnly: if `false`, the result shows what a call would write.
-    package func queryProgram(_ name: String, _ call: ProgramCall, readOnly: Bool = true) throws
-        -> ProgramResult
-    {
+    package func queryProgram(_ name: String, _ call: ProgramCall) throws -> ProgramResult {
         // A block may be applied meanwhile, so the digest is taken from the code itself.
         guard let code = try programCode(name) else {
             return ProgramResult(refusal: .unknownProgram)
         }
-        return try Program(code: code).run(call, readOnly: readOnly) {
+        return try Program(code: code).run(call, readOnly: true) {
             try bytes(.programValue(name, key: $0))
         }
     }

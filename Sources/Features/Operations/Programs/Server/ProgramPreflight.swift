@@ -1,18 +1,22 @@
 import AccessPolicy
+import CivilTime
 import Contracts
 import FeatureKit
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import ProgramsContract
-import Threads
-import Wasm
 
 /// Keeps a node from submitting what would halt it: it compiles a module before it uploads or votes
 /// for it. So the majority that deploys a program can also run it.
+///
+/// It also stops calls that were meant for another channel: a chain keeps refused inputs too.
 struct ProgramPreflight: IntentValidator, ChannelValidator {
     /// Of the main ledger, which knows all people.
     let state: LedgerState
+    let runner: ProgramRunner
+    /// A block that calls a program right after its deployment or a restart can wait this long.
+    var compileTimeMax = Duration.seconds(3)
 
     func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?) async throws {
         try await check(intent, stamps, on: state)
@@ -26,10 +30,21 @@ struct ProgramPreflight: IntentValidator, ChannelValidator {
         guard let act = try act(of: intent, on: ledger),
             act.contract == Contracts.Name.programs.rawValue
         else { return }
+        let roles = try state.person(intent.author)?.roles ?? []
+        guard roles.contains(where: ProgramContract.isOfStaff) else {
+            throw NodeError(.forbidden, "only members' staff can use programs")
+        }
         do {
             switch ProgramCommand(bytes: act.command) {
             case .upload(let code): try await compile(code, for: intent, stamps)
-            case .deploy(_, _, let digest):
+            case .deploy(let name, let version, let digest):
+                let current = try ledger.overlay.program(name)?.version ?? 0
+                // A direct deployment may be a retry, which only the ledger can tell.
+                guard version > current || intent.contract == act.contract else {
+                    throw NodeError(
+                        .conflict, "version \(version) of the program \(name) is already deployed",
+                        hint: "the proposer must deploy the module again, as the next version")
+                }
                 guard let member = try state.person(act.author).flatMap({ Identifier($0.member) }),
                     let code = try ledger.overlay.uploadedCode(digest, by: member)
                 else {
@@ -39,14 +54,32 @@ struct ProgramPreflight: IntentValidator, ChannelValidator {
                         hint: "the proposer must deploy it again")
                 }
                 try await compile(code, for: intent, stamps)
-            case .call: try Wasmtime.load()
-            case .pause, .resume, nil: break
+            case .call(let name, let method, _):
+                guard try program(name, of: intent, on: ledger).methods.contains(method) else {
+                    throw Self.missing("the program \(name) has no such method")
+                }
+                try await runner.compile(name, in: ledger)
+            case .pause(let name), .resume(let name): _ = try program(name, of: intent, on: ledger)
+            case nil: break
             }
         } catch let invalid as InvalidProgram {
             throw NodeError(.unprocessable, "the module cannot be a program: \(invalid.message)")
         } catch let failure as ExecutionFailure {
             throw NodeError(.unavailable, failure.message, hint: failure.hint)
         }
+    }
+
+    private func program(_ name: String, of intent: Intent, on ledger: LedgerState) throws
+        -> WireProgramState
+    {
+        if let program = try ledger.overlay.program(name) { return program }
+        throw Self.missing("the channel \(intent.channel) has no program \(name)")
+    }
+
+    private static func missing(_ message: String) -> NodeError {
+        NodeError(
+            .notFound, message + "; nothing was submitted",
+            hint: "check --channel; `cairn program list` shows a channel's programs and methods")
     }
 
     /// What an intent proposes or approves, or else itself.
@@ -83,6 +116,13 @@ struct ProgramPreflight: IntentValidator, ChannelValidator {
         } catch is StampProblem {
             return
         }
-        if isByAdministrator { _ = try await BlockingPool.run { try Program(code: code) } }
+        guard isByAdministrator else { return }
+        let time = try await runner.perform(on: .proposed) { try Program(code: code).compileTime }
+        guard time <= compileTimeMax else {
+            throw NodeError(
+                .unprocessable,
+                "the module takes \(time.ms) ms to compile; the limit is \(compileTimeMax.ms)",
+                hint: "optimise it for size, or split its largest functions")
+        }
     }
 }

@@ -95,7 +95,7 @@ struct ProgramHandler: RouteHandler {
             member: caller.member, person: caller.person, roles: roles,
             timeMs: max(clock(), try ledger.engine.head.tip.timeMs))
         do {
-            let result = try await BlockingPool.run { try state.overlay.queryProgram(name, call) }
+            let result = try await node.services[ProgramRunner.self].query(name, call, in: state)
             return ProgramAnswer(
                 output: ProgramBytes(result.output), refusal: result.refusal?.rawValue,
                 fuel: result.fuel)
