@@ -290,6 +290,7 @@ let system: [Target] = [
         name: "CSealedVFS", path: "Sources/System/CSealedVFS",
         linkerSettings: [.linkedLibrary("sqlite3")]),
     .target(name: "CCatalogs", path: "Sources/System/CCatalogs", exclude: ["po"]),
+    .target(name: "CConformances", path: "Sources/System/CConformances"),
     .target(name: "CWasmtime", path: "Sources/System/CWasmtime"),
     .target(name: "CPKCS11", path: "Sources/System/CPKCS11"),
     .target(
@@ -342,7 +343,10 @@ let core: [Target] = [
 let services: [Target] = [
     target(
         .services, "NodeSupport",
-        ["FHIR", "IPFSBackend", "Identity", "Ordering", "S3Backend", "StandardContracts"]),
+        [
+            "CConformances", "FHIR", "IPFSBackend", "Identity", "Ordering", "S3Backend",
+            "StandardContracts",
+        ]),
     target(.services, "LedgerRuntime", ["ChainStore", "Etcd", "NodeSupport", "SearchIndex"]),
     target(.services, "Replication", ["EtcdOrdering", "LedgerRuntime"]),
     target(.services, "RecordStore", ["FHIRSearch", "Replication", "VaultSharing"]),
@@ -359,7 +363,7 @@ let services: [Target] = [
 let api: [Target] = [
     target(
         .api, "ConsoleAssets", ["LedgerCore", httpTypes, hummingbird],
-        resources: [.embedInCode("Assets")]),
+        resources: [.embedInCode("Assets")], settings: unoptimised),
     target(.api, "CLIKit", ["CairnClient", "FeatureKit", arguments], settings: sizeOptimised),
     target(
         .api, "HTTPKit",

@@ -61,7 +61,8 @@ package final class FeatureServices: Sendable {
         let key = ObjectIdentifier(point)
         let conforming = state.withLock { state -> [any Sendable] in
             if let known = state.byPoint[key] { return known }
-            let found = state.services.filter { $0 is Point }
+            let conformers = Conformers(to: point)
+            let found = state.services.filter { conformers.mayInclude(type(of: $0)) && $0 is Point }
             state.byPoint[key] = found
             return found
         }
@@ -71,5 +72,8 @@ package final class FeatureServices: Sendable {
 
 extension [any Feature.Type] {
     /// The features that take part in an extension point, such as `any IndexContributor.Type`.
-    package func all<Point>(_ point: Point.Type) -> [Point] { compactMap { $0 as? Point } }
+    package func all<Point>(_ point: Point.Type) -> [Point] {
+        let conformers = Conformers(to: point)
+        return compactMap { conformers.mayInclude($0) ? $0 as? Point : nil }
+    }
 }

@@ -44,8 +44,9 @@ struct Encoding: Sendable {
         guard name.hasPrefix("X"), digits.count == sequence.count - 1, digits.count % 2 == 0,
             !digits.isEmpty
         else { return nil }
-        let bytes = stride(from: 0, to: digits.count, by: 2).map {
-            UInt8(digits[$0] * 16 + digits[$0 + 1])
+        let bytes = stride(from: 0, to: digits.count, by: 2).map { (index: Int) -> UInt8 in
+            let (high, low) = (digits[index], digits[index + 1])
+            return UInt8(high * 16 + low)
         }
         return charset.decoded(bytes) ?? Charset.latin1.decoded(bytes)
     }

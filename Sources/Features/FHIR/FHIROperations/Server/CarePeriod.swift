@@ -30,9 +30,13 @@ struct CarePeriod {
     /// every period.
     func overlaps(_ resource: JSONView) -> Bool {
         guard !isUnbounded, let date = resource.clinicalDate else { return true }
-        let spans = Self.spanPaths.flatMap { path in
+        let elements: [JSONView] = Self.spanPaths.flatMap { path in
             path.reduce([resource]) { views, name in views.flatMap { $0.items(name) } }
-        }.flatMap { [$0] + $0.items("event") + ($0["repeat"]?.items("boundsPeriod") ?? []) }
+        }
+        let spans = elements.flatMap { element -> [JSONView] in
+            let bounds: [JSONView] = element["repeat"]?.items("boundsPeriod") ?? []
+            return [element] + element.items("event") + bounds
+        }
         let times = spans.flatMap { [$0.string, $0["start"]?.string, $0["end"]?.string] }
             .compactMap { $0.flatMap(FHIRTime.range) }
         let lowMs = times.map(\.lowMs).reduce(

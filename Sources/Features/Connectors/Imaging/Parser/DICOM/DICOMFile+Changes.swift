@@ -58,10 +58,9 @@ extension DICOMFile {
         var times = [text(0x0008_0015)]
         times += dataSet.items(0x0400_0561).map { text(0x0400_0562, in: $0) }
         times.append(text(0x0008_0012).map { $0 + (text(0x0008_0013) ?? "") })
-        return times.compactMap { $0?.prefix { $0.isASCII && $0.isNumber } }.filter {
-            $0.count >= 8
-        }
-        .map { String(($0 + "000000").prefix(14)) }.max()
+        let digits: [Substring] = times.compactMap { $0?.prefix { $0.isASCII && $0.isNumber } }
+        let dated = digits.filter { $0.count >= 8 }
+        return dated.map { String(($0 + "000000").prefix(14)) }.max()
     }
 
     /// The public attributes and pixels of an uncompressed file, in a form for comparing two.
