@@ -8,19 +8,21 @@ import time
 import urllib.request
 
 SECONDS_MAX = 30
+# The same engine without the browser around it, which takes half the CPU.
+HEADLESS_SHELL = "/usr/bin/chromium-headless-shell"
 
 
 class Browser:
     """Headless Chromium over WebDriver (W3C)."""
 
-    def __init__(self, port, width=1280, height=860, dark=False):
+    def __init__(self, port, width=1280, height=860, dark=False, binary="/usr/bin/chromium"):
         self.url = f"http://127.0.0.1:{port}/session"
-        arguments = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
-                     "--hide-scrollbars", f"--window-size={width},{height}",
+        arguments = ["--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
+                     "--hide-scrollbars", "--accept-lang=en-US,en", f"--window-size={width},{height}",
                      # The address bar is a web page too.
                      "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup"]
         made = self.ask("POST", "", {"capabilities": {"alwaysMatch": {
-            "browserName": "chrome", "goog:chromeOptions": {"args": arguments}}}})
+            "browserName": "chrome", "goog:chromeOptions": {"binary": binary, "args": arguments}}}})
         self.url += "/" + made["sessionId"]
         self.devtools("Emulation.setDeviceMetricsOverride", {
             "width": width, "height": height, "deviceScaleFactor": 1, "mobile": False})

@@ -30,6 +30,7 @@ needed=(
 if [ "${1:-}" = --tests ]; then
     needed+=(
         curl:bin/curl openssl:bin/openssl chromium:bin/chromium chromium-driver:bin/chromedriver
+        chromium-headless-shell:bin/chromium-headless-shell
         zbar-tools:bin/zbarimg golang-go:bin/go softhsm2:bin/softhsm2-util xz-utils:bin/xz
         python3-aiosmtpd:lib/python3/dist-packages/aiosmtpd/smtp.py
         mosquitto:sbin/mosquitto mosquitto-clients:bin/mosquitto_pub

@@ -10,16 +10,15 @@ step() { printf '\n== %s (%ds)\n' "$1" "$SECONDS"; }
 Scripts/check-swift.sh || exit 1
 Scripts/install-packages.sh || exit 1
 
-# Fetching dependencies and installing the tests' packages leave the cores mostly idle, so they run
-# beside the format check. The build repeats a fetch that failed, and says why.
-step "set-up and format"
+# The build repeats a fetch that failed, and says why.
+step "set-up"
 [ -e Package.resolved ] || tuned_swift package --scratch-path "$build_folder" resolve &>/dev/null &
 fetching=$!
+# Its findings appear at once. The build does not wait for it, since planning leaves a core idle.
 Scripts/lint.sh &
 linting=$!
 failed=0
 Scripts/install-packages.sh --tests || failed=1
-wait "$linting" || failed=1
 wait "$fetching"
 [ "$failed" -eq 0 ] || exit 1
 
@@ -46,6 +45,8 @@ step "build"
 # The plan that `make build` leaves behind would also compile the dependencies' tools, protoc too.
 tuned_swift build "${build_flags[@]}" --build-tests --disable-xctest \
     --disable-build-manifest-caching || exit 1
+# Once more, so that the output ends with the findings.
+wait "$linting" || Scripts/lint.sh || exit 1
 wait "$installing" || [ -z "${CI:-}" ] || exit 1
 Scripts/wasmtime.sh .build/release || exit 1
 
@@ -70,8 +71,8 @@ memory_suffices() {
 # A killed process loses nothing that it wrote, synced or not, so waiting for a disk proves nothing
 # here. `make soak` and the vault's own tests use the disk all the same, and so does a set TMPDIR.
 scratch=
-fuzzing=
-trap '[ -z "$fuzzing" ] || kill -- "-$fuzzing" 2>/dev/null; [ -z "$scratch" ] || rm -rf "$scratch"' EXIT
+background=
+trap '[ -z "$background" ] || kill -- "-$background" 2>/dev/null; [ -z "$scratch" ] || rm -rf "$scratch"' EXIT
 trap 'exit 130' INT TERM
 if [ -z "${TMPDIR:-}${CAIRN_SOAK:-}" ] && memory_suffices; then
     scratch=$(mktemp -d /dev/shm/cairn.XXXXXX) && chmod 1777 "$scratch" && export TMPDIR=$scratch
@@ -81,11 +82,12 @@ fi
 # The results of all parts, so that the output ends with every failure.
 results=.build/test-results.txt
 : >"$results"
+width=--experimental-maximum-parallelization-width
 
 # Runs tests and says what came of it. Their own exit code decides; no report, or an empty one, is a
 # failure as well.
 run_tests() {
-    local report=.build/test-report.xml code summary
+    local report=${xunit:-.build/test-report.xml} code summary
     rm -f "$report"
     # `swift test` would first load the package graph again, for up to 17 seconds.
     .build/release/cairnPackageTests.xctest --testing-library swift-testing \
@@ -102,7 +104,7 @@ run_tests() {
 # starve nobody. What fails all the same runs once more, alone, and counts if it fails again. It is
 # named in any case: find out why it needs the machine for itself.
 run_timed_tests() {
-    local width=--experimental-maximum-parallelization-width again
+    local again
     run_tests "$width" 8 "$@" && return
     again=$(Scripts/summarise-tests.py --failed .build/test-report.xml) && [ -n "$again" ] || return 1
     step "once more, alone: $again"
@@ -116,25 +118,31 @@ divided() {
         sed -E 's|^Tests/([^/]+/){0,2}([^/]+Tests)/(.*/)?([^/]+)\.swift$|\2\\.\4|' | paste -sd '|'
 }
 
-# Builds the fuzzers behind the calculations, and fuzzes for ten minutes behind the tests with
-# processes, which mostly wait: with the lowest priority it takes what they leave of two cores. A
+# Runs a command or function with a niceness, so that it takes what the tests leave of the cores. A
 # process group of its own, to be ended whole.
-fuzz() {
+start_background() {
     set -m
-    nice -n 19 Tests/Fuzzing/run.sh "$1" </dev/null >.build/fuzz.out 2>&1 &
-    fuzzing=$!
+    { renice -n "$1" -p "$BASHPID" >/dev/null; "${@:2}"; } </dev/null &>.build/background.out &
+    background=$!
     set +m
 }
 
-# Waits for that, and says what came of it.
-end_fuzzing() {
+# Waits for that, and prints a heading and the lines of its output that `tail -n` selects.
+end_background() {
     local code
     step "$1"
-    wait "$fuzzing"
+    wait "$background"
     code=$?
-    fuzzing=
-    tail -n 60 .build/fuzz.out
+    background=
+    tail -n "$2" .build/background.out
     return "$code"
+}
+
+# Calculations that wait for nothing, and so may be slowed down at will.
+untimed='^(CairnClient|Contracts|FHIR(|Path|Search|XML)|Fuzzing|Identity|LedgerCore|SampleData|Tidy)Tests\.'
+
+run_untimed_tests() {
+    xunit=.build/untimed-report.xml run_tests "$@" --filter "$untimed" --skip "$timed"
 }
 
 # Tests with nodes in this process, or with providers or servers that must answer in time.
@@ -146,13 +154,15 @@ if [ -n "${TEST_FILTER:-}" ]; then
     run_tests --filter "$TEST_FILTER"
 else
     # Apart, so that long calculations keep no process waiting for its test.
-    [ -z "${CAIRN_SOAK:-}" ] || fuzz build
+    [ -z "${CAIRN_SOAK:-}" ] || start_background 19 Tests/Fuzzing/run.sh build
     if [[ ${SOAK_PART:-1/1} == 1/* ]]; then
-        run_tests --skip SystemTests --skip "$timed" || failed=1
+        run_tests --skip SystemTests --skip "$timed" --skip "$untimed" || failed=1
+        [ -z "${CAIRN_SOAK:-}" ] || run_untimed_tests || failed=1
         step "test, nodes and services"
         run_timed_tests --filter "$timed" --skip '^PromiseTests\.' || failed=1
         # Apart: these are the longest, and their many members use a core's third even while idle.
         step "test, whole networks"
+        [ -n "${CAIRN_SOAK:-}" ] || start_background 10 run_untimed_tests "$width" 2
         run_timed_tests --filter 'WholePathTests|^PromiseTests\.' || failed=1
         processes=SystemTests
     else
@@ -160,13 +170,15 @@ else
         processes="($(divided Tests/App/SystemTests))/"
     fi
     if [ -n "${CAIRN_SOAK:-}" ]; then
-        end_fuzzing "build the fuzzers" || failed=1
-        fuzz 600
+        end_background "build the fuzzers" 60 || failed=1
+        start_background 19 Tests/Fuzzing/run.sh 600
     fi
     step "test, with processes"
     run_timed_tests --filter "$processes" --skip WholePathTests || failed=1
     if [ -n "${CAIRN_SOAK:-}" ]; then
-        end_fuzzing "fuzz" || failed=1
+        end_background "fuzz" 60 || failed=1
+    elif [ -n "$background" ]; then
+        end_background "test, calculations" +1 || failed=1
     fi
     step "all parts"
     grep -v '^slow: ' "$results"

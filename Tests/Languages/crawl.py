@@ -13,7 +13,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
 sys.path.append(str(ROOT / "Scripts"))
-from browser import Browser, driver  # noqa: E402
+from browser import HEADLESS_SHELL, Browser, driver  # noqa: E402
 from untranslated import Vocabulary  # noqa: E402
 
 WIDTH = 390
@@ -141,7 +141,7 @@ def main() -> int:
     options = parser.parse_args()
     program, port = driver()
     try:
-        crawl = Crawl(Browser(port, WIDTH), options.url)
+        crawl = Crawl(Browser(port, WIDTH, binary=HEADLESS_SHELL), options.url)
         try:
             crawl.run(options.patient)
         finally:

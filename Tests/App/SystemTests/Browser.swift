@@ -1,5 +1,9 @@
+import AsyncHTTPClient
 import Foundation
 import LocalEtcd
+import NIOCore
+import NIOHTTP1
+import TestSupport
 
 /// Headless Chromium, driven over WebDriver (W3C) by Debian's chromium-driver. Both are killed when
 /// nobody holds this any more.
@@ -9,7 +13,11 @@ final class Browser: Sendable {
     }
 
     /// For an answer of the driver: a page that loads, a browser that starts on a busy machine.
-    private static let answerSecondsMax = 120.0
+    private static let answerTimeMax = TimeAmount.seconds(120)
+    /// Enough for a picture of a long page.
+    private static let answerBytesMax = 64 << 20
+    /// The headless shell is the same engine without the browser around it, and takes half the CPU.
+    private static let binary = "/usr/bin/" + (Soak.isOn ? "chromium" : "chromium-headless-shell")
 
     private let driver: ChildProcess
     private let url: String
@@ -25,8 +33,8 @@ final class Browser: Sendable {
     static func start(width: Int, height: Int = 900, isDark: Bool = false, flags: [String] = [])
         async throws -> Browser
     {
-        guard FileManager.default.isExecutableFile(atPath: program) else {
-            throw Problem(description: "\(program) is missing: Scripts/install-packages.sh --tests")
+        for path in [program, binary] where !FileManager.default.isExecutableFile(atPath: path) {
+            throw Problem(description: "\(path) is missing: Scripts/install-packages.sh --tests")
         }
         // With port 0 it takes one that is free for IPv6, and fails if IPv4 has that in use.
         let port = try LoopbackPorts.reserve()
@@ -40,12 +48,13 @@ final class Browser: Sendable {
         }
         let url = "http://127.0.0.1:\(port)"
         let options: [String: Any] = [
+            "binary": binary,
             "args": [
-                "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
-                "--hide-scrollbars", "--window-size=\(width),\(height)",
+                "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
+                "--hide-scrollbars", "--accept-lang=en-US,en", "--window-size=\(width),\(height)",
                 // The address bar is a web page too, and a third of the cost of a start.
                 "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup",
-            ] + flags
+            ] + flags,
         ]
         let wanted: [String: Any] = [
             "capabilities": [
@@ -86,22 +95,23 @@ final class Browser: Sendable {
         self.session = session
     }
 
-    /// By curl: Foundation's own client does not read chromedriver's answers.
+    /// Foundation's own client does not read chromedriver's answers.
     private static func ask(
         _ method: String, _ url: String, _ body: [String: Any]? = nil
     ) async throws -> Any {
-        let data = try JSONSerialization.data(withJSONObject: body ?? [:])
-        var arguments = ["-s", "-X", method, "-H", "Content-Type: application/json", url]
-        if body != nil { arguments += ["--data-binary", "@-"] }
-        let curl = try ChildProcess(
-            "/usr/bin/curl", arguments, input: String(decoding: data, as: UTF8.self))
-        let result = try await curl.result(timeoutSeconds: answerSecondsMax)
-        let answer = try? JSONSerialization.jsonObject(with: Data(result.stdout.utf8))
-        guard result.exit == 0, let value = (answer as? [String: Any])?["value"] else {
-            throw Problem(description: "\(method) \(url): \(result)")
+        var request = HTTPClientRequest(url: url)
+        request.method = HTTPMethod(rawValue: method)
+        request.headers = ["content-type": "application/json", "connection": "close"]
+        request.body = try body.map { .bytes(try JSONSerialization.data(withJSONObject: $0)) }
+        let response = try await AsyncHTTPClient.HTTPClient.shared.execute(
+            request, timeout: answerTimeMax)
+        let text = String(buffer: try await response.body.collect(upTo: answerBytesMax))
+        let answer = try? JSONSerialization.jsonObject(with: Data(text.utf8))
+        guard let value = (answer as? [String: Any])?["value"] else {
+            throw Problem(description: "\(method) \(url): \(response.status) \(text)")
         }
         if let error = (value as? [String: Any])?["error"], !(error is NSNull) {
-            throw Problem(description: "\(method) \(url): \(error) \(result.stdout.prefix(500))")
+            throw Problem(description: "\(method) \(url): \(error) \(text.prefix(500))")
         }
         return value
     }
@@ -212,15 +222,24 @@ final class Browser: Sendable {
         .map { "\($0["level"] ?? ""): \($0["message"] ?? "")" }
     }
 
-    /// Keeps a picture of the page under `.build/screenshots`.
-    func picture(_ name: String, isWhole: Bool = false) async throws {
+    /// Waits until the page is drawn. Pictures are kept under `.build/screenshots`.
+    func picture(_ name: String, isWhole: Bool = false, isKept: Bool = Soak.isOn) async throws {
+        guard isKept else {
+            try await run("for (const _ of [1, 2]) await new Promise(requestAnimationFrame)")
+            return
+        }
+        let folder = CairnBinary.repository.appending(path: ".build/screenshots")
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        try await screenshot(isWhole: isWhole).write(to: folder.appending(path: "\(name).png"))
+    }
+
+    /// The page as a PNG file.
+    func screenshot(isWhole: Bool = false) async throws -> Data {
         let answer = try await devtools(
             "Page.captureScreenshot", ["format": "png", "captureBeyondViewport": isWhole])
         guard let text = (answer as? [String: Any])?["data"] as? String,
             let data = Data(base64Encoded: text)
         else { throw Problem(description: "no picture") }
-        let folder = CairnBinary.repository.appending(path: ".build/screenshots")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-        try data.write(to: folder.appending(path: "\(name).png"))
+        return data
     }
 }

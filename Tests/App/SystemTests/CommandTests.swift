@@ -101,23 +101,33 @@ struct CommandTests {
         ["label"], ["label", "set"], ["label", "show"], ["label", "renew"],
     ]
 
-    /// One test, since each case of a serialized suite would queue behind all other suites.
+    /// One process gives the texts of all commands. The soak also runs each with `--help`.
     @Test func helpShowsExamplesAndExitCodes() async throws {
-        for command in Self.commands { try await expectHelp(command) }
+        let root = try await HelpDump.root()
+        for command in Self.commands {
+            let found = try command.reduce(root) { parent, name in
+                try #require(parent.subcommands?.first { $0.commandName == name }, "\(command)")
+            }
+            expectHelp(found.discussion ?? "", of: command)
+        }
+        for command in Self.commands.prefix(Soak.times(10, long: .max)) {
+            let help = try await CairnBinary.run(command + ["--help"])
+            #expect(help.exit == 0 && help.stderr.isEmpty)
+            expectHelp(help.stdout, of: command)
+        }
     }
 
-    private func expectHelp(_ command: [String]) async throws {
-        let help = try await CairnBinary.run(command + ["--help"])
-        #expect(help.exit == 0 && help.stderr.isEmpty)
-        #expect(help.stdout.contains("EXAMPLES:\n  "), "\(help)")
-        let examples = (help.stdout.components(separatedBy: "EXAMPLES:\n").last ?? "")
+    private func expectHelp(_ help: String, of command: [String]) {
+        #expect(help.contains("EXAMPLES:\n  "), "\(help)")
+        let examples = (help.components(separatedBy: "EXAMPLES:\n").last ?? "")
             .components(separatedBy: "\n\n")[0].split(separator: "\n")
         // Each on a line of its own, to be copied.
         #expect(!examples.isEmpty && examples.allSatisfy { $0.contains("cairn ") }, "\(help)")
+        #expect(examples.allSatisfy { $0.count < 80 }, "\(help)")
         let name = "cairn \(command.joined(separator: " "))"
         #expect(examples.contains { $0.contains(name) }, "\(help)")
-        #expect(help.stdout.contains("EXIT CODES: 0 done, 1 "), "\(help)")
-        #expect(!help.stdout.contains("\\"), "\(help)")
+        #expect(help.contains("EXIT CODES: 0 done, 1 "), "\(help)")
+        #expect(!help.contains("\\"), "\(help)")
     }
 
     /// A command that is new is in this list, too.

@@ -169,7 +169,7 @@ struct ConsoleTests {
             #expect(try await browser.text(Contrast.script) == "", "\(path)")
             let short = path.replacingOccurrences(of: console.patient, with: "one")
             let file = name + short.replacingOccurrences(of: "/", with: "-")
-            try await browser.picture(file, isWhole: true)
+            try await browser.picture(file, isWhole: true, isKept: true)
         }
         // Something that people touch is 44 pixels high.
         let small = try await browser.text(

@@ -96,9 +96,8 @@ struct PersonKeyTests {
         let printed = try await wallet(
             ["print", "--wallet", path, "--out", "\(path).html"], at: server)
         try await browser.open("file://\(path).html")
-        try await browser.picture("printed-wallet")
-        let picture = CairnBinary.repository.appending(
-            path: ".build/screenshots/printed-wallet.png")
+        let picture = URL(filePath: "\(path).png")
+        try await browser.screenshot().write(to: picture)
         let scanned = try await ChildProcess("/usr/bin/zbarimg", ["-q", "--raw", picture.path])
             .result(timeoutSeconds: 60)
         #expect(scanned.exit == 0, "\(scanned)")

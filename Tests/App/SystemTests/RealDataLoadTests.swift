@@ -123,35 +123,36 @@ struct RealDataLoadTests {
         #expect(again.created == 0 && again.failed == report.failed, "\(again)")
     }
 
-    @Test(arguments: ["dicom", "edf", "vcf", "ccda", "hl7v2"])
-    func filesBecomeDocumentsByteForByte(_ name: String) async throws {
+    @Test func filesBecomeDocumentsByteForByte() async throws {
         let bench = try await Bench.start("real")
-        let patient = try await bench.create("Patient", Sample.patient(family: "Okafor"))
-        let files = try RealData.files(name).filter { $0.pathExtension != "json" }
-        let report = try LoadReport(
-            try await bench.server.run(
-                ["load", "--json", "--as-document", "--patient", patient] + files.map(\.path)))
-        #expect(report.failed == 0 && report.created == 2 * files.count, "\(report)")
-        let documents = try await bench.all("DocumentReference?patient=\(patient)", page: 50)
-        #expect(documents.count == files.count)
-        for document in documents.values {
-            let attachment = document["content"]?.items.first?["attachment"]
-            let title = try #require(attachment?["title"]?.text)
-            let url = try #require(attachment?["url"]?.text)
-            let file = try Data(
-                contentsOf: try #require(files.first { $0.lastPathComponent == title }))
-            #expect(attachment?["size"]?.text == "\(file.count)")
-            let whole = try await bench.client.get("/fhir/\(url)", headers: ["Accept": "*/*"])
-            #expect(whole.body == file, "\(title)")
-            #expect(whole.headers["content-type"] == attachment?["contentType"]?.text)
-            let range = (file.count / 3)..<(file.count / 3 + 1_000).clamped(to: 1...file.count)
-            let part = try await bench.client.get(
-                "/fhir/\(url)",
-                headers: [
-                    "Accept": "*/*",
-                    "Range": "bytes=\(range.lowerBound)-\(range.upperBound - 1)",
-                ])
-            #expect(part.status == 206 && part.body == file.subdata(in: range), "\(title)")
+        for name in ["dicom", "edf", "vcf", "ccda", "hl7v2"] {
+            let patient = try await bench.create("Patient", Sample.patient(family: "Okafor"))
+            let files = try RealData.files(name).filter { $0.pathExtension != "json" }
+            let report = try LoadReport(
+                try await bench.server.run(
+                    ["load", "--json", "--as-document", "--patient", patient] + files.map(\.path)))
+            #expect(report.failed == 0 && report.created == 2 * files.count, "\(report)")
+            let documents = try await bench.all("DocumentReference?patient=\(patient)", page: 50)
+            #expect(documents.count == files.count)
+            for document in documents.values {
+                let attachment = document["content"]?.items.first?["attachment"]
+                let title = try #require(attachment?["title"]?.text)
+                let url = try #require(attachment?["url"]?.text)
+                let file = try Data(
+                    contentsOf: try #require(files.first { $0.lastPathComponent == title }))
+                #expect(attachment?["size"]?.text == "\(file.count)")
+                let whole = try await bench.client.get("/fhir/\(url)", headers: ["Accept": "*/*"])
+                #expect(whole.body == file, "\(title)")
+                #expect(whole.headers["content-type"] == attachment?["contentType"]?.text)
+                let range = (file.count / 3)..<(file.count / 3 + 1_000).clamped(to: 1...file.count)
+                let part = try await bench.client.get(
+                    "/fhir/\(url)",
+                    headers: [
+                        "Accept": "*/*",
+                        "Range": "bytes=\(range.lowerBound)-\(range.upperBound - 1)",
+                    ])
+                #expect(part.status == 206 && part.body == file.subdata(in: range), "\(title)")
+            }
         }
     }
 }

@@ -66,9 +66,7 @@ struct ReleasePromiseTests {
     @Test(arguments: releases)
     func everyCommandAndFlagStillExists(_ release: String) async throws {
         let surface = try await ReleaseFixture(release).decode(Surface.self, from: "surface.json")
-        let dump = try await CairnBinary.run(["--experimental-dump-help"])
-        let current = try JSONDecoder().decode(HelpDump.self, from: Data(dump.stdout.utf8))
-            .command.flagsByCommand()
+        let current = try await HelpDump.root().flagsByCommand()
         #expect(!surface.commands.isEmpty)
         for (command, flags) in surface.commands {
             let found = current[command]
@@ -125,36 +123,4 @@ struct ReleasePromiseTests {
             [String: String].self, from: Data(result.stdout.utf8))
         #expect(records.filter { digests[$0.key] != $0.value }.keys.sorted() == [])
     }
-}
-
-/// The command tree as ArgumentParser describes it.
-private struct HelpDump: Decodable {
-    struct Name: Decodable {
-        let kind: String
-        let name: String
-    }
-
-    struct Argument: Decodable {
-        let names: [Name]?
-    }
-
-    struct Command: Decodable {
-        let commandName: String
-        let arguments: [Argument]?
-        let subcommands: [Command]?
-
-        /// Long flags of this command and all below it, keyed like "wallet new".
-        func flagsByCommand(path: [String] = []) -> [String: [String]] {
-            let names = (arguments ?? []).flatMap { $0.names ?? [] }
-            var flags = [
-                path.joined(separator: " "): names.filter { $0.kind == "long" }.map(\.name)
-            ]
-            for command in subcommands ?? [] {
-                flags.merge(command.flagsByCommand(path: path + [command.commandName])) { $0 + $1 }
-            }
-            return flags
-        }
-    }
-
-    let command: Command
 }

@@ -17,7 +17,7 @@ struct RequestBinaryTests {
         }
     }
 
-    @Test func rangesComeAlone() async throws {
+    @Test(.soak) func rangesComeAlone() async throws {
         let bench = try await Bench.start("binary")
         let file = Sample.bytes(300_000)
         let made = try await bench.client.send("POST", "/fhir/Binary", file, type: "image/png")
@@ -113,7 +113,7 @@ struct RequestBinaryTests {
     }
 
     /// An upload that breaks off leaves nothing to be found.
-    @Test func brokenUploadsStoreNothing() async throws {
+    @Test(.soak) func brokenUploadsStoreNothing() async throws {
         let bench = try await Bench.start("binary")
         let token = try #require(bench.client.token)
         let url = bench.server.url
@@ -132,7 +132,7 @@ struct RequestBinaryTests {
         }
     }
 
-    @Test func versionsOfAFileStay() async throws {
+    @Test(.soak) func versionsOfAFileStay() async throws {
         let bench = try await Bench.start("binary")
         for version in 1...3 {
             let answer = try await bench.client.send(

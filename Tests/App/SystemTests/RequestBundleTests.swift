@@ -45,7 +45,7 @@ struct RequestBundleTests {
         #expect(try await bench.client.count("Observation?patient=\(places[2])") == 1)
     }
 
-    @Test func conditionalReferencesFindTheirTargets() async throws {
+    @Test(.soak) func conditionalReferencesFindTheirTargets() async throws {
         let bench = try await Bench.start("bundle")
         let identifier = #","identifier":[{"system":"http://x.org","value":"4711"}]"#
         let id = try await bench.create(
@@ -60,7 +60,7 @@ struct RequestBundleTests {
     }
 
     /// The entry that fails only when it is applied takes the others with it, too.
-    @Test func transactionIsAllOrNothing() async throws {
+    @Test(.soak) func transactionIsAllOrNothing() async throws {
         let bench = try await Bench.start("bundle")
         let id = try await bench.create("Patient", Sample.patient(family: "Old"))
         let sound = (0..<20).map {
@@ -91,7 +91,7 @@ struct RequestBundleTests {
         #expect(try await bench.client.get("/fhir/Patient/\(id)").text.contains("Old"))
     }
 
-    @Test func batchEntriesStandAlone() async throws {
+    @Test(.soak) func batchEntriesStandAlone() async throws {
         let bench = try await Bench.start("bundle")
         let id = try await bench.create("Patient", Sample.patient(family: "Okafor"))
         let bundle = Sample.bundle(

@@ -9,7 +9,7 @@ struct RequestConditionTests {
             more: #","identifier":[{"system":"http://x.org","value":"\#(number)"}]\#(more)"#)
     }
 
-    @Test func conditionalCreateMakesOneOrFindsOneOrRefuses() async throws {
+    @Test(.soak) func conditionalCreateMakesOneOrFindsOneOrRefuses() async throws {
         let bench = try await Bench.start("condition")
         let condition = ["If-None-Exist": "identifier=http://x.org|1"]
         let body = Data(patient("1").utf8)
@@ -83,7 +83,7 @@ struct RequestConditionTests {
         #expect(try await bench.client.count("Patient") == 5)
     }
 
-    @Test func idempotencyKeyGivesTheSameAnswerAgain() async throws {
+    @Test(.soak) func idempotencyKeyGivesTheSameAnswerAgain() async throws {
         let bench = try await Bench.start("idempotency")
         let body = Data(patient("1").utf8)
         let key = ["Idempotency-Key": "8e5f-1"]

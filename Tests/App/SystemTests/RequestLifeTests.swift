@@ -3,7 +3,7 @@ import Testing
 
 @Suite("A resource's life", .serialized)
 struct RequestLifeTests {
-    @Test func createReadUpdateDeleteAndHistory() async throws {
+    @Test(.soak) func createReadUpdateDeleteAndHistory() async throws {
         let bench = try await Bench.start("crud")
         let client = bench.client
         let created = try await client.send(
@@ -104,7 +104,7 @@ struct RequestLifeTests {
         #expect(try await bench.client.get(path).headers["etag"] == #"W/"66""#)
     }
 
-    @Test func conditionalReadsSaveTheBody() async throws {
+    @Test(.soak) func conditionalReadsSaveTheBody() async throws {
         let bench = try await Bench.start("crud")
         let id = try await bench.create("Patient", Sample.patient(family: "Okafor"))
         let path = "/fhir/Patient/\(id)"
@@ -118,15 +118,18 @@ struct RequestLifeTests {
         #expect(other.status == 200)
     }
 
-    @Test(arguments: ["1.00", "1e3", "0.10", "-0.0", "100", "1.0E+2", "12345678901234567890.123"])
-    func decimalsKeepTheirDigits(_ digits: String) async throws {
+    @Test func decimalsKeepTheirDigits() async throws {
         let bench = try await Bench.start("digits")
         let patient = try await bench.create("Patient", Sample.patient(family: "Okafor"))
-        let id = try await bench.create(
-            "Observation", Sample.observation(subject: "Patient/\(patient)", value: digits))
-        for path in ["Observation/\(id)", "Observation/\(id)/_history/1", "Observation?_id=\(id)"] {
-            let text = try await bench.client.get("/fhir/\(path)").text
-            #expect(text.contains(#""value":\#(digits)}"#), "\(path): \(text)")
+        for digits in ["1.00", "1e3", "0.10", "-0.0", "100", "1.0E+2", "12345678901234567890.123"] {
+            let id = try await bench.create(
+                "Observation", Sample.observation(subject: "Patient/\(patient)", value: digits))
+            for path in [
+                "Observation/\(id)", "Observation/\(id)/_history/1", "Observation?_id=\(id)",
+            ] {
+                let text = try await bench.client.get("/fhir/\(path)").text
+                #expect(text.contains(#""value":\#(digits)}"#), "\(path): \(text)")
+            }
         }
     }
 
@@ -138,7 +141,7 @@ struct RequestLifeTests {
         #expect(text.contains(#""family":"\#(family)""#), "\(text)")
     }
 
-    @Test func preferSaysWhatComesBack() async throws {
+    @Test(.soak) func preferSaysWhatComesBack() async throws {
         let bench = try await Bench.start("prefer")
         let patient = Data(Sample.patient(family: "Okafor").utf8)
         func body(_ preference: String) async throws -> HTTPAnswer {

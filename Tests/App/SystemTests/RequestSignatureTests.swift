@@ -11,8 +11,10 @@ struct RequestSignatureTests {
         return try #require(RawMessage(Array(text.utf8)), "no answer: \(text)")
     }
 
-    private func expect401(_ answer: RawMessage, _ place: SourceLocation = #_sourceLocation) {
-        #expect(answer.start.hasPrefix("HTTP/1.1 401"), sourceLocation: place)
+    private func expect401(
+        _ answer: RawMessage, _ what: String = "", _ place: SourceLocation = #_sourceLocation
+    ) {
+        #expect(answer.start.hasPrefix("HTTP/1.1 401"), "\(what)", sourceLocation: place)
         #expect(answer["www-authenticate"] == #"Bearer realm="cairn""#, sourceLocation: place)
         #expect(
             String(decoding: answer.body, as: UTF8.self).contains("OperationOutcome"),
@@ -56,21 +58,22 @@ struct RequestSignatureTests {
         "key", "signature", "cairn-stamp", "idempotency-key", "no signature",
     ]
 
-    @Test(arguments: alterations)
-    func alteredWriteIsRefused(_ what: String) async throws {
+    @Test func alteredWriteIsRefused() async throws {
         let bench = try await Bench.start("altered")
-        // A POST alone carries an idempotency key.
-        let id = what == "idempotency-key" ? nil : "one"
-        let file = try bench.file("patient.json", Sample.patient(family: "Okafor", id: id))
-        let original = try await RequestRecorder.record(["load", file], bench)
-        let altered = RequestSignatureTests.alter(original, what)
-        let isAltered = altered.bytes != original.bytes
-        #expect(isAltered)
-        try await bench.unchanged { expect401(try await send(altered, bench)) }
-        // The original itself was good. A body is looked at last, when the signature counts as
-        // used.
-        let status = what == "body" ? "HTTP/1.1 401" : "HTTP/1.1 201"
-        #expect(try await send(original, bench).start.hasPrefix(status))
+        for (number, what) in Self.alterations.enumerated() {
+            // A POST alone carries an idempotency key.
+            let id = what == "idempotency-key" ? nil : "one\(number)"
+            let file = try bench.file("patient.json", Sample.patient(family: "Okafor", id: id))
+            let original = try await RequestRecorder.record(["load", file], bench)
+            let altered = RequestSignatureTests.alter(original, what)
+            let isAltered = altered.bytes != original.bytes
+            #expect(isAltered, "\(what)")
+            try await bench.unchanged { expect401(try await send(altered, bench), what) }
+            // The original itself was good. A body is looked at last, when the signature counts as
+            // used.
+            let status = what == "body" ? "HTTP/1.1 401" : "HTTP/1.1 201"
+            #expect(try await send(original, bench).start.hasPrefix(status), "\(what)")
+        }
     }
 
     private static func alter(_ original: RawMessage, _ what: String) -> RawMessage {

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @Suite("Sample patients load", .serialized)
@@ -68,10 +69,11 @@ struct SampleTests {
     @Test func everythingIsAccepted() async throws {
         let bench = try await Bench.start("sample")
         let path = bench.folder.url("files").path
-        let made = try await sample(path, "--patients", "60", "--json")
+        let patients = Soak.times(24, long: 60)
+        let made = try await sample(path, "--patients", "\(patients)", "--json")
         let count = try #require(
             try JSONText(Data(made.stdout.utf8))["resources"]?.text.flatMap { Int($0) })
-        #expect((6_000...12_000).contains(count))
+        #expect((100...200).contains(count / patients))
         let folders = ["hospital", "clinic"].map { "\(path)/\($0)" }
         var stored = 0
         for folder in folders {

@@ -178,7 +178,7 @@ struct TimestampingTests {
         try await writesGoOn()
     }
 
-    @Test(arguments: ["nonce", "imprint", "expired", "foreign", "error"])
+    @Test(arguments: ["nonce", "error"] + (Soak.isOn ? ["imprint", "expired", "foreign"] : []))
     func falseAnswersAreAWarningAlone(mode: String) async throws {
         let stamped = try await StampedNode(required: false)
         try stamped.authority.set(mode)

@@ -100,7 +100,7 @@ import Testing
             let path = String(
                 provider.file(record.name(shard)).dropFirst(fixture.directory.count + 1))
             let good = try fixture.read(path)
-            for bit in 0..<good.count * 8 {
+            for bit in Self.bits(of: good) {
                 var bad = good
                 bad[bit >> 3] ^= 1 << UInt8(bit & 7)
                 try fixture.write(path, bad)
@@ -122,7 +122,7 @@ import Testing
         let path = try #require(fixture.files("cache").first)
         let good = try fixture.read(path)
         var replaced = 0
-        for bit in 0..<good.count * 8 {
+        for bit in Self.bits(of: good) {
             var bad = good
             bad[bit >> 3] ^= 1 << UInt8(bit & 7)
             try fixture.write(path, bad)
@@ -134,7 +134,12 @@ import Testing
                     || LedgerCore.Digest.sha256(bad) != LedgerCore.Digest.sha256(good))
         }
         // Salts, ciphertexts and tags of content and sidecar.
-        #expect(replaced == (32 + 30 + 16 + 32 + 20 + 16) * 8)
+        #expect(replaced == (32 + 30 + 16 + 32 + 20 + 16) * Soak.times(1, long: 8))
+    }
+
+    /// One bit of each byte, and all of them in the soak.
+    private static func bits(of bytes: [UInt8]) -> [Int] {
+        Soak.isOn ? Array(0..<bytes.count * 8) : bytes.indices.map { $0 * 8 + $0 % 8 }
     }
 
     @Test func tooFewProvidersRefuseThePutAndLeaveNothing() async throws {

@@ -8,7 +8,7 @@ struct OrphanModelTests {
     /// Whatever happens in whatever order: what the ledger accepted can be read, always; and of
     /// what it did not accept nothing is left once all windows have ended.
     @Test func acceptedMeansReadableAndNoOrphanRemains() async throws {
-        for await test in Soak.cases(usual: 5, long: 300, seconds: 120) {
+        for await test in Soak.cases(usual: 3, long: 300, seconds: 120) {
             var model = try OrphanModel(test.random)
             for number in 0..<60 {
                 do { try await model.step() } catch {
