@@ -49,10 +49,11 @@ package struct DataVerifier: Sendable {
         report.network = identity.genesis.digest.description
         var replay = Replay(identity: identity, directory: directory)
         try await replay.run(&report)
-        try await ChannelCheck(main: replay).run(&report)
         AccessCheck(directory: directory, identity: identity, state: replay.state).run(&report)
         await checkVault(identity, replay, &report)
         report.findings += checkStores(identity)
+        // Last, because the index is compared with the number of blocks so far.
+        try await ChannelCheck(main: replay).run(&report)
         return report
     }
 

@@ -40,7 +40,7 @@ struct ProgramNetworkTests {
             try await aChannelHasItsOwnVotesAndState(network)
             try await network.stop(network[2])
             let findings = try await DataVerifier(network[2].directory).run().findings
-            #expect(findings.filter { $0.part != "index" } == [])
+            #expect(findings == [])
         }
     }
 
