@@ -29,6 +29,7 @@ struct OfflineRevocationTests {
             let (clinic, doctor) = (site.clinic, site.doctor)
             let (chief, deputy) = (clinic.administrator, try await clinic.enrol(.administrator))
             let nurse = try await clinic.enrol(.nurse)
+            try await site.network.channel("own", [clinic])
             try await site.cut()
             try await site.write("Condition", "before")
             await expectRefusal(
@@ -52,6 +53,10 @@ struct OfflineRevocationTests {
             }
             await expectRefusal(
                 "last-administrator", .leave(person: chief.id, reason: "left"), by: chief)
+            let onChannel = await #expect(throws: SharingParty.Refused.self) {
+                try await chief.stamp("programs", [1], on: "own", approvedBy: [deputy])
+            }
+            #expect(onChannel?.reason.contains("not on the ledger yet") == true)
             for restarts in [false, true] {
                 if restarts { try await site.network.restart(clinic) }
                 for person in [doctor, deputy, deputy.byOwnKey, nurse.byOwnKey] {

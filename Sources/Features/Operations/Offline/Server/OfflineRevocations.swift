@@ -86,7 +86,7 @@ final class OfflineRevocations: Sendable {
     }
 }
 
-extension OfflineRevocations: IntentValidator, OfflineCommandHandler {
+extension OfflineRevocations: IntentValidator, ChannelValidator, OfflineCommandHandler {
     /// The ledger lets a node delay a revocation. A client may not backdate or replay one.
     private func requireTimely(_ intent: Intent) throws {
         let earliestMs = records.clock() - records.committer.windowMaxMs
@@ -109,6 +109,10 @@ extension OfflineRevocations: IntentValidator, OfflineCommandHandler {
         throw NodeError(
             .unavailable, "a revocation of this person's access is not on the ledger yet",
             hint: "try again once it is; `cairn outbox list` shows if it must be signed again")
+    }
+
+    func validate(_ intent: Intent, _ stamps: [EStamp], on channel: ChannelLedger) throws {
+        try validate(intent, stamps, nil)
     }
 
     func carryOut(_ transaction: UnverifiedTransaction) async throws -> Bool {
