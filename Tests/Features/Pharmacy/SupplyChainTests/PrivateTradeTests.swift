@@ -5,6 +5,7 @@ import FeatureKit
 import Foundation
 import LedgerCore
 import LedgerRuntime
+import NodeSupport
 @testable import NodeTestSupport
 import SupplyChainContract
 import SwiftProtobuf
@@ -17,6 +18,7 @@ import Testing
             let trade = try await Trade(net)
             try await trade.sellThePrivateLot()
             try await trade.fillAPrescription()
+            try await trade.distrustAnOldCopy()
             try await trade.finishAnInterruptedMove()
             try await trade.leave()
             try await trade.closeAnotherChannel()
@@ -59,6 +61,8 @@ private struct Trade {
         let id = try await act(maker, "ship?", sold, #""to":"Pharmacy""#).at("shipment") ?? ""
         try await pharmacist.wait(
             "/home", for: "3 packs from Maker", "/packs/receive?channel=trade")
+        #expect(try await pharmacist.get("/api/v1/packs/shipments").shows(id))
+        try await act(pharmacist, "receive", [], #""shipment":"\#(id)""#, fails: "--channel trade")
         let received = try await pharmacist.post(
             "/packs/receive?channel=trade", form: ["shipment": id])
         #expect(received.shows("Received 3 packs"), "\(received.text)")
@@ -114,6 +118,28 @@ private struct Trade {
         }
     }
 
+    /// The pharmacy is restored to before a dispense, while the ordering node is away.
+    func distrustAnOldCopy() async throws {
+        let (files, folder) = (FileManager.default, net[2].directory.channel("trade"))
+        let backup = net[2].directory.path + "-chain"
+        try await act(maker, "ship?", [hidden[5]], #""to":"Pharmacy""#)
+        try await act(pharmacist, "receive?", [hidden[5]])
+        try files.copyItem(atPath: folder.chain, toPath: backup)
+        try await act(pharmacist, "dispense?", [hidden[5]])
+        let order = #"\#(gtin),"expiry":"2099-01","count":1,"lot":"S""#
+        let newer = try await act(maker, "commission?", [], order).strings("codes")
+        for member in [net[1], net[2]] { try await net.stop(member) }
+        for path in [folder.chain, folder.state, folder.peer] { try files.removeItem(atPath: path) }
+        try files.moveItem(atPath: backup, toPath: folder.chain)
+        try await net.start(net[2])
+        try await expect(pharmacist, [hidden[5]] + newer, "in-channel", "in-channel")
+        #expect(try await pharmacist.get("/packs/stock").shows("trade is out of date"))
+        let exit = try await pharmacist.post("/api/v1/packs/exit?channel=trade", json: "{}")
+        #expect(exit.shows("older than its anchor"))
+        try await net.start(net[1])
+        try await expect(pharmacist, [hidden[5]] + newer, "already-dispensed", "genuine")
+    }
+
     func finishAnInterruptedMove() async throws {
         try await act(maker, "aggregate", Array(open[..<2]), #""container":"\#(box)""#)
         try await act(maker, "move", [box], #""to":"trade""#)
@@ -130,6 +156,8 @@ private struct Trade {
         try await expect(pharmacist, [open[2], hidden[3]], "cold-chain-broken", "recalled")
         try await expect(rival, [hidden[3]], "recalled")
         try await pharmacist.wait("/api/v1/inbox", for: "lot-recalled")
+        #expect(try await maker.get("/api/v1/packs/stock").shows(#""blocked":2"#))
+        #expect(try await maker.get("/packs/stock").shows("2 to set aside"))
         try await act(maker, "move", [open[3]], #""to":"trade""#)
     }
 
@@ -153,6 +181,8 @@ private struct Trade {
             rival, Array(open[1...4]), "genuine", "cold-chain-broken", "destroyed", "genuine")
         try await net.eventually("the channel wakes") { net[2].node.ledgers["trade"] != nil }
         try await act(pharmacist, "receive?", [box], fails: "after an exit")
+        #expect(try await pharmacist.get("/packs/stock").shows("2 dispensed"))
+        try await act(pharmacist, "dispense", [hidden[0]], fails: "has not left the frozen")
     }
 
     func closeAnotherChannel() async throws {

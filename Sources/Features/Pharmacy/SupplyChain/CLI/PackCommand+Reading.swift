@@ -68,7 +68,8 @@ extension PackCommand {
             try await server.show(
                 PackRoutes.stock.call(query: ledger.packQuery), output, nothing: "no packs"
             ) {
-                $0.lots.map { lot in
+                let warnings = ($0.outdatedChannels ?? []).map(PackRoutes.Stock.warning)
+                let lines = $0.lots.map { lot in
                     let others = [
                         (lot.blocked, "unusable"), (lot.incoming, "incoming"),
                         (lot.outgoing, "outgoing"),
@@ -77,7 +78,9 @@ extension PackCommand {
                     let reason = lot.recallReason.map { " (\($0))" } ?? ""
                     return "\(lot.expiry)  \(lot.title)  \(lot.status.rawValue)\(reason)  "
                         + "\(lot.available) available\(others.joined())"
+                        + (lot.channel.map { "  on the channel \($0)" } ?? "")
                 }
+                return lines + warnings
             }
         }
     }
@@ -99,6 +102,7 @@ extension PackCommand {
                 answer.shipments.map {
                     "\($0.id)  \($0.shippedAt)  \(Counted.text(Int($0.packs), "pack")) "
                         + ($0.isIncoming ? "from \($0.from)" : "to \($0.to)")
+                        + ($0.channel.map { "  on the channel \($0)" } ?? "")
                 }
             }
         }

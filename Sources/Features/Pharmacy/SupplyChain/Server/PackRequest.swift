@@ -84,7 +84,15 @@ extension PackCodeError {
 /// The JSON routes for packs.
 enum PackRoutes {
     struct Code: Codable { let code: String }
-    struct Stock: Codable { let lots: [StockLine] }
+    struct Stock: Codable {
+        let lots: [StockLine]
+        /// Private channels whose lots may be missing or wrong.
+        let outdatedChannels: [String]?
+
+        static func warning(_ channel: String) -> String {
+            "this node's copy of channel \(channel) is out of date, so its stock may be wrong"
+        }
+    }
     struct Shipments: Codable { let shipments: [ShipmentLine] }
 
     static let verify = Route<Code, Verification>(.post, "/api/v1/packs/verify")

@@ -232,6 +232,14 @@ private struct ActionRun {
         )
         guard let id = Identifier(hex: text) else { throw unknown }
         let shipment = try service.overlay.shipment(id)
+        if shipment == nil,
+            let other = try service.everywhere().first(where: { try $0.overlay.shipment(id) != nil }
+            )
+        {
+            throw NodeError(
+                .conflict, "the shipment is on the channel \(other.ledger.name)",
+                hint: "repeat the command with --channel \(other.ledger.name)")
+        }
         let parties = [shipment?.recipient, shipment?.sender].map { $0.flatMap { Identifier($0) } }
         guard shipment == nil || parties.contains(service.member),
             let manifest = try await service.catalogue.manifest(id, from: parties[1])

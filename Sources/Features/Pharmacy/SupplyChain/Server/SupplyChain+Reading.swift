@@ -106,16 +106,32 @@ extension SupplyChain {
         return answer
     }
 
-    /// This member's lots, by expiry.
+    /// This member's lots on the `listed` ledgers.
+    func listedStock(where isWanted: (WireLotState, WireLotHolding) -> Bool = { _, _ in true })
+        async throws -> [StockLine]
+    {
+        var lines: [StockLine] = []
+        for service in listed { lines += try await service.stock(where: isWanted) }
+        return lines
+    }
+
+    /// This member's lots on its ledger, by expiry.
     func stock(where isWanted: (WireLotState, WireLotHolding) -> Bool = { _, _ in true })
         async throws -> [StockLine]
     {
         var held: [(token: Identifier, lot: WireLotState, holding: WireLotHolding)] = []
+        let isFrozen = try bridge(to: ledger).isFrozen
         for token in try tokens(after: StateKey.holdingPrefix(of: member)) {
             guard let lot = try overlay.lot(token.bytes),
-                let holding = try overlay.holding(token, of: member), isWanted(lot, holding)
+                var holding = try overlay.holding(token, of: member)
             else { continue }
-            held.append((token, lot, holding))
+            // The stock returns to main, but a recall still concerns what was dispensed here.
+            if isFrozen {
+                if holding.dispensed + holding.destroyed == 0, lot.recalledMs == 0 { continue }
+                (holding.available, holding.coldChainBroken) = (0, 0)
+                (holding.incoming, holding.outgoing) = (0, 0)
+            }
+            if isWanted(lot, holding) { held.append((token, lot, holding)) }
         }
         let lots = try await catalogue.lots(held.map(\.token))
         var names: [String: String] = [:]
@@ -146,6 +162,7 @@ extension SupplyChain {
 
     /// What is on its way from or to this member, oldest first.
     func shipments() throws -> [ShipmentLine] {
+        if try bridge(to: ledger).isFrozen { return [] }
         let state = overlay
         return try tokens(after: StateKey.shipmentPrefix).compactMap { id in
             guard let shipment = try state.shipment(id) else { return nil }
@@ -160,7 +177,6 @@ extension SupplyChain {
 
     private func tokens(after prefix: [UInt8]) throws -> [Identifier] {
         var found: [Identifier] = []
-        if !ledger.isMain, try bridge(to: ledger).isFrozen { return [] }
         try ledger.engine.state.entries(prefix: prefix) { key, _ in
             if let token = Identifier(key.dropFirst(prefix.count)) { found.append(token) }
         }

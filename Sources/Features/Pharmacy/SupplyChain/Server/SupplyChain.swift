@@ -140,6 +140,7 @@ extension SupplyChain: CaptureParticipant {
     {
         let bridge = ledger.isMain ? nil : bridge(to: ledger)
         try bridge?.requireTrading()
+        try await bridge?.requireCurrent()
         var plan = EventPlan(self, caller: caller)
         var refusals: [Int: String] = [:]
         for (position, event) in events.enumerated() where !event.isErrorDeclaration {
@@ -166,7 +167,7 @@ extension SupplyChain: MemberCallHandler {
     package func answer(_ call: MemberCall) async throws -> (any Encodable)? {
         switch call.name {
         case JourneyQuestion.name: try await journeyEvents(call.question(), for: call.member)
-        case SupplyChain.serialQuestion: try hasCommissioned(call.question())
+        case SupplyChain.serialQuestion: try await hasCommissioned(call.question())
         default: try await catalogue.answer(call)
         }
     }

@@ -18,12 +18,23 @@ extension SupplyChain {
     /// for unregistered.
     func requireNotElsewhere(_ unknown: [EPC]) throws {
         guard !unknown.isEmpty else { return }
-        for other in try everywhere() where other.ledger !== ledger {
-            let state = other.ledger.overlay
-            for epc in unknown where try EventPlan.Unit(epc, state)?.state.away.isEmpty == true {
+        for other in [ledgers.main] + ledgers.channels where other !== ledger {
+            let (state, isFrozen) = try (other.overlay, bridge(to: other).isFrozen)
+            for epc in unknown {
+                guard let unit = try EventPlan.Unit(epc, state), unit.state.away.isEmpty else {
+                    continue
+                }
+                if !isFrozen {
+                    throw EventPlan.Refused(
+                        reason: "\(epc.label) is on the channel \(other.name); name that "
+                            + "channel, or move it with `cairn pack move`")
+                }
+                guard unit.isPack,
+                    try ledgers.main.overlay.pack(unit.token)?.away ?? other.name == other.name
+                else { continue }
                 throw EventPlan.Refused(
-                    reason: "\(epc.label) is on the channel \(other.ledger.name); name that "
-                        + "channel, or move it with `cairn pack move`")
+                    reason: "\(epc.label) has not left the frozen channel \(other.name); "
+                        + "`cairn pack verify` shows its status")
             }
         }
     }
@@ -31,11 +42,13 @@ extension SupplyChain {
 
 extension EventPlan {
     /// No ledger sees all serial numbers of a product with private lots, but its owner's node does.
-    func requireUnused(_ serials: [String], of lot: Lot) throws {
+    func requireUnused(_ serials: [String], of lot: Lot) async throws {
         let homes = try state.product(PackToken.product(lot.gtin))?.channels ?? []
         let own = lot.id.bytes.field
         for name in homes + [Execution.main] where name != service.ledger.name {
-            let other = try service.ledgers.require(name).overlay
+            let ledger = try service.ledgers.require(name)
+            if !ledger.isMain { try await service.bridge(to: ledger).requireCurrent() }
+            let other = ledger.overlay
             for serial in serials
             where try other.pack(PackToken.pack(lot.gtin, serial))?.lot ?? own != own {
                 throw Refused(

@@ -16,6 +16,8 @@ extension PackBridge {
     /// - Returns: where the exit stands, in words.
     @discardableResult
     func claimExit() async throws -> String {
+        // Without the anchored state, this member could take nothing out.
+        try await requireCurrent()
         if try isFrozen { return "channel \(name) is frozen, and its packs return to main" }
         var before = ""
         if try main.overlay.pendingExit(from: name) == nil {

@@ -24,6 +24,23 @@ struct PackBridge: Sendable {
     var isFrozen: Bool { get throws { try link(on: main).exit.frozen } }
     var isClosed: Bool { get throws { try main.overlay.channel(name)?.isClosed == true } }
 
+    /// Whether this node lacks blocks that main has anchored, as after a restore or an outage.
+    var isBehind: Bool {
+        get throws {
+            try main.overlay.lastAnchor(of: name)?.height ?? 0 > channel.engine.head.tip.height
+        }
+    }
+
+    /// Waits a moment, since an anchor can overtake its blocks.
+    func requireCurrent() async throws {
+        guard try isBehind, let height = try main.overlay.lastAnchor(of: name)?.height,
+            await !channel.engine.heads.wait(above: height - 1, atMostMs: 1_000)
+        else { return }
+        throw NodeError(
+            .unavailable, "this node's copy of channel \(name) is older than its anchor on main",
+            hint: "try again once it has caught up; `cairn channel list` shows what prevents that")
+    }
+
     func requireTrading() throws {
         if try isFrozen { throw NodeError(refusing: .channelFrozen) }
         if try isClosed {

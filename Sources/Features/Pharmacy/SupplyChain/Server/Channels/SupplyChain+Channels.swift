@@ -29,6 +29,14 @@ extension SupplyChain {
         try ([ledgers.main] + ledgers.channels.filter { try !bridge(to: $0).isFrozen }).map(on)
     }
 
+    /// What lists of stock and shipments cover: its channel, or from main every ledger.
+    var listed: [SupplyChain] { ([ledger] + (ledger.isMain ? ledgers.channels : [])).map(on) }
+
+    /// The channels of which this node has no current copy.
+    func outdatedChannels() throws -> [String] {
+        try ledgers.names.filter { try ledgers[$0].map(bridge)?.isBehind ?? true }
+    }
+
     /// A channel's state with main's registrations, recalls and broken cold chains, which so take
     /// effect before their transfers arrive.
     var channelOverlay: StateOverlay {
@@ -55,6 +63,8 @@ extension SupplyChain {
         if onMain.pack?.away.isEmpty == true { return (onMain, ledgers.main) }
         var unseen = Set(onMain.channels)
         for channel in ledgers.channels where onMain.pack?.away ?? channel.name == channel.name {
+            // An old copy would call a dispensed pack genuine, and a new one counterfeit.
+            if try bridge(to: channel).isBehind { continue }
             let check = try on(channel).check(text)
             if check.verdict == .unknownSerial {
                 unseen.remove(channel.name)
@@ -80,14 +90,18 @@ extension SupplyChain {
     }
 
     /// Answers `serialQuestion`, for this member's own products only.
-    func hasCommissioned(_ text: String) throws -> Bool {
+    func hasCommissioned(_ text: String) async throws -> Bool {
         guard let code = try? PackCode(text),
             let product = try overlay.product(PackToken.product(code.gtin)),
             Identifier(product.member) == member
         else { throw NodeError(.forbidden, "this member does not own the product") }
-        return try product.channels.contains {
-            try PackCheck(code, on(ledgers.require($0)).overlay, nowMs: 0).pack != nil
+        let channels = try product.channels.map { try ledgers.require($0) }
+        func isKnown() throws -> Bool {
+            try channels.contains { try PackCheck(code, on($0).overlay, nowMs: 0).pack != nil }
         }
+        if try isKnown() { return true }
+        for channel in channels { try await bridge(to: channel).requireCurrent() }
+        return try isKnown()
     }
 
     /// Moves units from its ledger to another, of which one is main.

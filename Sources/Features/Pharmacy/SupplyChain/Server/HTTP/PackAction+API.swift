@@ -63,7 +63,9 @@ extension PackAction {
 
 extension PackRoutes {
     static let channel = APIOperation.Parameter(
-        name: "channel", summary: "A private channel of this member; the default is main.",
+        name: "channel",
+        summary:
+            "A private channel of this member; without it, main, and for lists also all channels.",
         schema: APISchema.string)
 }
 

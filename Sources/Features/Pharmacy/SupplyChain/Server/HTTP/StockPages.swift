@@ -37,17 +37,14 @@ extension SupplyChainFeature: PageContributor {
         guard case .home = slot, let caller = call.caller, worksHere(caller),
             caller.member == handlers.node.identity.member
         else { return nil }
-        let (services, nowMs) = (try handlers.node.supplyChain.everywhere(), handlers.clock())
-        let shipments = try services.flatMap { try $0.shipments() }
-        var recalls: [StockLine] = []
-        for service in services {
-            recalls += try await service.stock { lot, holding in
-                lot.recalledMs != 0
-                    && (holding.available + holding.coldChainBroken + holding.incoming > 0
-                        || nowMs < lot.recalledMs + recallShownMs)
-            }
+        let (service, nowMs) = (handlers.node.supplyChain, handlers.clock())
+        let shipments = try service.listed.flatMap { try $0.shipments() }
+        let recalls = try await service.listedStock { lot, holding in
+            lot.recalledMs != 0
+                && (holding.available + holding.coldChainBroken + holding.incoming > 0
+                    || nowMs < lot.recalledMs + recallShownMs)
         }
-        return { [recalls] html in
+        return { html in
             html.styleSheet("packs.css")
             html.recalls(recalls)
             html.shipments(shipments)
@@ -64,13 +61,16 @@ extension PackPages {
     func packStockPage() async throws -> Response {
         let (service, caller) = try (service, caller)
         let lots = try await service.stock()
-        let shipments = try service.shipments()
+        let recalls = try await service.listedStock { lot, _ in lot.recalledMs != 0 }
+        let shipments = try service.listed.flatMap { try $0.shipments() }
+        let warnings = try service.outdatedChannels().map(PackRoutes.Stock.warning)
         let channel = service.channelName
         let others = try service.everywhere().map(\.channelName).filter { $0 != channel }
         return await page(title: channel.map { "Stock on \($0)" } ?? "Stock") { html in
             html.styleSheet("packs.css")
             html.packActions(for: caller, on: channel, others: others)
-            html.recalls(lots.filter { $0.status == .recalled })
+            for text in warnings { html.paragraph(ConsolePage.sentence(text), style: "alert") }
+            html.recalls(recalls)
             if !shipments.isEmpty { html.shipments(shipments) }
             html.section("Expires within \(SupplyChain.soonDays) days", id: "expiring") { html in
                 html.lots(

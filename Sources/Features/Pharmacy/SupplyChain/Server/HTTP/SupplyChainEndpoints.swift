@@ -49,12 +49,19 @@ extension SupplyChainFeature: EndpointProvider {
             summary: "This member's packs by lot.", query: [PackRoutes.channel],
             problems: [404, 503],
             ignoring: .unknownParameters
-        ) { PackRoutes.Stock(lots: try await PackPages($0).service.stock()) },
+        ) {
+            let service = try PackPages($0).service
+            return try await PackRoutes.Stock(
+                lots: service.listedStock(), outdatedChannels: service.outdatedChannels())
+        },
         .json(
             PackRoutes.shipments, name: "packShipments", permission: .roles(staff),
             summary: "Shipments in transit from and to this member.", query: [PackRoutes.channel],
             problems: [404, 503], ignoring: .unknownParameters
-        ) { PackRoutes.Shipments(shipments: try PackPages($0).service.shipments()) },
+        ) {
+            let services = try PackPages($0).service.listed
+            return PackRoutes.Shipments(shipments: try services.flatMap { try $0.shipments() })
+        },
     ]
 
     private static let pages: [Endpoint] =
