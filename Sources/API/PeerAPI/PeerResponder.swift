@@ -42,7 +42,7 @@ package struct PeerResponder: HTTPResponder {
     private enum Route {
         case genesis, knock, joining(Identifier)
         case blocks(BlockRequest), submission, checkpoint, cosignature, lost, fragments
-        case head, cosign(isSlow: Bool), part(SubmissionPart)
+        case head, cosign(isSlow: Bool), part(SubmissionPart), lostBlocks
 
         /// - Parameter parts: of the path, without `channels/NAME`.
         init?(_ method: HTTPRequest.Method, _ parts: [String], _ query: PeerQuery) {
@@ -64,6 +64,7 @@ package struct PeerResponder: HTTPResponder {
             case (.get, "checkpoint", 3), (.post, "checkpoint", 3): self = .checkpoint
             case (.post, "cosignatures", 3): self = .cosignature
             case (.post, "lost", 3): self = .lost
+            case (.post, "lost-blocks", 3): self = .lostBlocks
             case (.post, "fragments", 3): self = .fragments
             case (.post, "head", 3): self = .head
             case (.post, "cosign", 3): self = .cosign(isSlow: query["link"] == "slow")
@@ -162,6 +163,11 @@ package struct PeerResponder: HTTPResponder {
             let block = try await body(request, limitBytes: CairnNode.signedHeaderBytesMax)
             try node.take(lost: block, from: peer, on: ledger)
             return Response.empty(.noContent)
+        case .lostBlocks:
+            try await submissionRoom.budget(of: peer.member).holding(BlockMessage.bytesMax) {
+                try ledger.take(lostBlocks: await body(request, limitBytes: BlockMessage.bytesMax))
+            }
+            return Response.empty(.accepted)
         case .genesis, .knock, .joining, .fragments:
             throw NodeError(.notFound, "no peer endpoint exists at this path")
         }

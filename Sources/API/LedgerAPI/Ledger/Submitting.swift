@@ -12,6 +12,10 @@ import RecordStore
 
 /// POST of intents that their authors built and stamped.
 extension LedgerHandler {
+    private static let wrongChannel = NodeError(
+        .refusedByLedger, "the intent names another channel",
+        hint: "send it to the path of the channel that it names")
+
     func submit() async throws -> Response {
         try requireNoQuery()
         let caller = try caller
@@ -43,7 +47,7 @@ extension LedgerHandler {
         let refusals = items.map { item -> NodeError? in
             // A chain keeps what it refuses, so an intent must never reach another channel's.
             item.channel ?? ledger.name == ledger.name
-                ? SubmissionReader.refusal(item, caller) : LedgerProblem.error("wrong-channel")
+                ? SubmissionReader.refusal(item, caller) : Self.wrongChannel
         }
         let permitted = zip(items, refusals).filter { $0.1 == nil }.map(\.0)
         var results =
@@ -68,7 +72,11 @@ extension LedgerHandler {
             switch result {
             case .success(let outcome): wire.receipt = outcome.receipt.wire
             case .failure(let error):
-                wire.error = "\(error.code.rawValue): \(error.message)"
+                // Clients know it by the ledger's reason.
+                let code =
+                    error.message == Self.wrongChannel.message
+                    ? "wrong-channel" : error.code.rawValue
+                wire.error = "\(code): \(error.message)"
                 wire.hint = error.hint ?? ""
             }
             return wire

@@ -22,6 +22,8 @@ package final class ChannelLedger: Sendable {
     let leaderFollower: Follower?
     let clock: @Sendable () -> UInt64
     private let forwarding = Forwarding()
+    /// Lost blocks that a follower has returned, until the engine has stopped.
+    let returned = Mutex<[BlockMessage]>([])
 
     /// Opens a private channel's folder and recovers it; writes block 0 into an empty one.
     package static func open(

@@ -224,10 +224,6 @@ package enum LedgerProblem {
             NodeError(
                 .badRequest, "the current time is outside the signature's validity window",
                 hint: "check the clock of the signing machine, then sign again")
-        case "wrong-channel":
-            NodeError(
-                .badRequest, "the intent names another channel (wrong-channel)",
-                hint: "send it to the path of the channel that it names")
         case "duplicate":
             NodeError(
                 .conflict, "this signed intent was already accepted",

@@ -70,6 +70,7 @@ extension PeerNetwork {
             cosign: { _ = try await post("cosignatures", Array($0.utf8)) },
             showLost: { _ = try await post("lost", Wire.encode($0.wire)) })
         transport.isSlow = isLinkSlow
+        transport.returnBlocks = { _ = try await post("lost-blocks", $0) }
         return transport
     }
 }

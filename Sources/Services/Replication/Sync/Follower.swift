@@ -111,7 +111,12 @@ package final class Follower: Sendable {
             // Where etcd takes over, writes wait for it.
             if Task.isCancelled { return }
             ordering.disconnected()
-            if let lost = lost() { try? await transport.showLost(lost) }
+            if let lost = lost() {
+                try? await transport.showLost(lost)
+                await FailureLog.attempt("returning lost blocks to the ordering node") {
+                    try await transport.returnBlocks?(lostBlocks(isSlow: transport.isSlow))
+                }
+            }
             // A connection that held for a while is tried again at once.
             pause =
                 clock() > before + 5_000
@@ -126,6 +131,20 @@ package final class Follower: Sendable {
         let status = shared.withLock { $0.status }
         guard status.heardMs > 0, status.leaderHeight < tip.height else { return nil }
         return signatures.read(tip.height, headerBytes: headerBytes)
+    }
+
+    /// The next blocks that the ordering node lacks, with its signatures: a few seconds' transfer.
+    private func lostBlocks(isSlow: Bool) throws -> [UInt8] {
+        var (height, bytes) = (status.leaderHeight + 1, [UInt8]())
+        while let block = try reader.block(height),
+            let head = signatures.read(height, headerBytes: block.headerBytes)
+        {
+            let next = BlockMessage(head: head, block: block).framed
+            if !bytes.isEmpty, bytes.count + next.count > (isSlow ? 32 << 10 : 4 << 20) { break }
+            bytes += next
+            height += 1
+        }
+        return bytes
     }
 
     private func note(_ problem: String) {

@@ -8,6 +8,7 @@ import LedgerRuntime
 import NodeSupport
 @testable import NodeTestSupport
 import ProgramsContract
+import Proofs
 import Testing
 
 /// The clinic follows `main` and orders the channel, so only the channel itself can stop a fork.
@@ -25,7 +26,6 @@ struct RestoredChannelTests {
             #expect(try await orders(hospital, on: "followed"))
             try await addBlock(network)
             try await network.stop(clinic)
-            try backUp(clinic, as: "new")
 
             for (backup, isVolumeSnapshot) in [("before", false), ("old", false), ("old", true)] {
                 try restore(clinic, from: backup)
@@ -34,14 +34,7 @@ struct RestoredChannelTests {
                         atPath: clinic.directory.channel("trade").restored)
                 }
                 try await network.start(clinic)
-                let ledger = try await network.value("it opens") { clinic.node.ledgers["trade"] }
-                let height = ledger.engine.head.tip.height
-                #expect((height == 0) == (backup == "before"))
-                #expect(FileSystem.exists(ledger.directory.restored))
-                #expect(try await !orders(clinic))
-                let halt = try await network.value("\(backup) halts") { ledger.engine.halted }
-                #expect(halt.message.contains("has lost"))
-                #expect(ledger.engine.head.tip.height == height)
+                try await addBlock(network)
                 #expect(hospital.node.ledgers["trade"]?.engine.halted == nil)
                 // The other ledgers catch up and go on.
                 _ = try await clinic.enrol(.patient)
@@ -49,6 +42,11 @@ struct RestoredChannelTests {
                 try await network.stop(clinic)
             }
 
+            #expect(
+                try await DataVerifier(clinic.directory).run().findings.allSatisfy {
+                    !$0.place.contains("channel")
+                })
+            try backUp(clinic, as: "new")
             try restore(clinic, from: "new")
             try await network.start(clinic)
             try await addBlock(network)

@@ -140,7 +140,8 @@ struct ChannelListCommand: AsyncParsableCommand {
                 ]
             }
             let pending = list.channels.flatMap { channel in
-                channel.pending.map { "\(channel.name): \(list.words($0))" }
+                (channel.problem.map { ["\(channel.name) is stuck: \($0)"] } ?? [])
+                    + channel.pending.map { "\(channel.name): \(list.words($0))" }
             }
             let heading = ["channel", "status", "anchored", "challenge", "members"]
             return TextTable.lines([heading] + rows) + pending

@@ -39,6 +39,9 @@ extension ChannelLedger {
             wire: wire, height: header.height - header.stateLag, logSize: checkpoint.size)
     }
 
+    /// A node on a slow link exchanges cosignatures only every few seconds, and may need two turns.
+    var finalWaitMs: Int { ProofMaker.waitMs * (consortium.peers.isLinkSlow ? 3 : 1) }
+
     /// Waits until all that this node has applied is in a final state.
     func currentFinalHead() async throws -> FinalHead {
         let tip = engine.head.tip
@@ -47,7 +50,7 @@ extension ChannelLedger {
             .proof(key: StateKey.parameters.bytes, .newest(atLeast: changed))
         guard
             let final = try await finality.wait(
-                covering: sealed.header.logSize, atMostMs: ProofMaker.waitMs)
+                covering: sealed.header.logSize, atMostMs: finalWaitMs)
         else {
             throw NodeError(
                 .unavailable, "no quorum of members has cosigned the newest state of \(name) yet",

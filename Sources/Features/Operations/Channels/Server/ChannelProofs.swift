@@ -51,7 +51,7 @@ package struct ChannelProofs: Sendable {
         // Another member's anchor can be ahead of this node.
         if channel.engine.head.tip.log.size < anchor.size {
             _ = try await channel.finality.wait(
-                covering: anchor.size - 1, atMostMs: ProofMaker.waitMs)
+                covering: anchor.size - 1, atMostMs: channel.finalWaitMs)
         }
         return anchor
     }

@@ -124,7 +124,7 @@ struct LocalChannelTests {
             let reply = try await admin.send(
                 "POST", "/api/v1/ledger/\(path)/transactions?wait=final",
                 body: Wire.encode(request), type: "application/x-protobuf")
-            #expect(reply.text.contains("names another channel"))
+            #expect(reply.text.contains("wrong-channel: the intent names another channel"))
         }
         #expect(!files(in: member.directory.path, hold: marker))
     }
@@ -139,22 +139,9 @@ struct LocalChannelTests {
             try await pharmacy.administrator.wait("/metrics", for: "cairn_channels_stuck 1")
             let ready = try await pharmacy.administrator.page("/readyz")
             #expect(ready.contains("stuck: 1") && !ready.contains("trade"))
-
-            // The ordering node must not begin a second history.
-            let own = maker.directory.channel("trade")
-            FileSystem.removeTree(own.path)
-            try await network.start(maker)
-            try await network.eventually("it halts") {
-                maker.node.ledgers["trade"]?.problem?.contains("has lost") == true
-            }
-            #expect(maker.node.ledgers["trade"]?.engine.heads.height == 0)
-            try await maker.put("Patient", "main-goes-on")
-            try await network.stop(maker)
-            FileSystem.removeTree(own.path)
-            try FileSystem.makeDirectory(own.path, mode: 0o700)
+            #expect(try await pharmacy.administrator.page("/ledgers").contains("Stuck: "))
+            try await loseTheOrderersFolder(network)
             let copy = pharmacy.directory.channel("trade")
-            try FileManager.default.copyItem(atPath: copy.chain, toPath: own.chain)
-            try await network.start(maker)
 
             // A follower runs without a channel that it cannot open, and fetches it once it can.
             try await network.stop(pharmacy)
@@ -170,6 +157,31 @@ struct LocalChannelTests {
             for member in network.members { try await member.writeMarker(on: "trade") }
             try await maker.waitUntilFinal("trade")
         }
+    }
+
+    /// It must not begin a second history, and takes back only blocks that it signed.
+    private func loseTheOrderersFolder(_ network: TestNetwork) async throws {
+        let (pharmacy, maker) = (network[0], network[1])
+        let path = pharmacy.directory.channel("trade").peer + "/signatures"
+        let file = try #require(FileHandle(forUpdatingAtPath: path))
+        let signatures = try #require(try file.readToEnd())
+        func write(_ bytes: Data) throws {
+            try file.seek(toOffset: 0)
+            try file.write(contentsOf: bytes)
+        }
+        var damaged = signatures
+        // The last byte of block 2's signature.
+        damaged[3 * 80 - 1] ^= 1
+        try write(damaged)
+        FileSystem.removeTree(maker.directory.channel("trade").path)
+        try await network.start(maker)
+        try await network.eventually("it halts before the damaged signature") {
+            let ledger = maker.node.ledgers["trade"]
+            return ledger?.problem?.contains("has lost") == true && ledger?.engine.heads.height == 1
+        }
+        try await maker.put("Patient", "main-goes-on")
+        try write(signatures)
+        try await network.settle("trade", network.members)
     }
 
     private func replaceSigningKey(_ member: TestMember, _ network: TestNetwork) async throws {

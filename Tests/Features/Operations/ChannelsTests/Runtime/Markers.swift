@@ -40,7 +40,9 @@ extension TestMember {
                 return "answered"
             } catch { return "\(error)" }
         }
-        for route in ["head", "checkpoint", "submissions", "cosign", "lost", "channel-key"] {
+        for route in [
+            "head", "checkpoint", "submissions", "cosign", "lost", "lost-blocks", "channel-key",
+        ] {
             let (real, absent) = await (answer(route, channel), answer(route, "absent"))
             #expect(real == absent && real.contains("share no channel"), "\(route): \(real)")
         }

@@ -18,8 +18,13 @@ struct PrivateChannelHandler: RouteHandler {
     /// GET /api/v1/ledgers
     func list() throws -> PrivateChannelList {
         try requireNoQuery()
-        return try PrivateChannelList(
+        var list = try PrivateChannelList(
             node.engine.state, member: node.identity.member, nowMs: clock())
+        let statuses = node.ledgers.statuses
+        for (index, channel) in list.channels.enumerated() {
+            list.channels[index].problem = statuses.first { $0.name == channel.name }?.problem
+        }
+        return list
     }
 
     /// GET /ledgers
@@ -45,6 +50,7 @@ struct PrivateChannelHandler: RouteHandler {
     private func describe(_ channel: PrivateChannel, _ list: PrivateChannelList, _ html: inout HTML)
     {
         html.element("p", "Status: \(channel.status). Members: \(list.names(channel.members)).")
+        if let problem = channel.problem { html.paragraph("Stuck: \(problem).", style: "alert") }
         if let height = channel.anchoredHeight, let ms = channel.anchoredMs {
             html.paragraph(
                 "Block \(height) was anchored on main at \(FHIRTime.minute(Int64(clamping: ms))).",

@@ -23,7 +23,7 @@ struct PrivateChannelList: Codable, APIDescribed {
 
     let member: Identifier
     let members: [Member]
-    let channels: [PrivateChannel]
+    var channels: [PrivateChannel]
 
     init(_ state: LedgerState, member: Identifier, nowMs: UInt64) throws {
         self.member = member
@@ -73,6 +73,7 @@ struct PrivateChannel: Codable, APIDescribed {
     static let fieldDescriptions = [
         "anchoredHeight": "The newest block of the channel whose state is anchored on main.",
         "pending": "Changes that some members have agreed to, with those who have not.",
+        "problem": "Why this node cannot use the channel now.",
     ]
 
     let name: String
@@ -81,6 +82,7 @@ struct PrivateChannel: Codable, APIDescribed {
     let challengeMs: UInt64
     let anchoredHeight, anchoredMs: UInt64?
     let pending: [Change]
+    var problem: String?
 
     init(_ entry: WireChannelState, _ state: StateOverlay, nowMs: UInt64) throws {
         let members = try state.members(of: entry)
