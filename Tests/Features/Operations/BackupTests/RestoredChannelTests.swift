@@ -7,7 +7,6 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 @testable import NodeTestSupport
-import ProgramsContract
 import Proofs
 import Testing
 
@@ -61,15 +60,15 @@ struct RestoredChannelTests {
 
     /// Whether a transaction gets into a block, which a refused one does too.
     private func orders(_ member: TestMember, on channel: String = "trade") async throws -> Bool {
-        let call = ProgramCommand.call(name: "absent", method: "run", input: [])
         let refused = await #expect(throws: SharingParty.Refused.self) {
-            try await member.administrator.stamp("programs", call.bytes, on: channel)
+            try await member.administrator.stamp("channels", [0], on: channel)
         }
-        return refused?.reason == RefusalReason.unknownProgram.rawValue
+        return refused?.reason == RefusalReason.malformed.rawValue
     }
 
     private func addBlock(_ network: TestNetwork) async throws {
-        try await network.eventually("the clinic orders") { try await orders(network[1]) }
+        try await network.settle("trade", network.members)
+        #expect(try await orders(network[1]))
         try await network.eventually("both have the same block") {
             Set(network.members.map { $0.node.ledgers["trade"]?.engine.head.tip.hash }).count == 1
         }

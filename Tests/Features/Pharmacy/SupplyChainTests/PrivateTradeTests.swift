@@ -134,7 +134,8 @@ private struct Trade {
         try await net.start(net[2])
         try await expect(pharmacist, [hidden[5]] + newer, "in-channel", "in-channel")
         #expect(try await pharmacist.get("/packs/stock").shows("trade is out of date"))
-        let exit = try await pharmacist.post("/api/v1/packs/exit?channel=trade", json: "{}")
+        let exit = try await net[2].administrator.post(
+            "/api/v1/packs/exit?channel=trade", json: "{}")
         #expect(exit.shows("older than its anchor"))
         try await net.start(net[1])
         try await expect(pharmacist, [hidden[5]] + newer, "already-dispensed", "genuine")

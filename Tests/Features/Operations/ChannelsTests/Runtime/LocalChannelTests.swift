@@ -175,10 +175,10 @@ struct LocalChannelTests {
         try write(damaged)
         FileSystem.removeTree(maker.directory.channel("trade").path)
         try await network.start(maker)
-        try await network.eventually("it halts before the damaged signature") {
-            let ledger = maker.node.ledgers["trade"]
-            return ledger?.problem?.contains("has lost") == true && ledger?.engine.heads.height == 1
+        try await network.eventually("it stops before the damaged signature") {
+            pharmacy.node.ledgers["trade"]?.problem?.contains("at height 1 and has lost") == true
         }
+        #expect(maker.node.ledgers["trade"]?.engine.held != nil)
         try await maker.put("Patient", "main-goes-on")
         try write(signatures)
         try await network.settle("trade", network.members)
