@@ -252,6 +252,9 @@ let features = [
     Feature(.fhir, "Views", [.tests], settings: strict),
     Feature(.operations, "Accounts", uses: ["Governance"], [.assets], settings: unoptimised),
     Feature(.operations, "Backup", [.tests]),
+    Feature(
+        .operations, "Bridges", uses: ["Channels", "ChannelsContract"], [.contract, .tests],
+        settings: unoptimised),
     Feature(.operations, "Channels", [.contract], settings: unoptimised),
     Feature(.operations, "Governance", [.assets], settings: unoptimised),
     Feature(

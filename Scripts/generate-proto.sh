@@ -16,6 +16,7 @@ declare -A homes=(
     [vault]=Core/Vault
     [sidecar]=Services/NodeSupport [notice]=Services/NodeSupport [directory]=Services/NodeSupport
     [backup]=Features/Operations/Backup [escrow]=Features/Operations/Backup
+    [bridges]=Features/Operations/Bridges/Contract
     [channels]=Features/Operations/Channels/Contract
     [claims]=Features/Insurance/Insurance/Contract
     [packs]=Features/Pharmacy/SupplyChain/Contract

@@ -83,10 +83,14 @@ let package = Package(
             "ChannelsContract", ["CivilTime", "LedgerCore", "Contracts", protobuf],
             path: "Features/Operations/Channels/Contract"),
         shared(
+            "BridgesContract",
+            ["ChannelsContract", "CivilTime", "LedgerCore", "Contracts", protobuf],
+            path: "Features/Operations/Bridges/Contract"),
+        shared(
             "StandardContracts",
             [
                 "LedgerCore", "Contracts", "ProgramsContract", "ReleasesContract",
-                "ChannelsContract", "SupplyChainContract",
+                "BridgesContract", "ChannelsContract", "SupplyChainContract",
                 "PrescriptionsContract", "InsuranceContract", "StudiesContract", protobuf,
             ]),
         shared("FHIR", ["CivilTime"]),

@@ -2,6 +2,7 @@ import Accounts
 import AuditReports
 import Backup
 import BreakGlass
+import Bridges
 import BulkExport
 import Care
 import Channels
@@ -87,6 +88,7 @@ package enum StandardFeatures {
         CorrectionsFeature.self,
         PatientIdentityFeature.self,
         ChannelsFeature.self,
+        BridgesFeature.self,
         EPCISFeature.self,
         SupplyChainFeature.self,
         FormularyFeature.self,

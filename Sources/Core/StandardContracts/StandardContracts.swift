@@ -1,3 +1,4 @@
+package import BridgesContract
 import ChannelsContract
 package import Contracts
 import InsuranceContract
@@ -18,6 +19,7 @@ extension ContractRegistry {
         AccessRoots.self,
         LedgerSettings.self,
         ChannelRules.self,
+        BridgeRules<StandardPorts>.self,
         ReleaseContract.self,
         Packs.self,
         PrescriptionContract.self,
@@ -25,6 +27,11 @@ extension ContractRegistry {
         ClaimsContract.self,
         StudyContract.self,
     ])
+}
+
+/// The contracts of this release that exchange messages with other networks.
+package enum StandardPorts: BridgePorts {
+    package static let all: [any BridgePort.Type] = []
 }
 
 extension StateOverlay {

@@ -1,9 +1,9 @@
 import ChainStore
-import ChannelsContract
-import Contracts
-import FeatureKit
-import LedgerCore
-import LedgerRuntime
+package import ChannelsContract
+package import Contracts
+package import FeatureKit
+package import LedgerCore
+package import LedgerRuntime
 import NodeSupport
 import Proofs
 import Replication
@@ -11,10 +11,10 @@ import Replication
 /// The parts of proofs between ledgers.
 extension ChannelLedger {
     /// A state whose root is in a final checkpoint.
-    struct FinalHead {
-        let wire: WireFinalHeader
-        let height: UInt64
-        let logSize: UInt64
+    package struct FinalHead {
+        package let wire: WireFinalHeader
+        package let height: UInt64
+        package let logSize: UInt64
     }
 
     /// The newest header with a state root, at or below a height. Block 0 has one.
@@ -27,7 +27,7 @@ extension ChannelLedger {
     }
 
     /// The newest state in a final checkpoint.
-    func finalHead(in checkpoint: Checkpoint) throws -> FinalHead {
+    package func finalHead(in checkpoint: Checkpoint) throws -> FinalHead {
         let header = try sealedHeader(atMost: reader.height(sealedBySize: checkpoint.size) ?? 0)
         guard let path = try reader.tiles(size: checkpoint.size).inclusion(of: header.logSize)
         else { throw NodeError(.damaged, "a tile of the log of \(name) is missing") }
@@ -43,7 +43,7 @@ extension ChannelLedger {
     var finalWaitMs: Int { ProofMaker.waitMs * (consortium.peers.isLinkSlow ? 3 : 1) }
 
     /// Waits until all that this node has applied is in a final state.
-    func currentFinalHead() async throws -> FinalHead {
+    package func currentFinalHead() async throws -> FinalHead {
         let tip = engine.head.tip
         let changed = tip.unsealed.last?.height ?? tip.begun?.height ?? 0
         let sealed = try await StateProofMaker(reader: reader)
@@ -61,7 +61,7 @@ extension ChannelLedger {
 
     /// How long this node leaves a task to the members before its own, so that usually only one
     /// submits it.
-    func turn() throws -> Duration {
+    package func turn() throws -> Duration {
         let members = try engine.state.overlay.validators().members
         let place = members.firstIndex { Identifier($0) == engine.keys.identity.member }
         return .milliseconds(500) * min(place ?? members.count, 4)
@@ -69,7 +69,8 @@ extension ChannelLedger {
 }
 
 extension LedgerState {
-    func proofs(of keys: [StateKey], at height: UInt64) throws -> [WireProvenState] {
+    /// Proves entries, or their absence, after a block that has a state root.
+    package func proofs(of keys: [StateKey], at height: UInt64) throws -> [WireProvenState] {
         try keys.map { key in
             guard let proof = try store.stateProof(of: key.bytes, version: height) else {
                 throw NodeError(

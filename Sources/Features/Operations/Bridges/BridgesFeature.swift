@@ -1,0 +1,21 @@
+package import FeatureKit
+import MemberCalls
+import NodeSupport
+
+/// Bridges to other networks: messages between their contracts, and calls between their members.
+package enum BridgesFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [MemberCalls.self]
+
+    package static func open(_ context: NodeContext) {
+        let ledger = BridgeLedger(main: context.ledgers.main, clock: context.clock)
+        let transport = BridgeTransport()
+        context.services.add(ledger)
+        context.services.add(BridgeRelay(ledger, transport, context.services))
+        context.services.add(BridgeCalls(ledger, transport, context.services))
+    }
+}
+
+extension CairnNode {
+    /// Asks members of bridged networks.
+    package var bridgeCalls: BridgeCalls { services[BridgeCalls.self] }
+}

@@ -1,0 +1,93 @@
+import ChannelsContract
+package import Contracts
+package import LedgerCore
+import SwiftProtobuf
+
+extension Contracts.Name {
+    package static let bridges = Contracts.Name(rawValue: "bridges")
+}
+
+extension RefusalReason {
+    package static let unknownBridge = RefusalReason("unknown-bridge")
+    package static let bridgeClosed = RefusalReason("bridge-closed")
+    package static let bridgeFrozen = RefusalReason("bridge-frozen")
+    package static let bridgeFull = RefusalReason("bridge-full")
+}
+
+extension StateKey {
+    /// The bridge to a network. It outlasts its removal, so that no message is received twice.
+    package static func bridge(_ network: Digest) -> StateKey { own("b", network.bytes) }
+    /// What this network tells that one about itself.
+    package static func bridgeEnd(for network: Digest) -> StateKey { own("e", network.bytes) }
+    /// A pending message, at its source.
+    package static func bridgeMessage(_ id: Digest) -> StateKey { own("m", id.bytes) }
+    /// What became of a message, at its destination.
+    package static func bridgeReceipt(_ id: Digest) -> StateKey { own("r", id.bytes) }
+    static let bridgeIndex = own("i", [])
+
+    private static func own(_ kind: Unicode.Scalar, _ id: [UInt8]) -> StateKey {
+        StateKey(contract: .bridges, [UInt8(ascii: kind)] + id)
+    }
+}
+
+extension WireBridgeState {
+    /// The other network.
+    package var id: Digest { Digest(network) ?? .zero }
+    /// Whether this network still takes part.
+    package var isActive: Bool { !isRemoved && !isFrozen }
+    /// Whether both do.
+    package var isOpen: Bool { isActive && remote.isOpen }
+    /// Whether the other network has proved that it has the keys that were voted for.
+    package var isConfirmed: Bool { !remote.names.isEmpty }
+    package var pendingIDs: [Digest] { pending.compactMap { Digest($0) } }
+
+    /// The other network's members.
+    package var members: [(id: Identifier, name: String)] {
+        zip(remote.validators.members, remote.names).compactMap { member, name in
+            Identifier(member).map { ($0, name) }
+        }
+    }
+
+    /// The keys that verify the other network's proof files.
+    package var checkpointKeys: [NoteKey] {
+        let origin = Checkpoint.origin(network: id, channel: Execution.main)
+        return zip(remote.validators.members, remote.validators.keys).map {
+            NoteKey(
+                name: "\(origin)/\(Hex.encode($0))", algorithm: .cosignature,
+                publicKey: [UInt8]($1))
+        }
+    }
+}
+
+extension StateOverlay {
+    /// The bridge to a network, also a removed one.
+    package func bridge(_ network: Digest) throws -> WireBridgeState? {
+        try value(.bridge(network), as: WireBridgeState.self)
+    }
+
+    /// The bridge with this name, also a removed one.
+    package func bridge(named name: String) throws -> WireBridgeState? {
+        try bridges().first { $0.name == name }
+    }
+
+    /// All bridges, oldest first.
+    package func bridges() throws -> [WireBridgeState] {
+        try (value(.bridgeIndex, as: WireBridgeIndex.self)?.networks ?? [])
+            .compactMap { try Digest($0).flatMap(bridge) }
+    }
+
+    /// Updates what the other network is told: a copy, because members' own entries reveal more.
+    ///
+    /// - Returns: whether it changed.
+    @discardableResult
+    mutating func publishEnd(of bridge: WireBridgeState) throws -> Bool {
+        var end = WireBridgeEnd()
+        (end.validators, end.isOpen) = (try validators(), bridge.isActive)
+        end.names = try end.validators.members.compactMap { Identifier($0) }.map {
+            try value(.member($0), as: WireMemberState.self)?.description_p.name ?? ""
+        }
+        guard try value(.bridgeEnd(for: bridge.id)) != Wire.encode(end) else { return false }
+        set(.bridgeEnd(for: bridge.id), end)
+        return true
+    }
+}

@@ -1,0 +1,167 @@
+@testable import BridgesContract
+import ChannelsContract
+import Contracts
+import LedgerCore
+import TestSupport
+import Testing
+
+@Suite("A relay can delay a bridge's messages, but not forge or repeat them")
+final class BridgeContractTests {
+    private var home: BridgedState
+    private var abroad: BridgedState
+
+    init() throws {
+        (home, abroad) = try (BridgedState("home"), BridgedState("abroad"))
+        try home.vote(abroad.trusted(as: "abroad"))
+        try abroad.vote(home.trusted(as: "home"))
+        try relay([])
+    }
+
+    private func relay(_ ids: [Digest]) throws {
+        try abroad.take(home.proof(ids.map(StateKey.bridgeMessage), for: abroad))
+        try home.take(abroad.proof(ids.map(StateKey.bridgeReceipt), for: home))
+    }
+
+    private func send(_ byte: UInt8) throws -> Digest { try home.send(byte, to: abroad.id) }
+
+    private func expect(_ reason: RefusalReason, _ body: () throws -> Any) {
+        let refusal = #expect(throws: Refusal.self) { try body() }
+        #expect(refusal?.reason == reason)
+    }
+
+    @Test func eachOutcomeIsReportedOnce() throws {
+        let ids = try [1, 1, 0, 2].map(send)
+        try relay(ids.dropLast())
+        abroad.timeMs += 1_000
+        for _ in 0..<2 { try relay(ids) }
+        #expect(try abroad.log == ["[1]", "[1]"])
+        let rest = [#"refused("unknown-subject")"#, "timedOut"]
+        #expect(try home.log == ["acknowledged([1])", "acknowledged([1])"] + rest)
+        #expect(try abroad.take(home.proof(for: abroad)) == .alreadyExists)
+    }
+
+    @Test(arguments: UInt64(1)...4)
+    func proofsMayBeRepeatedReorderedAndLost(seed: UInt64) throws {
+        var random = SeededGenerator(seed: seed)
+        var (ids, out, back) = ([Digest](), [WireBridgeProof](), [WireBridgeProof]())
+        for byte in UInt8(1)...20 {
+            ids.append(try send(byte))
+            let some = ids.shuffled(using: &random).prefix(3)
+            out.append(try home.proof(some.map(StateKey.bridgeMessage), for: abroad))
+            back.append(try abroad.proof(some.map(StateKey.bridgeReceipt), for: home))
+            for proof in out.suffix(4).shuffled(using: &random).prefix(2) { try abroad.take(proof) }
+            for proof in back.suffix(4).shuffled(using: &random).prefix(2) { try home.take(proof) }
+            home.timeMs += 200
+            abroad.timeMs += 200
+        }
+        try relay(ids)
+        let (received, ended) = try (abroad.log, home.log)
+        #expect(Set(received).count == received.count && (1..<20).contains(received.count))
+        let late = [String](repeating: "timedOut", count: 20 - received.count)
+        #expect(ended.sorted() == received.map { "acknowledged(\($0))" }.sorted() + late)
+    }
+
+    @Test func noAlteredProofHasAnEffect() throws {
+        let proof = try home.proof([.bridgeMessage(send(1))], for: abroad, signers: [0, 1])
+        let bytes = Wire.encode(proof)
+        for place in stride(from: 0, to: bytes.count, by: 3) {
+            var altered = bytes
+            altered[place] ^= 0x10
+            #expect(try abroad.run(.relay(altered.field)) != nil, "byte \(place)")
+        }
+        #expect(try abroad.take(proof) == nil)
+        #expect(try abroad.take(proof) == .alreadyExists)
+    }
+
+    @Test func aRemovedMemberNoLongerCounts() throws {
+        let before = try home.proof(for: abroad)
+        try home.setMembers([0, 1, 3])
+        #expect(try abroad.take(home.proof(for: abroad, signers: [0, 3])) == .proofInvalid)
+        try relay([])
+        #expect(try abroad.take(before) == .proofStale)
+        let keys = [StateKey.bridgeMessage(try send(1))]
+        for signers: [UInt8] in [[0, 2], [0, 0]] {
+            let proof = try home.proof(keys, for: abroad, signers: signers)
+            #expect(try abroad.take(proof) == .proofInvalid)
+        }
+        #expect(try abroad.take(home.proof(keys, for: abroad, signers: [0, 3])) == nil)
+    }
+
+    @Test func anOldProofDoesNotUndoAVote() throws {
+        let before = try home.proof(for: abroad)
+        try home.setMembers([0])
+        #expect(try abroad.take(home.proof(for: abroad)) == .proofInvalid)
+        try abroad.vote(home.trusted(as: "home"))
+        #expect(try abroad.take(before) == .proofInvalid)
+        #expect(try abroad.take(home.proof(for: abroad)) == nil)
+    }
+
+    @Test func aThirdNetworkSpeaksOnlyForItself() throws {
+        var third = try BridgedState("third")
+        try third.vote(home.trusted(as: "home"))
+        expect(.bridgeClosed) { try third.send(1, to: home.id) }
+        var proof = try third.proof(for: home)
+        #expect(try home.take(proof) == .unknownBridge)
+        proof.network = abroad.id.bytes.field
+        #expect(try home.take(proof) == .proofInvalid)
+
+        expect(.alreadyExists) { try home.vote(third.trusted(as: "abroad")) }
+        try home.vote(third.trusted(as: "third"))
+        let id = try send(1)
+        #expect(try third.take(home.proof([.bridgeMessage(id)], for: third)) == .proofInvalid)
+        var receipt = WireBridgeReceipt()
+        receipt.timedOut = true
+        third.state.set(.bridgeReceipt(id), receipt)
+        #expect(try home.take(third.proof([.bridgeReceipt(id)], for: home)) == .proofInvalid)
+        let other = try abroad.send(1, to: home.id)
+        third.state.set(.bridgeMessage(other), try #require(try abroad.state.message(other)).wire)
+        #expect(try home.take(third.proof([.bridgeMessage(other)], for: home)) == .proofInvalid)
+    }
+
+    @Test(arguments: [0, 3])
+    func aForkFreezesTheBridgeUntilAVote(longerBy blocks: Int) throws {
+        var fork = abroad
+        try relay([send(1)])
+        _ = try send(2)
+        for _ in 0..<blocks { _ = try fork.proof(for: home) }
+        var minority = fork
+        #expect(try home.take(minority.proof(for: home, signers: [0])) == .proofInvalid)
+        #expect(try home.take(fork.proof(for: home)) == nil)
+        #expect(try home.log == ["acknowledged([1])", "abandoned"])
+        #expect(try home.take(abroad.proof(for: home)) == .bridgeFrozen)
+        expect(.bridgeClosed) { try send(3) }
+        try home.vote(abroad.trusted(as: "abroad"))
+        try relay([])
+        try relay([send(4)])
+        #expect(try abroad.log == ["[1]", "[4]"])
+    }
+
+    @Test func aRemovedBridgeTakesReceiptsAndThenGivesUp() throws {
+        let ids = try [1, 2, 3].map(send)
+        let abandon = WireBridgesCommand.OneOf_Command.abandon(abroad.id.bytes.field)
+        var stillOpen = home
+        stillOpen.timeMs += 2 * Delivery.graceMs
+        #expect(try stillOpen.run(abandon) == .alreadyExists)
+        try home.vote(BridgeCommand.remove("abroad"))
+        try relay([ids[0]])
+        expect(.bridgeClosed) { try abroad.send(1, to: home.id) }
+        try abroad.vote(BridgeCommand.remove("home"))
+        try relay([ids[1]])
+        home.timeMs += Delivery.graceMs
+        #expect(try home.run(abandon) == .alreadyExists)
+        home.timeMs += 1_000
+        #expect(try home.run(abandon) == nil)
+        #expect(try home.log == ["acknowledged([1])", #"refused("bridge-closed")"#, "abandoned"])
+    }
+
+    @Test func aPausedContractIsNotRun() throws {
+        let id = try send(1)
+        home.pauseEcho(true)
+        abroad.pauseEcho(true)
+        try relay([id])
+        #expect(try home.log + abroad.log == [])
+        home.pauseEcho(false)
+        try relay([id])
+        #expect(try home.log == [#"refused("contract-paused")"#])
+    }
+}
