@@ -52,7 +52,7 @@ class Approvals:
         demand((intent.network, intent.channel) == (outer.network, outer.channel), "ledger")
         demand(intent.author == outer.author, "author")
         ledger.versions.demand_active(intent)
-        demand(intent.contract in ("members", "people", "programs"), "contract")
+        demand(intent.contract in ("members", "people", "programs", "bridges"), "contract")
         before = outer.not_before_ms - intent.not_before_ms
         demand(0 <= before <= ledger.parameters.window_max_ms, "window")
         demand(ledger.clock <= intent.not_after_ms, "window")
@@ -118,7 +118,7 @@ class Approvals:
         demand(any(one.person == intent.author for one in ballot.approved), "author")
         demand(not ledger.nodes[proposal.node].retired, "node")
         ledger.versions.demand_active(intent)
-        if intent.contract != "programs":
+        if intent.contract not in ("programs", "bridges"):
             ledger.govern(intent, proposal.node, ballot.approved)
 
     def _ballot(self, proposal):

@@ -265,7 +265,7 @@ class Ledger:
 
     def declared(self, intent):
         """The policy of a proposed command, and the member that it concerns."""
-        if intent.contract == "programs":
+        if intent.contract in ("programs", "bridges"):
             return majority(self.roll()), self.people[intent.author].member
         command = read_command(intent)
         if intent.contract == "members":

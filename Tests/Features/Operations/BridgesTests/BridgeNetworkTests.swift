@@ -63,7 +63,7 @@ struct BridgeNetworkTests {
             var command = WireMembersCommand()
             command.strike.member = home[2].id.bytes.field
             try await home[0].administrator.stamp(
-                "members", Wire.encode(command), version: 4, approvedBy: [home[1].administrator])
+                "members", Wire.encode(command), version: 3, approvedBy: [home[1].administrator])
             try await abroad.untilBridges("the removal is followed") { $0.members.count == 2 }
             #expect(try await post(last, "call", to: clinic).status == 403)
         }

@@ -175,7 +175,8 @@ struct BridgedState {
     ) -> Digest {
         guard entries.count > 1 else { return entries.first?.leaf ?? .zero }
         let mask = UInt8(0x80) >> (depth % 8)
-        let sides = [0, mask].map { bit in entries.filter { $0.path.bytes[depth / 8] & mask == bit } }
+        let sides = [0, mask].map { bit in entries.filter { $0.path.bytes[depth / 8] & mask == bit }
+        }
         let roots = sides.map { root($0, depth + 1, &siblings) }
         for (side, sibling) in zip(sides, roots.reversed()) {
             for entry in side { siblings[entry.key, default: []].append(sibling) }

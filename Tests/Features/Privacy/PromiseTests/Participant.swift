@@ -2,6 +2,7 @@ import Accounts
 import AuditReports
 import Backup
 import BreakGlass
+import Bridges
 import BulkExport
 import Care
 import Channels
@@ -228,6 +229,7 @@ struct Participant: Sendable {
         .init(withoutPatientData: SignInEndpoints.self),
         .init(withoutPatientData: SampleLoginFeature.self),
         .init(withoutPatientData: DirectoryFeature.self),
+        .init(withoutPatientData: BridgesFeature.self),
         .init(withoutPatientData: ChannelsFeature.self, stores: ["channel-keys"]),
         .init(withoutPatientData: GovernanceFeature.self, stores: ["roster"]),
         .init(withoutPatientData: NetworkStatusFeature.self),

@@ -85,7 +85,7 @@ final class BridgeRelay: PrimaryWorker, BlockObserver, HealthSource {
                 pending.removeFirst(batch.count)
                 try await transport.withURL(of: bridge) { try await exchange(batch, network, $0) }
             } while !pending.isEmpty
-        } catch where !bridge.isActive && !isNeeded {
+        } catch  where !bridge.isActive && !isNeeded {
             // That network may be gone for good, which is no fault of this node.
             FailureLog.note("reaching the other end of a closed bridge", error)
         }
