@@ -40,7 +40,7 @@ enum Imports {
         "SearchIndex": ["LedgerCore", "ChainStore", "CSealedVFS", "KeyValue"],
         "CairnClient": [
             "LedgerCore", "Contracts", "ReleasesContract", "StandardContracts", "Identity", "FHIR",
-            "ProgramsContract",
+            "BridgesContract", "ProgramsContract",
         ],
     ]
 

@@ -45,8 +45,8 @@ package enum LedgerContract {
     /// Contracts that need the author's own signature and do their own authorisation, so the
     /// gateway requires no particular role.
     package static let byAuthors: Set<String> = [
-        approvals, "basis", "channels", "claims", emergency, "erasure", "programs", "release",
-        "settings", "sharing", "studies",
+        approvals, "basis", "bridges", "channels", "claims", emergency, "erasure", "programs",
+        "release", "settings", "sharing", "studies",
     ]
     /// The subset that only the author may submit, because the node looks up whether records are
     /// the author's before the signatures are verified.

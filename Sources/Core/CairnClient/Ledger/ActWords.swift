@@ -1,3 +1,4 @@
+import BridgesContract
 import Identity
 package import LedgerCore
 import ProgramsContract
@@ -10,6 +11,7 @@ package enum ActWords {
             switch intent.contract {
             case "members": members(intent.command)
             case "people": people(intent.command)
+            case "bridges": BridgeCommand.summary(intent.command)
             case "programs": ProgramCommand(bytes: intent.command)?.summary
             default: nil
             }
