@@ -194,6 +194,12 @@ let features = [
         .care, "Orders", uses: ["Directory", "Terminology"], [.assets, .tests],
         settings: unoptimised),
     Feature(
+        .care, "Abroad",
+        uses: [
+            "Bridges", "BridgesContract", "ChannelsContract", "Erasure", "FHIROperations",
+            "Sharing",
+        ], [.assets, .tests], settings: unoptimised),
+    Feature(
         .care, "PatientHome", uses: ["FHIROperations", "Inbox", "Portal", "Prescriptions"],
         [.assets, .tests], settings: unoptimised),
     Feature(.care, "PatientIdentity", uses: ["Consent"], [.assets, .tests]),
@@ -394,7 +400,7 @@ let app: [Target] = [
         .app, "Demo",
         [
             "CLIKit", "Devices", "HL7v2", "ImagingParser", "LocalEtcd", "SampleData", "SampleLogin",
-            signals,
+            "BridgesContract", signals,
         ],
         settings: unoptimised),
     target(

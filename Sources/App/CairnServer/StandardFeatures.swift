@@ -1,3 +1,4 @@
+import Abroad
 import Accounts
 import AuditReports
 import Backup
@@ -89,6 +90,7 @@ package enum StandardFeatures {
         PatientIdentityFeature.self,
         ChannelsFeature.self,
         BridgesFeature.self,
+        AbroadFeature.self,
         EPCISFeature.self,
         SupplyChainFeature.self,
         FormularyFeature.self,

@@ -4,7 +4,7 @@ import FoundationEssentials
 import LocalEtcd
 import UnixSignals
 
-/// `cairn demo [--etcd] [--basic] [--data DIR] [--port N] [--json]`
+/// `cairn demo [--etcd] [--basic] [--abroad] [--data DIR] [--port N] [--json]`
 package struct DemoCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "demo",
@@ -26,7 +26,7 @@ package struct DemoCommand: AsyncParsableCommand {
             The line lists the members (name, kind, url, wallet, pid, and the arguments that \
             start it again) and the people (name, role, member, url, wallet, link, and for a \
             patient their FHIR id as patient). With --etcd it also lists the etcd processes \
-            (url, pid).
+            (url, pid), and with --abroad the second network's members and people under abroad.
 
             """,
         examples: """
@@ -41,6 +41,9 @@ package struct DemoCommand: AsyncParsableCommand {
     @Flag(
         help: "Leave out the pharmacy, manufacturer, insurers and institute, unless they joined.")
     var basic = false
+
+    @Flag(help: "Add a second network, with a hospital and a pharmacy, and a bridge to it.")
+    var abroad = false
 
     @Option(help: "The folder for all data (CAIRN_DATA; default: ./data).")
     var data: String?
@@ -79,25 +82,26 @@ package struct DemoCommand: AsyncParsableCommand {
         let layout = try DemoLayout(
             folder: URL(filePath: folder).absoluteURL.standardized.path, firstPort: try firstPort(),
             usesEtcd: etcd, isBasic: basic)
-        let asJSON = output.json
+        let (asJSON, abroad) = (output.json, abroad)
         // Installed before the first child starts, so that a signal never leaves one behind.
         let signals = await UnixSignalsSequence(trapping: .sigint, .sigterm)
         DemoProcess.ignoreBrokenPipes()
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { for await _ in signals { return } }
-            group.addTask { try await Self.serve(layout, asJSON: asJSON) }
+            group.addTask { try await Self.serve(layout, withAbroad: abroad, asJSON: asJSON) }
             defer { group.cancelAll() }
             try await group.next()
         }
         if !asJSON {
             Output.line("")
             Output.line(
-                "\(layout.members.count > 2 ? "All" : "Both") stopped; their data is in \(folder).")
+                "\(layout.members.count > 2 || abroad ? "All" : "Both") stopped; their data is in \(folder)."
+            )
         }
     }
 
     /// Runs the network until the task is cancelled or every member has exited.
-    private static func serve(_ layout: DemoLayout, asJSON: Bool) async throws {
+    private static func serve(_ layout: DemoLayout, withAbroad: Bool, asJSON: Bool) async throws {
         let network = try DemoNetwork(layout)
         defer { network.stop() }
         let (sample, people) = (DemoSample(layout: layout), DemoPeople(layout: layout))
@@ -123,10 +127,19 @@ package struct DemoCommand: AsyncParsableCommand {
         try await research?.setUpWork()
         let prescription = await commerce?.prescriptionToTry()
         try people.offerLogins(prescriptionToken: prescription?.token)
-        let report = DemoReport(
+        let abroad = withAbroad ? try DemoAbroad(home: layout) : nil
+        let second = try abroad.map { try DemoNetwork($0.layout) }
+        defer { second?.stop() }
+        try await second?.start()
+        try await abroad?.setUp()
+        var report = DemoReport(
             layout: layout, members: network.processes, etcd: network.etcdServers,
             prescription: prescription, people: asJSON ? try await people.withLinks() : [],
             clinicLink: layout.usesEtcd && !asJSON ? try await people.link(at: .clinic) : nil)
+        if let layout = abroad?.layout, let second {
+            let people = asJSON ? try await DemoPeople(layout: layout).withLinks() : []
+            report.abroad = (layout, second.processes, people)
+        }
         if asJSON { Output.json(report.json) } else { report.lines.forEach(Output.line) }
         async let _ = research?.runWearable()
         async let _ = commerce?.setUpPrivateTrade()

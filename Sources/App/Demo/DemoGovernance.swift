@@ -18,7 +18,9 @@ struct DemoGovernance {
     ///
     /// - Parameter relay: The address that leads it to the hospital, if not the hospital's own.
     func invite(through relay: String?) async throws -> String {
-        let (url, invitation, _) = try await layout.client(.hospital).with { try await $0.invite() }
+        let (url, invitation, _) = try await layout.client(layout.founder).with {
+            try await $0.invite()
+        }
         return (relay.map { "https://\($0)" } ?? "\(url)") + "#\(invitation.text)"
     }
 
@@ -27,7 +29,7 @@ struct DemoGovernance {
     /// - Returns: Whether it is a member now.
     func admit(_ member: DemoMember) async throws -> Bool {
         guard let id = try? layout.client(member).wallet.member else { return false }
-        return try await layout.client(.hospital).with { client in
+        return try await layout.client(layout.founder).with { client in
             let status = try await client.contracts(channel: DemoClient.channel)
             if status.roll.contains(where: { $0.id == id }) { return true }
             guard let request = try await client.joinRequests().first(where: { $0.member == id })
@@ -40,9 +42,10 @@ struct DemoGovernance {
     /// Activates the contract versions that a network from an earlier release lacks, and waits
     /// until they run.
     func activateContracts() async throws {
-        try await layout.client(.hospital).with { client in
-            try await waitUntil("the ledger's contracts are not active", log: layout.log(.hospital))
-            {
+        try await layout.client(layout.founder).with { client in
+            try await waitUntil(
+                "the ledger's contracts are not active", log: layout.log(layout.founder)
+            ) {
                 let status = try await client.contracts(channel: DemoClient.channel)
                 let missing = status.program.filter { name, version in
                     version > status.contracts.first { $0.name == name }?.newest ?? 0
@@ -60,22 +63,30 @@ struct DemoGovernance {
 
     /// Adds a role with the permissions of a built-in one.
     func define(role: String, like builtIn: Role) async throws {
-        try await layout.client(.hospital).with { client in
+        try await layout.client(layout.founder).with { client in
             let status = try await client.contracts(channel: DemoClient.channel)
             try await decide(Act.role(role, like: builtIn), version: 4, status, client)
         }
     }
 
+    func vote(onBridge command: [UInt8]) async throws {
+        try await layout.client(layout.founder).with { client in
+            let status = try await client.contracts(channel: DemoClient.channel)
+            try await decide(command, of: "bridges", version: 1, status, client)
+        }
+    }
+
     private func decide(
-        _ command: [UInt8], version: UInt32 = 2, _ status: ContractsStatus,
+        _ command: [UInt8], of contract: String = "members", version: UInt32 = 2,
+        _ status: ContractsStatus,
         _ client: CairnHTTPClient
     ) async throws {
-        let founder = try layout.client(.hospital).wallet
+        let founder = try layout.client(layout.founder).wallet
         // Version 1 understands one signature only.
         let needsMajority = status.runs("members", 2)
         var act = CollectedAct(
             StampedIntent.intent(
-                contract: "members", version: needsMajority ? version : 1, command: command,
+                contract: contract, version: needsMajority ? version : 1, command: command,
                 channel: DemoClient.channel, wallet: founder,
                 nowMs: await client.stampClock(DemoClient.channel)(), nonce: Fresh.identifier()))
         try act.stamp(with: founder)

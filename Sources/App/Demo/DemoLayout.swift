@@ -25,6 +25,8 @@ struct DemoMember: Hashable, Sendable {
     static let insurer = DemoMember("insurer", "Meridian Health")
     static let secondInsurer = DemoMember("insurer", "Northstar Mutual", folder: "second-insurer")
     static let institute = DemoMember("research", "Rowan Institute")
+    static let hospitalAbroad = DemoMember("hospital", "Hospital Miramar")
+    static let pharmacyAbroad = DemoMember("pharmacy", "Farmacia Olivo")
 
     /// The members that have patients in the sample.
     static let sampled = [hospital, clinic]
@@ -79,9 +81,20 @@ struct DemoLayout: Sendable {
         connectorPorts = (try anyPort(), try anyPort())
     }
 
+    /// The second network of `--abroad`, on any free ports. The first must be running.
+    init(abroadOf home: DemoLayout) throws {
+        (folder, usesEtcd, isBasic) = ("\(home.folder)/abroad", false, true)
+        members = [.hospitalAbroad, .pharmacyAbroad]
+        for member in members { ports[member] = try LoopbackPorts.reserve() }
+        peerPorts[.hospitalAbroad] = try LoopbackPorts.reserve()
+    }
+
+    var founder: DemoMember { members[0] }
+
     /// Those who log in. The patient comes first.
     var users: [DemoUser] {
-        DemoUser.clinical + (isBasic ? [] : DemoUser.commercial + DemoUser.scientific)
+        guard founder == .hospital else { return [.doctorAbroad, .pharmacistAbroad] }
+        return DemoUser.clinical + (isBasic ? [] : DemoUser.commercial + DemoUser.scientific)
     }
     var etcd: String { "\(folder)/etcd" }
     var hospitalConfiguration: String { "\(data(.hospital)).json" }
@@ -89,7 +102,7 @@ struct DemoLayout: Sendable {
     var people: String { "\(folder)/people" }
     var browserWallets: String { "\(people)/browser" }
     /// In the founder's data directory, so that they are removed with the network.
-    var finishedSteps: String { "\(data(.hospital))/demo-steps" }
+    var finishedSteps: String { "\(data(founder))/demo-steps" }
 
     /// Where a member listens for other members' nodes; `nil` if it does not.
     func peerAddress(_ member: DemoMember) -> String? {

@@ -30,7 +30,7 @@ final class DemoNetwork {
     /// Creates the data folder if it is missing.
     init(_ layout: DemoLayout) throws {
         self.layout = layout
-        clinicLink = try DemoLink(layout)
+        clinicLink = layout.members.contains(.clinic) ? try DemoLink(layout) : nil
         do {
             try FileManager.default.createDirectory(
                 atPath: layout.browserWallets, withIntermediateDirectories: true)
@@ -60,7 +60,7 @@ final class DemoNetwork {
             let json = #"{"channels": {"laboratory": {"listen": "127.0.0.1:\#(port)"}}}"#
             try Data(json.utf8).write(to: URL(filePath: layout.hospitalConfiguration))
         }
-        try await waitUntilReady(try launch(.hospital, arguments(.hospital)))
+        try await waitUntilReady(try launch(layout.founder, arguments(layout.founder)))
         let governance = DemoGovernance(layout: layout)
         var applicants: [(member: DemoMember, node: DemoProcess)] = []
         for member in layout.members.dropFirst() {
@@ -68,7 +68,7 @@ final class DemoNetwork {
                 try launch(member, arguments(member))
             } else {
                 let link = try await governance.invite(
-                    through: clinicLink?.address(of: .hospital, from: member))
+                    through: clinicLink?.address(of: layout.founder, from: member))
                 applicants.append((member, try launch(member, arguments(member, joining: link))))
             }
         }
@@ -102,18 +102,20 @@ final class DemoNetwork {
             "--member", member.name,
         ]
         arguments += layout.peerAddress(member).map { ["--peer-listen", $0] } ?? []
-        if member == .hospital, let port = layout.connectorPorts?.dicom {
+        if member == layout.founder, let port = layout.connectorPorts?.dicom {
             arguments += ["--dicom-listen", "127.0.0.1:\(port)"]
             arguments += ["--config", layout.hospitalConfiguration]
         }
-        if member == .hospital { return arguments + ["--sample"] + (etcd?.serveArguments ?? []) }
+        if member == layout.founder {
+            return arguments + ["--sample"] + (etcd?.serveArguments ?? [])
+        }
         if let link { arguments += ["--join", link] }
         if let etcd {
             return arguments + (link == nil ? etcd.serveArguments : etcd.certificateArguments)
         }
         if member == .clinic { arguments.append("--offline-writes") }
         // The hospital's port may differ from the previous run.
-        if link == nil { arguments += peerOption("--leader", .hospital, from: member) }
+        if link == nil { arguments += peerOption("--leader", layout.founder, from: member) }
         // A follower knows only the ordering node, so it is told the followers before it. One
         // connection serves both directions.
         let partners = layout.members.dropFirst().prefix { $0 != member }

@@ -40,6 +40,7 @@ struct DemoPeople {
         "supply-chain-officer": "Follow a pack's journey, then recall atorvastatin lot AT2041.",
         "insurer-officer": "Decide on Maren's MRI claim, and pay for her eye examination.",
         "second-insurer-officer": "Issue Gregor's policy, and see why a claim is a duplicate.",
+        "doctor-abroad": "Enter the code of Maren's travel pass under From abroad.",
         "researcher": "Count patients with diabetes by age and sex, then fit a model.",
         "public-health-officer": "Find the outbreak on the dashboard, and read a case report.",
     ]

@@ -4,8 +4,10 @@ import SampleLogin
 
 /// What the demo prints once it is ready.
 struct DemoReport {
+    typealias Node = (member: DemoMember, id: Int, arguments: [String])
+
     let layout: DemoLayout
-    let members: [(member: DemoMember, id: Int, arguments: [String])]
+    let members: [Node]
     /// Empty without etcd.
     let etcd: [DemoEtcdServer]
     /// An open prescription, and a pack in the pharmacy's stock for it.
@@ -14,6 +16,7 @@ struct DemoReport {
     let people: [DemoPerson]
     /// With etcd: logs the clinic's administrator in.
     let clinicLink: String?
+    var abroad: (layout: DemoLayout, members: [Node], people: [DemoPerson])?
 
     /// Pads a member's name so that the text after it lines up.
     static func padded(_ name: String) -> String {
@@ -37,11 +40,17 @@ struct DemoReport {
             ]
         }
         lines += ["", "Open \(layout.url(.hospital)) and choose a person to log in as."]
+        if let other = abroad?.layout {
+            lines += [
+                "As Maren, make a pass for \(other.founder.name) under Travel.",
+                "Then enter its code as \(DemoUser.doctorAbroad.name) at \(other.url(other.founder))",
+            ]
+        }
         if layout.usesEtcd { return lines + failures }
         lines.append(
             "Cut and restore the clinic's link at \(layout.url(.clinic))\(SampleLink.path)")
         return lines + searches + dispensing + [
-            "", "Ctrl-C stops \(layout.isBasic ? "both" : "all").",
+            "", "Ctrl-C stops \(layout.isBasic && abroad == nil ? "both" : "all").",
         ]
     }
 
@@ -104,7 +113,15 @@ struct DemoReport {
     }
 
     /// For a script: one object on one line.
-    var json: [UInt8] {
+    var json: [UInt8] { object.bytes }
+
+    private var object: JSONObject {
+        let second = abroad.map {
+            DemoReport(
+                layout: $0.layout, members: $0.members, etcd: [], prescription: nil,
+                people: $0.people, clinicLink: nil
+            ).object
+        }
         let members = members.map { member, id, arguments in
             JSONObject.report([
                 "name": member.name, "kind": member.kind, "url": layout.url(member),
@@ -121,6 +138,7 @@ struct DemoReport {
         let servers = etcd.map { JSONObject.report(["url": $0.url, "pid": $0.id]) }
         return JSONObject.report([
             "members": members, "people": people, "etcd": layout.usesEtcd ? servers : nil,
-        ]).bytes
+            "abroad": second,
+        ])
     }
 }

@@ -44,6 +44,11 @@ struct DemoUser: Sendable {
     static let publicHealthOfficer = DemoUser(
         "Felix Brandauer", "public-health-officer", at: .institute)
 
+    static let doctorAbroad = DemoUser(
+        "Lucia Ferrer", "practitioner", at: .hospitalAbroad, label: "doctor-abroad")
+    static let pharmacistAbroad = DemoUser(
+        "Mateo Roig", "pharmacist", at: .pharmacyAbroad, label: "pharmacist-abroad")
+
     /// With `commercial`, the people whom `--basic` leaves out.
     static let scientific = [researcher, publicHealthOfficer]
     static let commercial = [

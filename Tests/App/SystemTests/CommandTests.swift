@@ -45,6 +45,8 @@ struct CommandTests {
         ["guest"], ["guest", "add"], ["guest", "list"], ["guest", "link"], ["guest", "stop"],
         ["guest", "start"], ["guest", "hand-over"], ["guest", "remove"],
         ["outbox"], ["outbox", "list"], ["outbox", "release"], ["outbox", "discard"],
+        ["abroad"], ["abroad", "pass"], ["abroad", "list"], ["abroad", "withdraw"],
+        ["abroad", "receipt"], ["abroad", "open"], ["abroad", "note"],
         ["bridge"], ["bridge", "add"], ["bridge", "list"], ["bridge", "remove"],
         ["program"], ["program", "new"], ["program", "test"], ["program", "deploy"],
         ["program", "call"], ["program", "query"], ["program", "list"], ["program", "state"],

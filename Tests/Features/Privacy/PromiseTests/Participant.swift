@@ -1,3 +1,4 @@
+import Abroad
 import Accounts
 import AuditReports
 import Backup
@@ -229,6 +230,8 @@ struct Participant: Sendable {
         .init(withoutPatientData: SignInEndpoints.self),
         .init(withoutPatientData: SampleLoginFeature.self),
         .init(withoutPatientData: DirectoryFeature.self),
+        // It has none without a second network: see AbroadTests.
+        .init(withoutPatientData: AbroadFeature.self, stores: ["copies-abroad"]),
         .init(withoutPatientData: BridgesFeature.self),
         .init(withoutPatientData: ChannelsFeature.self, stores: ["channel-keys"]),
         .init(withoutPatientData: GovernanceFeature.self, stores: ["roster"]),

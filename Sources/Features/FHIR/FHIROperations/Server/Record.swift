@@ -43,7 +43,7 @@ extension RecordReader {
     ///   - known: what is not to be followed.
     func follow(
         _ references: Set<String>, except known: Set<String>, base: ServerBase?,
-        where isWanted: (FoundRecord) -> Bool
+        where isWanted: (FoundRecord) throws -> Bool
     ) async throws -> [FoundRecord] {
         var reached: [FoundRecord] = []
         var seen = known

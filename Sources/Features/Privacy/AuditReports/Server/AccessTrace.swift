@@ -113,7 +113,9 @@ struct AccessTrace {
         guard let member = Identifier(receipt.member), member != node.identity.member else {
             return nil
         }
+        // A member of another network is not on this ledger, so the event has its name.
         return try node.engine.state.member(member)?.description_p.name
+            ?? (receipt.workstation.isEmpty ? nil : receipt.workstation)
     }
 }
 

@@ -4,6 +4,7 @@ import FHIR
 import FHIRAPI
 import FeatureKit
 package import HTTPKit
+import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
@@ -23,24 +24,42 @@ extension OperationHandler {
     fileprivate func summaryDocument() async throws -> SummaryDocument {
         let reader = try reader
         let stored = try await reader.read(type: "Patient", id: try call.resourceID(0))
-        let person = try reader.combined(stored.row.record)
         let missing = try await reader.missingMembers(asking: stored.row.record)
         var gaps = missing.map(\.sentence)
         if reader.withheldCopies != nil {
             gaps.append("Some records shared by other members were unavailable.")
         }
-        let (listed, conflicts) = try await Self.sectionEntries(
-            of: person, reader, hasGaps: !gaps.isEmpty)
+        return try await Self.summary(
+            of: stored, reader, base: (call.serverBase, call.fhirBase), gaps: gaps, only: nil
+        ) { hasCopies in
+            guard hasCopies || !missing.isEmpty else { return [:] }
+            return try node.peers.members().reduce(into: [:]) { names, member in
+                names[member.id == node.identity.member ? nil : member.id] = member.name
+            }
+        }
+    }
+
+    /// - Parameters:
+    ///   - only: selects the records of a `SummaryExtract`.
+    ///   - sources: gives `SummaryDocument.sources`.
+    static func summary(
+        of stored: StoredVersion, _ reader: RecordReader, base: (server: ServerBase?, url: String),
+        gaps: [String], only: ((FoundRecord) throws -> Bool)?,
+        sources: (_ hasCopies: Bool) throws -> [Identifier?: String]
+    ) async throws -> SummaryDocument {
+        let person = try reader.combined(stored.row.record)
+        let (listed, conflicts) = try await sectionEntries(
+            of: person, reader, hasGaps: !gaps.isEmpty, only: only)
         let patient = try Record(stored)
         var set = RecordSet()
         try set.append(patient)
         var known = Set(person.ids.map { "Patient/\($0)" })
         try await set.append(listed.joined().filter { known.insert($0.reference).inserted }, reader)
         // A document is read away from the server, so it carries what its entries refer to.
-        let base = call.serverBase
+        let (base, url) = base
         let references = Set(set.records.flatMap { $0.references(base) })
         let referenced = try await reader.follow(references, except: known, base: base) { found in
-            found.row.type != "Binary"
+            try found.row.type != "Binary" && only?(found) != false
                 && (found.data.subject.map(person.subjects.contains)
                     ?? Everything.sharedTypes.contains(found.row.type))
         }
@@ -49,15 +68,11 @@ extension OperationHandler {
         let records = try set.records.map { try $0.referring(to: patient, for: person.ids) }
         let isPartial = SummarySection.all.flatMap(\.types).contains(where: reader.rolesHide)
         var document = SummaryDocument(
-            patient: patient, records: records, base: call.fhirBase,
-            timeMs: Int64(clamping: clock()),
+            patient: patient, records: records, base: url,
+            timeMs: Int64(clamping: reader.records.clock()),
             missing: gaps
                 + (isPartial ? ["The reader's role shows only part of the record."] : []))
-        if !missing.isEmpty || records.contains(where: { $0.custodian != nil }) {
-            for member in try node.peers.members() {
-                document.sources[member.id == node.identity.member ? nil : member.id] = member.name
-            }
-        }
+        document.sources = try sources(records.contains { $0.custodian != nil })
         for (section, rows) in zip(SummarySection.all, listed) {
             document.add(section, rows, conflicts: conflicts)
         }
@@ -71,8 +86,12 @@ extension OperationHandler {
     ///
     /// - Parameter hasGaps: whether other members' records may be missing.
     private static func sectionEntries(
-        of person: CombinedPatient, _ reader: RecordReader, hasGaps: Bool
+        of person: CombinedPatient, _ reader: RecordReader, hasGaps: Bool,
+        only: ((FoundRecord) throws -> Bool)?
     ) async throws -> (rows: [[VersionRow]], conflicts: [[VersionRow]]) {
+        let list = { (type: String) in
+            try reader.list(type, of: person).filter { try only?($0) != false }
+        }
         let sections = SummarySection.all
         var rows = sections.map { _ in [VersionRow]() }
         var latest = sections.map { _ in LatestByCode() }
@@ -82,13 +101,13 @@ extension OperationHandler {
         var medicines: Set<String?> = []
         let nowMs = Int64(clamping: reader.records.clock())
         var dispensed = [StoredVersion]()
-        try await reader.scan(try reader.list("MedicationDispense", of: person)) {
+        try await reader.scan(try list("MedicationDispense")) {
             dispensed.append($0)
             return true
         }
         let dispenses = try Dispense.byPrescription(dispensed)
         for type in Set(sections.flatMap(\.types)).sorted() {
-            try await reader.scan(try reader.list(type, of: person)) { stored in
+            try await reader.scan(try list(type)) { stored in
                 let record = try Record(stored)
                 if type == "AllergyIntolerance" {
                     allergies.add(record.row, record.resource, from: stored.sidecar)
@@ -131,6 +150,7 @@ extension OperationHandler {
         for (index, section) in sections.enumerated()
         where hasGaps || section.types.contains(where: reader.rolesHide) {
             if rows[index].allSatisfy(denials.contains) { rows[index] = [] }
+            if only != nil { rows[index].removeAll(where: denials.contains) }
         }
         return (sections.indices.map { rows[$0] + latest[$0].latest(1) }, conflicts)
     }

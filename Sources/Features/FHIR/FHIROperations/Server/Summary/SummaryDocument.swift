@@ -13,7 +13,7 @@ struct SummaryDocument {
     private static let emptyReasons = "http://terminology.hl7.org/CodeSystem/list-empty-reason"
 
     private let patient: Record
-    private let records: [Record]
+    let records: [Record]
     private let byReference: [String: Record]
     private let base: String
     private let time: String
@@ -24,6 +24,8 @@ struct SummaryDocument {
     private var sections: [JSONObject] = []
     /// The cells of each section's narrative.
     private(set) var tables: [(title: String, rows: [SummaryRow])] = []
+    /// Records that another one contradicts.
+    private(set) var disputed: Set<Identifier> = []
     /// Entries that exist in this document alone.
     private var composed: [JSONObject] = []
 
@@ -42,7 +44,7 @@ struct SummaryDocument {
         let used = Set(listed.compactMap { $0.resource.reference("device")?.literal })
         listed.removeAll { used.contains($0.row.reference) }
         var entries = listed.map { $0.row.type == "Device" ? compose(use(of: $0)) : link($0) }
-        let disputed = Set(conflicts.joined().map(\.record))
+        disputed.formUnion(conflicts.joined().map(\.record))
         let items = listed.map {
             SummaryNarrative.Item(
                 resource: $0.resource, source: sources[$0.custodian],

@@ -1,0 +1,23 @@
+// Makes a travel pass under the patient's own key. The signed path has the digest of the terms.
+
+import { attempt, byOwnKey, post } from "./stamp.js";
+import { hex, sha256, utf8 } from "./wire.js";
+
+const form = document.querySelector("#new form");
+
+async function issue() {
+  const nonce = hex(crypto.getRandomValues(new Uint8Array(16)));
+  const [provider, days] = [form.elements.provider.value, Number(form.elements.days.value) || 0];
+  const sensitivity = form.elements.sensitive.checked ? document.getElementById("state").dataset.classes.split(" ") : [];
+  const digest = await sha256(utf8([nonce, provider, days, "", ...sensitivity].join("\n")));
+  const path = `/api/v1/travel-passes/${hex(digest).slice(0, 32)}`;
+  await post(path, "application/json", JSON.stringify({ nonce, provider, days, sensitivity }), await byOwnKey("POST", path));
+  location.reload();
+  return "";
+}
+
+form.addEventListener("submit", (event) => {
+  event.preventDefault();
+  event.stopPropagation();
+  attempt(form.querySelector("button"), issue);
+});

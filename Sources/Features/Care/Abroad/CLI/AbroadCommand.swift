@@ -1,0 +1,161 @@
+package import ArgumentParser
+package import CLIKit
+import CairnClient
+import Contracts
+import FoundationEssentials
+import LedgerCore
+
+extension AbroadFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .privacy: [AbroadCommand.self]
+    ]
+}
+
+/// `cairn abroad`
+struct AbroadCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        "abroad", "Take a patient summary to another network.",
+        discussion: "See docs/guides/abroad.md.", examples: "pass Clinic@spain", "open CODE",
+        subcommands: [Pass.self, List.self, Withdraw.self, Receipt.self, Open.self, Note.self])
+
+    private static func line(_ pass: PassReport) -> String {
+        "\(pass.id)  \(pass.provider)  copy: \(pass.copy)"
+            + (pass.code.map { "  code: \($0)" } ?? "")
+            + (pass.erasure.map { "  erasure: \($0)" } ?? "")
+    }
+
+    private static func admit(_ code: String, _ server: ServerOptions) async throws -> String {
+        try await server.withClient { client, _ in
+            "\(try await client.answer(to: AbroadRoutes.admit.call(body: PassCode(code: code))).id)"
+        }
+    }
+
+    /// Prints the answer only for `--json`.
+    private static func fetch<Answer>(
+        _ call: APICall<Answer>, _ server: ServerOptions, _ output: OutputOptions
+    ) async throws -> Answer {
+        let request = call.request
+        let body = try await server.withClient { client, _ in try await client.send(request).body }
+        if output.json { Output.json(body) }
+        return try call.decode(body)
+    }
+
+    struct Pass: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            "abroad pass", "Let one provider abroad read your summary.",
+            examples: "Clinic@spain --days 30 --sensitivity psy")
+
+        @Argument(help: "MEMBER@BRIDGE, as `cairn abroad list` shows it.") var provider: String
+        @Option(help: "How long the pass lasts.") var days = 14
+        @Option(help: "Sensitivity classes to include, with commas.") var sensitivity: String?
+        @Option(help: "For a guardian: the Patient's id.") var patient: String?
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            let classes = Choice<Sensitivity>(
+                bits: try sensitivity.map(SensitivityOption.bits) ?? 0)
+            let terms = PassTerms(
+                nonce: Fresh.identifier(), provider: provider, days: days,
+                sensitivity: classes.codes, patient: patient)
+            try await server.show(AbroadRoutes.issue.call("\(terms.id)", body: terms), output) {
+                [line($0)]
+            }
+        }
+    }
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            "abroad list", "List travel passes and providers abroad.", examples: "--json")
+
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            try await server.show(AbroadRoutes.list.call(), output) { list in
+                let names = list.providers.isEmpty ? ["none"] : list.providers
+                return list.passes.map(line) + ["providers: \(names.joined(separator: ", "))"]
+            }
+        }
+    }
+
+    struct Withdraw: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            "abroad withdraw", "End a pass, and have its copy erased.", examples: "PASS")
+
+        @Argument(help: "The pass's id.") var pass: String
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            try await server.show(AbroadRoutes.withdraw.call(pass), output) {
+                ["withdrew the pass for \($0.provider)"]
+            }
+        }
+    }
+
+    struct Receipt: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            "abroad receipt", "Save the erasure certificate of a copy abroad.",
+            examples: "PASS --out copy.cert")
+
+        @Argument(help: "The pass's id.") var pass: String
+        @Option(help: "The file to write.") var out: String
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            let file = try await fetch(AbroadRoutes.receipt.call(pass), server, output)
+            try FileWriting.write([UInt8](Data(base64Encoded: file.base64) ?? Data()), to: out)
+            if !output.json { Output.line("wrote \(out)") }
+        }
+    }
+
+    struct Open: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            "abroad open", "Read the summary of a patient from another network.",
+            examples: "CODE --out summary.json")
+
+        @Argument(help: "The code of the patient's pass.") var code: String
+        @Option(help: "Also write the FHIR document to this file.") var out: String?
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            let call = try await AbroadRoutes.read.call(admit(code, server))
+            let summary = try await fetch(call, server, output)
+            if let out {
+                try FileWriting.write(Array(summary.document.utf8), to: out, isPrivate: true)
+            }
+            if !output.json {
+                var lines = ["From \(summary.home)"] + summary.warnings
+                for section in summary.sections {
+                    let items = section.items.map {
+                        "  \($0.name)  \($0.detail)\($0.proven ? "" : "  (not proven)")"
+                    }
+                    lines += ["", section.title]
+                    lines += items.isEmpty ? ["  \(VisitorSummary.empty)"] : items
+                }
+                lines.forEach(Output.line)
+            }
+        }
+    }
+
+    struct Note: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            "abroad note", "Send a visit note to a patient's home.",
+            examples: #"CODE "Sprained ankle, no fracture.""#)
+
+        @Argument(help: "The code of the patient's pass.") var code: String
+        @Argument(help: "The note.") var text: String
+        @Flag(help: "Label the note as restricted.") var restricted = false
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            let call = try await AbroadRoutes.note.call(
+                admit(code, server), body: VisitNoteDraft(text: text, restricted: restricted))
+            try await server.show(call, output) { _ in ["filed the note at the patient's home"] }
+        }
+    }
+}
