@@ -52,7 +52,8 @@ extension PassHandler {
                 localized(
                     """
                     A travel pass lets doctors and nurses at one provider abroad read your health \
-                    summary and send notes home. Show them its code. Your objections still apply.
+                    summary and send notes home. Show them its code. Your objections still apply. \
+                    It leaves out your other providers' records: make a pass at each of them too.
                     """
                 ), style: "lead")
             for pass in list.passes { html.pass(pass) }
