@@ -94,9 +94,8 @@ package struct DemoCommand: AsyncParsableCommand {
         }
         if !asJSON {
             Output.line("")
-            Output.line(
-                "\(layout.members.count > 2 || abroad ? "All" : "Both") stopped; their data is in \(folder)."
-            )
+            let all = layout.members.count > 2 || abroad ? "All" : "Both"
+            Output.line("\(all) stopped; their data is in \(folder).")
         }
     }
 

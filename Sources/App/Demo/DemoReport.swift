@@ -43,7 +43,7 @@ struct DemoReport {
         if let other = abroad?.layout {
             lines += [
                 "As Maren, make a pass for \(other.founder.name) under Travel.",
-                "Then enter its code as \(DemoUser.doctorAbroad.name) at \(other.url(other.founder))",
+                "Enter its code as \(DemoUser.doctorAbroad.name) at \(other.url(other.founder))",
             ]
         }
         if layout.usesEtcd { return lines + failures }

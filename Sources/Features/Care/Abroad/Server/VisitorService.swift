@@ -1,6 +1,7 @@
 import AccessPolicy
 import Bridges
 import CairnClient
+import CivilTime
 import Contracts
 import Erasure
 import FHIR
@@ -37,7 +38,7 @@ final class VisitorService: Sendable {
     private let access: AccessControl
     private let queue: RetryQueue<Int>
 
-    private static let expiryInterval = Duration.seconds(3_600)
+    private static let expiryInterval = Duration.hours(1)
     private static let unknown = NodeError(
         .notFound, "no travel pass with this id is open here", hint: "enter the patient's code")
 
