@@ -276,6 +276,9 @@ let features = [
     Feature(
         .operations, "Programs", uses: ["Wasm"], [.contract, .assets, .tests], settings: unoptimised
     ),
+    Feature(
+        .operations, "PublicAnchor", uses: ["CEthereum", "Genomes", "Studies"],
+        settings: unoptimised),
     Feature(.operations, "Replicas", uses: ["Erasure"]),
     Feature(.operations, "SampleLogin", [.assets], settings: unoptimised),
     Feature(
@@ -286,6 +289,7 @@ let features = [
 let system: [Target] = [
     .systemLibrary(name: "CRocksDB", path: "Sources/System/CRocksDB"),
     .systemLibrary(name: "CISAL", path: "Sources/System/CISAL"),
+    .systemLibrary(name: "CEthereum", path: "Sources/System/CEthereum"),
     .systemLibrary(name: "CGFShare", path: "Sources/System/CGFShare"),
     .systemLibrary(name: "CQREncode", path: "Sources/System/CQREncode"),
     .systemLibrary(name: "CLibXML2", path: "Sources/System/CLibXML2", pkgConfig: "libxml-2.0"),
@@ -455,6 +459,7 @@ let testing: [Target] = [
     tests("Services", "NodeTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
     tests("Features/Privacy", "PromiseTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
     tests("Features/Operations", "ChannelsTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
+    tests("Features/Operations", "PublicAnchorTests", ["NodeTestSupport", "RecordsCLI"]),
     tests("Features/FHIR", "ProfilesTests", ["AdminCLI", "LocalEtcd", "NodeTestSupport"]),
     tests("API", "GatewayTests", ["CairnServer", "TestSupport"]),
     tests("App", "SystemTests", ["CairnServer", "LocalEtcd", "TestSupport"]),

@@ -18,6 +18,7 @@ needed=(
     libgfshare-dev:include/libgfshare.h
     libjemalloc-dev:include/jemalloc/jemalloc.h
     libqrencode-dev:include/qrencode.h
+    libsecp256k1-dev:include/secp256k1_recovery.h nettle-dev:include/nettle/sha3.h
     zlib1g-dev:include/zlib.h
     libzstd-dev:include/zstd.h
     libxml2-dev:include/libxml2/libxml/parser.h
@@ -91,7 +92,7 @@ python3 -c 'import ensurepip, venv' 2>/dev/null || missing+=(python3-venv)
 
 command -v apt-get >/dev/null || fail \
     "these libraries are missing and there is no apt-get to install them: ${missing[*]}" \
-    "install your system's packages for SQLite, RocksDB, ISA-L, libgfshare, libqrencode, zlib, Zstandard, libxml2, DCMTK, pkg-config, p11-kit, curl, OpenSSL, Chromium, ZBar, SoftHSM2, etcd, promtool, Go with golang.org/x/mod, and Python with venv, aiosmtpd and PyYAML, then run make again"
+    "install your system's packages for SQLite, RocksDB, ISA-L, libgfshare, libqrencode, libsecp256k1, Nettle, zlib, Zstandard, libxml2, DCMTK, pkg-config, p11-kit, curl, OpenSSL, Chromium, ZBar, SoftHSM2, etcd, promtool, Go with golang.org/x/mod, and Python with venv, aiosmtpd and PyYAML, then run make again"
 
 as_root=()
 if [ "$(id -u)" -ne 0 ]; then

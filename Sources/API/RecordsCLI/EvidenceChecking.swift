@@ -47,6 +47,7 @@ enum EvidenceChecking {
             genesis: try FileWriting.read(trust, bytesMax: WireLimit.genesisBytes), trust: trust,
             proof: proof.map {
                 try ProofChecking.check(proof: $0, trust: trust, record: nil, notBeforeMs: nil)
+                    .report
             })
         guard output.json else {
             Output.line(

@@ -50,7 +50,7 @@ struct OpenCommand: ParsableCommand {
     func run() throws {
         let wallet = try ServerOptions.openWallet(wallet)
         if let proof, let trust {
-            let report = try ProofChecking.check(proof: proof, trust: trust, record: nil)
+            let report = try ProofChecking.check(proof: proof, trust: trust, record: nil).report
             guard let content = report.content else {
                 throw CommandFailure.usage(
                     "\(proof) does not include the content",

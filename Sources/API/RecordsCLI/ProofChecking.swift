@@ -8,7 +8,7 @@ enum ProofChecking {
     static func check(
         proof: String, trust: String, record: String?, notBeforeMs: UInt64? = nil,
         known: Checkpoint? = nil, witnesses: [NoteKey] = []
-    ) throws -> ProofReport {
+    ) throws -> (report: ProofReport, file: [UInt8]) {
         let trusted = try SnapshotChecking.trust(trust)
         let bytes = try FileWriting.read(proof, bytesMax: WireLimit.proofBytes)
         let report = try ProofVerifier(trust: trusted, known: known, witnesses: witnesses)
@@ -19,10 +19,10 @@ enum ProofChecking {
                 "the proof is valid, but is for record \(report.record)",
                 hint: "request a proof of the expected record")
         }
-        return report
+        return (report, bytes)
     }
 
-    static func json(_ report: ProofReport) -> [UInt8] {
+    static func json(_ report: ProofReport, publicAnchor: String? = nil) -> [UInt8] {
         let handOvers = report.hops.map { hop in
             JSONObject.report(
                 pairs: [("from", hop.from), ("to", hop.to)].map { name, holder in
@@ -43,7 +43,7 @@ enum ProofChecking {
             "checkpointTimeMs": Int(clamping: CosignedTime.milliseconds(report.checkpointSeconds)),
             "state": report.state.map(json(state:)), "signers": report.signers.map(json(signer:)),
             "handOvers": handOvers, "steps": steps, "claimedMs": report.claimedMs,
-            "releasedBy": report.releasedBy,
+            "releasedBy": report.releasedBy, "publicAnchor": publicAnchor,
         ]).bytes
     }
 

@@ -3,6 +3,7 @@ import CLIKit
 import CairnClient
 import FoundationEssentials
 import LedgerCore
+import NodeSupport
 
 /// `cairn verify`
 struct VerifyCommand: AsyncParsableCommand {
@@ -69,10 +70,25 @@ struct VerifyCommand: AsyncParsableCommand {
     @Option(help: "An evidence file from DIR/evidence; --trust must be the genesis file.")
     var evidence: String?
 
+    @Option(help: "Require a public anchor: an EVM chain's JSON-RPC URL, or @FILE that holds it.")
+    var anchorRPC: String?
+
+    @Option(help: "The address of a member's anchor contract; obtain it like the trust file.")
+    var anchorContract: String?
+
+    @Option(help: "The blocks that make one final. (default: the chain's finalized block)")
+    var anchorConfirmations: UInt64?
+
     @OptionGroup package var keys: KeyOptions
     @OptionGroup package var output: OutputOptions
 
     func validate() throws {
+        if anchorRPC != nil || anchorContract != nil || anchorConfirmations != nil {
+            guard anchorRPC != nil, anchorContract != nil, proof != nil, evidence == nil else {
+                throw ValidationError(
+                    "specify --anchor-rpc URL with --anchor-contract ADDRESS and --proof FILE")
+            }
+        }
         if evidence != nil {
             guard data == nil, disclosure == nil, trust != nil, !asksOfProof else {
                 throw ValidationError(
@@ -116,13 +132,15 @@ struct VerifyCommand: AsyncParsableCommand {
         }
         if let data { return try await DataChecking.run(keys.directory(data), output) }
         guard let proof, let trust else { return }
-        let report = try ProofChecking.check(
+        let (report, file) = try ProofChecking.check(
             proof: proof, trust: trust, record: record, notBeforeMs: notBefore,
             known: try checkpoint.map(SnapshotChecking.checkpoint), witnesses: witness)
+        let anchor = try await publicAnchor(of: file)
         if output.json {
-            Output.json(ProofChecking.json(report))
+            Output.json(ProofChecking.json(report, publicAnchor: anchor))
         } else {
             for step in report.steps { Output.line("ok  \(step.name): \(step.value)") }
+            if let anchor { Output.line("ok  public anchor: \(anchor)") }
             let scope = report.channel == "main" ? "" : " for the channel \(report.channel)"
             Output.line("the proof is valid\(scope)")
         }
@@ -130,6 +148,15 @@ struct VerifyCommand: AsyncParsableCommand {
 }
 
 extension VerifyCommand {
+    private func publicAnchor(of file: [UInt8]) async throws -> String? {
+        guard let anchorRPC, let anchorContract else { return nil }
+        guard let verifier = Installation.current.all((any PublicAnchorVerifier.Type).self).first
+        else { throw ValidationError("this program was built without public anchors") }
+        return try await verifier.check(
+            verified: file, rpc: anchorRPC, contract: anchorContract,
+            confirmations: anchorConfirmations)
+    }
+
     /// A witness's key, as C2SP writes it.
     static func witnessKey(_ text: String) throws -> NoteKey {
         guard let key = try? NoteKey(text: text), key.algorithm == .cosignature else {

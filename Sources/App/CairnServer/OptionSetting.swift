@@ -57,6 +57,10 @@ struct OptionSetting: Sendable {
         OptionSetting("mllpResultsCA", \.mllp.mllpResultsCA),
         OptionSetting("dicomListen", \.dicom.dicomListen),
         OptionSetting("dicomTitle", \.dicom.dicomTitle),
+        OptionSetting("anchorRPC", \.anchor.anchorRPC),
+        OptionSetting("anchorMinutes", \.anchor.anchorMinutes),
+        OptionSetting("anchorMaxGwei", \.anchor.anchorMaxGwei),
+        OptionSetting("anchorConfirmations", \.anchor.anchorConfirmations),
     ]
 
     private init<Value: OptionValue>(_ name: String, _ path: Path<Value>) {
@@ -73,6 +77,8 @@ private protocol OptionValue: Decodable, Equatable, Sendable {
     static var unset: Self { get }
 }
 
-extension String?: OptionValue { fileprivate static var unset: Self { nil } }
+extension Optional: OptionValue where Wrapped: Decodable & Equatable & Sendable {
+    fileprivate static var unset: Self { nil }
+}
 extension [String]: OptionValue { fileprivate static var unset: Self { [] } }
 extension Bool: OptionValue { fileprivate static var unset: Self { false } }

@@ -16,6 +16,7 @@ import Logging
 import NIOCore
 import NodeSupport
 import PeerAPI
+import PublicAnchor
 import Replication
 import ServiceLifecycle
 import UnixSignals
@@ -96,6 +97,7 @@ package struct ServeCommand: AsyncParsableCommand {
     @OptionGroup package var etcd: EtcdOptions
     @OptionGroup package var mllp: MLLPOptions
     @OptionGroup package var dicom: DICOMOptions
+    @OptionGroup var anchor: AnchorOptions
 
     private var data: String { dataFolder ?? "./data" }
 
@@ -137,7 +139,7 @@ package struct ServeCommand: AsyncParsableCommand {
         let urls = try partners.urls()
         let notices = try self.outside.notices()
         let (mail, hl7) = (try settings.mail(), try mllp.settings(settings.file))
-        let imaging = try dicom.plan(settings.file)
+        let (imaging, anchor) = (try dicom.plan(settings.file), try anchor.plan())
         let base = try await nodeConfiguration(settings, directory)
         if link != nil, member == nil, !FileSystem.exists(DataDirectory(data).membership) {
             throw CommandFailure.usage(
@@ -167,6 +169,7 @@ package struct ServeCommand: AsyncParsableCommand {
         try warn(address, directory, settings.unheeded(by: node.identity.genesis), logger)
         AccountsFeature.sendInvitations(of: node, through: mail)
         let outside = OutsideClient(notices: notices, mail: mail)
+        if let anchor { PublicAnchorFeature.enable(at: node, anchor, through: outside) }
         plan.add(to: node.services)
         var ready = ReadyLine(
             node: node, address: address, scheme: plan.scheme, publicURL: publicURL)

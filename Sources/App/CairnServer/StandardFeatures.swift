@@ -44,6 +44,7 @@ import Portal
 import Prescriptions
 import Profiles
 import Programs
+import PublicAnchor
 import PublicHealth
 import Questionnaires
 import Reindexing
@@ -124,6 +125,7 @@ package enum StandardFeatures {
         AccountsFeature.self,
         HostingFeature.self,
         ProgramsFeature.self,
+        PublicAnchorFeature.self,
     ]
 }
 

@@ -34,15 +34,18 @@ struct ServeOptionTests {
             let name = try #require(
                 OptionSetting.all.map(\.name).first { forms.contains($0.lowercased()) },
                 "--\(flag) is missing from OptionSetting.all")
-            func value(_ text: String) -> Any {
-                if isFlag { text == "a" } else if isList || flag == "etcd" { [text] } else { text }
+            let isNumber = flag.hasPrefix("anchor-") && flag != "anchor-rpc"
+            func value(_ number: Int) -> Any {
+                if isFlag { return number == 1 }
+                if isNumber { return number }
+                return isList || flag == "etcd" ? ["\(number)"] : "\(number)"
             }
             let needed = flag == "snapshot" ? ["--join=link"] : []
-            let arguments = needed + [isFlag ? "--\(flag)" : "--\(flag)=a"]
+            let arguments = needed + [isFlag ? "--\(flag)" : "--\(flag)=1"]
             let expected = "\(try command([:], arguments))"
             #expect("\(try command([name: NSNull()], needed))" != expected, "\(name)")
-            #expect("\(try command([name: value("a")], needed))" == expected, "\(name)")
-            #expect("\(try command([name: value("b")], arguments))" == expected, "\(name)")
+            #expect("\(try command([name: value(1)], needed))" == expected, "\(name)")
+            #expect("\(try command([name: value(2)], arguments))" == expected, "\(name)")
         }
     }
 

@@ -10,6 +10,12 @@ import NodeSupport
 import Proofs
 import StandardContracts
 
+/// A service that anchors the log on a public chain.
+package protocol PublicAnchorSource: Sendable {
+    /// The leaves of the newest final anchor. Proofs show by default that their log extends it.
+    var anchoredSize: UInt64? { get }
+}
+
 /// Self-contained proofs of a record's versions.
 extension LedgerHandler {
     func proofOfRecord() async throws -> Response {
@@ -53,8 +59,12 @@ extension LedgerHandler {
         }
         try requireMain(for: "proofs with height or since")
         return Response.bytes(
-            try await node.proofs.proof(ofState: key, height: height, since: since),
+            try await node.proofs.proof(ofState: key, height: height, since: since ?? anchoredSize),
             mediaType: Response.octets)
+    }
+
+    private var anchoredSize: UInt64? {
+        services.all((any PublicAnchorSource).self).first?.anchoredSize
     }
 
     private func number(_ name: String, _ parameters: FHIRParameters) throws -> UInt64? {
@@ -85,7 +95,8 @@ extension LedgerHandler {
         try await reader.requireProvable(record, isOpened: opening, version: version)
         let bytes = try await node.proofs.proof(
             of: record, version: version, opening: opening,
-            state: parameters.value("state") == "true", since: try number("since", parameters))
+            state: parameters.value("state") == "true",
+            since: try number("since", parameters) ?? anchoredSize)
         return Response.bytes(bytes, mediaType: Response.octets)
     }
 }

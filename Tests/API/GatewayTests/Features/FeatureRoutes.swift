@@ -13,5 +13,7 @@ struct FeatureRoutes: Sendable {
         .imaging, .devices, .signals, .documentExchange, .clinicalDocuments, .medications,
         .offline, .channels, .bridges, .abroad,
         .terminology, .profiles, .programs,
+        .offline, .channels,
+        .terminology, .profiles, .programs, .publicAnchor,
     ]
 }

@@ -48,6 +48,7 @@ import Portal
 import Prescriptions
 import Profiles
 import Programs
+import PublicAnchor
 import PublicHealth
 import Questionnaires
 import Reindexing
@@ -239,6 +240,9 @@ struct Participant: Sendable {
         .init(withoutPatientData: SetupFeature.self),
         .init(withoutPatientData: HostingFeature.self),
         .init(withoutPatientData: ProgramsFeature.self),
+        .init(
+            withoutPatientData: PublicAnchorFeature.self,
+            stores: ["anchor-account", "anchor-payments"]),
         .init(withoutPatientData: FormularyFeature.self),
         .init(withoutPatientData: TerminologyFeature.self),
         .init(withoutPatientData: ProfilesFeature.self, stores: ["packages", "profiles"]),

@@ -6,7 +6,7 @@ import LedgerCore
 import NodeSupport
 import RecordStore
 import SearchIndex
-import Studies
+package import Studies
 import Synchronization
 import Threads
 
@@ -71,17 +71,10 @@ final class BeaconService: Sendable {
 
     private var studies: StudyService { services[StudyService.self] }
 
-    static func requireGenomes(in study: Study) throws {
-        guard !study.coversGenomes else { return }
-        throw NodeError(
-            .forbidden, "the study is not approved for genomes",
-            hint: "it must name the class gdis (--sensitive gdis), and cover DocumentReference")
-    }
-
     func count(_ request: BeaconRequest, by caller: Caller) async throws -> CarrierCount {
         let sums = services[SecureSums.self]
         let study = try studies.study(for: caller, named: request.study)
-        try Self.requireGenomes(in: study)
+        try study.requireGenomes()
         let question = try SumQuestion(
             name: sumName, asking: request.query,
             milliEpsilon: request.milliEpsilon
@@ -130,6 +123,14 @@ final class BeaconService: Sendable {
 }
 
 extension Study {
+    /// Refuses a study that may not use genomes.
+    package func requireGenomes() throws {
+        guard !coversGenomes else { return }
+        throw NodeError(
+            .forbidden, "the study is not approved for genomes",
+            hint: "it must name the class gdis (--sensitive gdis), and cover DocumentReference")
+    }
+
     var coversGenomes: Bool { classes.contains(.gdis) && covers(type: "DocumentReference") }
 }
 
@@ -140,7 +141,7 @@ extension BeaconService: SummandSource {
     func summand(
         _ question: SumQuestion, of study: Study, _ participants: Participants, _ share: NoiseShare
     ) async throws -> Summand {
-        try Self.requireGenomes(in: study)
+        try study.requireGenomes()
         guard Self.milliEpsilons.contains(question.milliEpsilon) else {
             throw NodeError(.badRequest, "the query is not in the expected format")
         }

@@ -1,10 +1,10 @@
-import AccessPolicy
+package import AccessPolicy
 import FHIR
 import FHIRSearch
 import Intake
 import LedgerCore
 import NodeSupport
-import RecordStore
+package import RecordStore
 import Threads
 
 /// A genome in the API.
@@ -96,6 +96,11 @@ extension RecordReader {
                 hint: "register the patient here first")
         }
         return patient
+    }
+
+    /// Whether a patient has a current genome that the caller may read.
+    package func hasGenome(of patient: VersionRow) async throws -> Bool {
+        try await !genomes(of: patient).isEmpty
     }
 
     /// A patient's current genomes that the caller may read, the oldest first.

@@ -7,7 +7,7 @@ import Identity
 package import LedgerCore
 import LedgerRuntime
 import NodeSupport
-import RecordStore
+package import RecordStore
 import SearchIndex
 package import StudiesContract
 
@@ -140,13 +140,28 @@ extension StudyService {
             PatientAnswer.init)
     }
 
+    private func objections(of patient: ResearchPatient) throws -> [ResearchObjection] {
+        try access.consents.given(about: patient.row.record).compactMap { id in
+            try state.basis(id).flatMap { try ResearchObjection(id, $0, access) }
+        }
+    }
+
+    /// Refuses if a study could not use this Patient even with their consent.
+    package func requireEligible(_ patient: ResearchPatient, for study: Study) throws {
+        try requireApproved(study)
+        guard patient.sensitivity.isPermitted(by: study.classes),
+            try !objections(of: patient).contains(where: { $0.holds(against: study, atMs: nowMs) })
+        else {
+            throw NodeError(
+                .conflict, "an objection or a label keeps the patient out of this study")
+        }
+    }
+
     func standing(of patient: ResearchPatient) throws -> ResearchStanding {
         let (subject, nowMs) = (patient.subject, nowMs)
         let isOptOut = try state.overlay.research().isOptOut
         let general = try answer(of: subject, nil)
-        let objections = try access.consents.given(about: patient.row.record).compactMap { id in
-            try state.basis(id).flatMap { try ResearchObjection(id, $0, access) }
-        }
+        let objections = try objections(of: patient)
         let used = try uses.uses(of: subject)
         // Only the roster follows links, and it is too slow to ask for every patient.
         let isLinked = try records.index.ask { try $0.entries(patient.row.record) }
@@ -227,20 +242,20 @@ extension StudyService: IntentValidator {
 }
 
 /// One of this member's patients, as a caller may deal with their research choices.
-struct ResearchPatient: Sendable {
-    let row: VersionRow
-    let subject: Identifier
+package struct ResearchPatient: Sendable {
+    package let row: VersionRow
+    package let subject: Identifier
     let sensitivity: Choice<Sensitivity>
     /// Whom the caller's signature speaks for: also the other registrations of a patient who was
     /// registered twice. Empty for staff.
-    let signsFor: [Identifier]
+    package let signsFor: [Identifier]
 
     var path: String { "/patients/\(row.fhirID)/research" }
 }
 
 extension StudyService {
     /// The Patient that a caller names. A hidden one, and another member's, is not found.
-    func patient(_ text: String, _ reader: RecordReader) async throws -> ResearchPatient {
+    package func patient(_ text: String, _ reader: RecordReader) async throws -> ResearchPatient {
         let caller = reader.request.caller
         let row = try reader.named(text, type: "Patient")
         guard row.type == "Patient", !row.deleted,

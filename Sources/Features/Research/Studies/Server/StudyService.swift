@@ -225,7 +225,7 @@ package final class StudyService: Sendable {
         return study
     }
 
-    private func requireApproved(_ study: Study) throws {
+    func requireApproved(_ study: Study) throws {
         try requireInForce(study)
         guard study.verdict(of: member) == .approved else {
             throw NodeError(.forbidden, "\(try name(of: member)) has not approved this study")

@@ -1,0 +1,58 @@
+import CEthereum
+import NodeSupport
+
+/// What a transaction does.
+struct EVMCall: Sendable {
+    /// `nil` creates a contract.
+    var to: EVMAddress?
+    var wei: UInt128 = 0
+    var data: [UInt8]
+}
+
+/// An account's secp256k1 key.
+struct EVMKey: Codable, Sendable {
+    var secret = randomBytes()
+
+    static func randomBytes() -> [UInt8] { (0..<32).map { _ in .random(in: 0...255) } }
+
+    func address() throws -> EVMAddress {
+        var (key, point, count) = (secp256k1_pubkey(), [UInt8](repeating: 0, count: 65), 65)
+        let form = UInt32(SECP256K1_EC_UNCOMPRESSED)
+        try withContext {
+            secp256k1_ec_pubkey_create($0, &key, secret) == 1
+                && secp256k1_ec_pubkey_serialize($0, &point, &count, &key, form) == 1
+        }
+        return EVMAddress(word: keccak256(point.dropFirst()))
+    }
+
+    /// A signed EIP-155 transaction, which chains with and without EIP-1559 accept.
+    func sign(_ call: EVMCall, chain: UInt64, nonce: UInt64, gas: UInt128, price: UInt128) throws
+        -> [UInt8]
+    {
+        let fields = [
+            nonce.scalar, price.scalar, gas.scalar, call.to?.bytes ?? [], call.wei.scalar,
+            call.data,
+        ]
+        let hash = keccak256(rlp(fields + [chain.scalar, [], []]))
+        var signature = secp256k1_ecdsa_recoverable_signature()
+        var (compact, parity) = ([UInt8](repeating: 0, count: 64), Int32(0))
+        try withContext {
+            secp256k1_ecdsa_sign_recoverable($0, &signature, hash, secret, nil, nil) == 1
+                && secp256k1_ecdsa_recoverable_signature_serialize_compact(
+                    $0, &compact, &parity, &signature) == 1
+        }
+        let recovery = UInt128(chain) * 2 + 35 + UInt128(parity)
+        let halves = [compact[..<32], compact[32...]].map { Array($0.drop { $0 == 0 }) }
+        return rlp(fields + [recovery.scalar] + halves)
+    }
+
+    private func withContext(_ succeeds: (OpaquePointer) -> Bool) throws {
+        let failure = NodeError(.damaged, "libsecp256k1 refused the anchor account's key")
+        guard secret.count == 32,
+            let context = secp256k1_context_create(UInt32(SECP256K1_CONTEXT_SIGN))
+        else { throw failure }
+        defer { secp256k1_context_destroy(context) }
+        guard secp256k1_context_randomize(context, Self.randomBytes()) == 1, succeeds(context)
+        else { throw failure }
+    }
+}

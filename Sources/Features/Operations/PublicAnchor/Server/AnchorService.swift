@@ -1,0 +1,180 @@
+import CairnClient
+import FHIR
+import FeatureKit
+import LedgerAPI
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Replication
+import Synchronization
+
+/// Brings the chain in line with the ledger and the stored payments. No write waits for it.
+///
+/// Each round reads the nonce and the contract at one block, and sends one call that is still
+/// missing there. It relies on no receipt, so a reorganisation, a dropped transaction, a restart
+/// and a failover all look alike: the call is missing, and is sent again.
+final class AnchorService: PrimaryWorker {
+    /// What a round knows of the chain.
+    struct Round: Sendable {
+        let key: EVMKey
+        let address: EVMAddress
+        let chain, nonce: UInt64
+        let latest, final: EVMClient.Block
+    }
+
+    let client: EVMClient
+    let stores: AnchorStores
+    let ledger: LedgerReader
+    let retries: RetryQueue<String>
+    /// As of the last round.
+    let balanceWei = Mutex<UInt128?>(nil)
+    /// The open payments, as of a revision of their store.
+    let open = Mutex<(revision: UInt64, payments: [(key: Identifier, value: Payment)])?>(nil)
+    private let plan: AnchorPlan
+    private let member: Identifier
+    private let finality: Finality
+    private let clock: @Sendable () -> UInt64
+    private let sent = Mutex<(nonce: UInt64, price: UInt128, atMs: UInt64)?>(nil)
+
+    /// A little more than a block of Ethereum.
+    private static let pause = Duration.seconds(15)
+    /// How long a transaction may wait before it is replaced at a higher price.
+    static let patienceMs: UInt64 = 90_000
+    /// A chain that cannot run the contract must not use up the account.
+    private static let deploymentsMax: UInt64 = 4
+
+    init(_ node: CairnNode, _ plan: AnchorPlan, _ http: OutsideClient) {
+        (self.plan, client) = (plan, EVMClient(endpoint: plan.endpoint, http: http))
+        (stores, member) = (node.services[AnchorStores.self], node.identity.member)
+        (ledger, finality, clock) = (node.reader, node.finality, node.records.clock)
+        retries = RetryQueue("public-anchor", node.services, pauses: Self.pause...(Self.pause * 8))
+    }
+
+    func account() throws -> AnchorAccount {
+        if let account = try stores.account.read(member) { return account }
+        try stores.account.update(member) { $0 = $0 ?? AnchorAccount() }
+        return try account()
+    }
+
+    func run(_ environment: WorkerEnvironment) async {
+        repeat {
+            await retries.retry("round") { try await advance() }
+        } while (try? await Task.sleep(for: Self.pause)) != nil
+    }
+
+    /// One round. A payment or anchor that fails does not hold back the others.
+    func advance() async throws {
+        let round = try await observe()
+        guard let contract = try await contract(round) else {
+            return try await send(AnchorContract.creation, round)
+        }
+        var (failure, hasSent): ((any Error)?, Bool) = (nil, false)
+        func attempt(_ next: () async throws -> EVMCall?) async {
+            do {
+                guard let call = try await next(), !hasSent else { return }
+                try await send(call, round)
+                hasSent = true
+            } catch { failure = failure ?? error }
+        }
+        for (name, payment) in try openPayments() {
+            await attempt { try await nextCall(for: payment, name, round) }
+        }
+        await attempt { try await nextAnchor(contract, round) }
+        if let failure { throw failure }
+    }
+
+    func observe() async throws -> Round {
+        let key = try account().key
+        let (address, latest) = (try key.address(), try await client.block())
+        let number = latest.number.quantity
+        let balance: UInt128 = try await client.number("eth_getBalance", "\(address)", number)
+        balanceWei.withLock { $0 = balance }
+        return Round(
+            key: key, address: address, chain: try await client.number("eth_chainId"),
+            nonce: try await client.number("eth_getTransactionCount", "\(address)", number),
+            latest: latest, final: try await client.finalBlock(below: latest))
+    }
+
+    /// The account sends nothing else before its contract exists, so that has an early nonce.
+    private func contract(_ round: Round) async throws -> AnchorContract? {
+        for nonce in 0..<min(round.nonce, Self.deploymentsMax) {
+            let address = EVMAddress(word: keccak256(rlp([round.address.bytes, nonce.scalar])))
+            if let found = try await AnchorContract(address, at: round.latest, client) {
+                return found
+            }
+        }
+        guard round.nonce < Self.deploymentsMax else {
+            throw NodeError(.unavailable, "this chain has repeatedly failed to create the contract")
+        }
+        return nil
+    }
+
+    private func nextAnchor(_ contract: AnchorContract, _ round: Round) async throws -> EVMCall? {
+        var deployment: AnchorAccount.Deployment?
+        if let final = try await AnchorContract(contract.address, at: round.final, client) {
+            let size = try await final.size()
+            deployment = .init(
+                chain: round.chain, contract: final.address, size: size,
+                root: try await final.anchor(size: size)?.root)
+        }
+        if try account().deployment != deployment {
+            try stores.account.update(member) { $0?.deployment = deployment }
+        }
+        let size = try await contract.size()
+        if let last = try await contract.anchor(size: size) {
+            guard try finality.root(size: size) == last.root else {
+                throw NodeError(
+                    .rolledBack, "this node's log lacks the anchored checkpoint of \(size) leaves")
+            }
+            guard clock() / 1_000 >= last.seconds + plan.intervalSeconds else { return nil }
+        }
+        guard let next = try finality.final(), next.size > size else { return nil }
+        guard let path = try ledger.tiles(size: next.size).consistency(from: size) else {
+            throw NodeError(.damaged, "a tile of the log is missing")
+        }
+        return contract.anchoring(size: next.size, root: next.root, path: path)
+    }
+
+    /// Sends a call with the round's nonce, unless a transaction with it may still be mined.
+    private func send(_ call: EVMCall, _ round: Round) async throws {
+        let pending = sent.withLock { $0?.nonce == round.nonce ? $0 : nil }
+        if let pending, (pending.atMs..<pending.atMs + Self.patienceMs).contains(clock()) { return }
+        let market = UInt128(try await client.number("eth_gasPrice") as UInt64)
+        let tooDear = NodeError(.unavailable, "gas costs more than --anchor-max-gwei allows")
+        guard market <= plan.gasPriceWeiMax else { throw tooDear }
+        // A base fee rises by up to an eighth a block, and a replacement must offer a tenth more.
+        let base = max(market, pending?.price ?? 0)
+        let price = min(base + base / 8 + min(base, 1), plan.gasPriceWeiMax)
+        func require(_ wei: UInt128) throws {
+            guard wei > balanceWei.withLock({ $0 ?? 0 }) else { return }
+            throw NodeError(.unavailable, "the anchor account \(round.address) needs more funds")
+        }
+        try require(call.wei + price)
+        let estimate: UInt32 = try await client.number(
+            "eth_estimateGas", call.json(from: round.address))
+        let gas = UInt128(estimate) * 5 / 4
+        try require(call.wei + gas * price)
+        let signed = try round.key.sign(
+            call, chain: round.chain, nonce: round.nonce, gas: gas, price: price)
+        do {
+            try await client.ask("eth_sendRawTransaction", ["0x" + Hex.encode(signed)])
+        } catch let error as NodeError
+            where EVMClient.priceRefusals.contains(where: error.message.hasSuffix)
+        {
+            // A transaction from before a restart holds the nonce. The next offer is higher.
+        }
+        guard price == 0 || pending?.price != price else { throw tooDear }
+        sent.withLock { $0 = (round.nonce, price, clock()) }
+    }
+}
+
+extension AnchorService: PublicAnchorSource {
+    var anchoredSize: UInt64? {
+        FailureLog.attempt("reading the public anchor") { () -> UInt64? in
+            guard let known = try stores.account.read(member)?.deployment, let root = known.root
+            else { return nil }
+            return try finality.root(size: known.size) == root ? known.size : nil
+        }
+    }
+}
