@@ -63,7 +63,7 @@ struct OptionSetting: Sendable {
         OptionSetting("anchorConfirmations", \.anchor.anchorConfirmations),
     ]
 
-    private init<Value: OptionValue>(_ name: String, _ path: Path<Value>) {
+    private init<Value: OptionValue & Sendable>(_ name: String, _ path: Path<Value>) {
         self.name = name
         read = { container in
             let value = container.decodeNil() ? Value.unset : try container.decode(Value.self)
@@ -72,12 +72,12 @@ struct OptionSetting: Sendable {
     }
 }
 
-private protocol OptionValue: Decodable, Equatable, Sendable {
+private protocol OptionValue: Decodable, Equatable {
     /// The value of an option that is not on the command line.
     static var unset: Self { get }
 }
 
-extension Optional: OptionValue where Wrapped: Decodable & Equatable & Sendable {
+extension Optional: OptionValue where Wrapped: Decodable & Equatable {
     fileprivate static var unset: Self { nil }
 }
 extension [String]: OptionValue { fileprivate static var unset: Self { [] } }
