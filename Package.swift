@@ -232,6 +232,7 @@ let features = [
     Feature(
         .research, "Studies", uses: ["AuditReports", "Consent", "Directory"],
         [.contract, .assets, .tests]),
+    Feature(.research, "Surveys", [.assets, .tests], settings: unoptimised),
     Feature(
         .research, "Trials", uses: ["Cohorts", "Studies"], [.assets, .tests], settings: unoptimised),
     Feature(.connectors, "ClinicalDocuments", [.parser, .assets, .tests]),

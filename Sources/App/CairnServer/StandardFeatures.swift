@@ -57,6 +57,7 @@ import Signals
 import Spreadsheets
 import Studies
 import SupplyChain
+import Surveys
 import Terminology
 import Trials
 import Views
@@ -103,6 +104,7 @@ package enum StandardFeatures {
         ExtractsFeature.self,
         TrialsFeature.self,
         PeerSupportFeature.self,
+        SurveysFeature.self,
         GenomesFeature.self,
         PublicHealthFeature.self,
         IntakeQueueFeature.self,

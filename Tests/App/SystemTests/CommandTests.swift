@@ -90,6 +90,8 @@ struct CommandTests {
         ["peer-support"], ["peer-support", "list"], ["peer-support", "join"],
         ["peer-support", "find"], ["peer-support", "send"], ["peer-support", "read"],
         ["peer-support", "block"], ["peer-support", "leave"],
+        ["survey"], ["survey", "create"], ["survey", "list"], ["survey", "token"],
+        ["survey", "answer"],
         ["genome"], ["genome", "add"], ["genome", "variants"], ["genome", "count"],
         ["public-health"], ["public-health", "enable"], ["public-health", "disable"],
         ["public-health", "status"], ["public-health", "conditions"], ["public-health", "cases"],

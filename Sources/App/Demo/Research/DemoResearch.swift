@@ -59,7 +59,7 @@ struct DemoResearch: DemoSetup {
         try await catchUp(.institute, with: .hospital)
         let parts: [@Sendable () async throws -> Void] = [
             setUpExtracts, setUpTrials, setUpPublicHealth, setUpGenomes, setUpIntake, setUpHL7v2,
-            setUpImaging, setUpDocuments, setUpSignals,
+            setUpImaging, setUpDocuments, setUpSignals, setUpSurveys,
             { try await layout.step("wearable", setUpDevices) },
         ]
         try await concurrently(parts) { try await $0() }

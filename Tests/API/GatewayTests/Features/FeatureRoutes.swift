@@ -15,5 +15,7 @@ struct FeatureRoutes: Sendable {
         .terminology, .profiles, .programs,
         .offline, .channels,
         .terminology, .profiles, .programs, .publicAnchor,
+        .offline, .channels,
+        .terminology, .profiles, .programs, .surveys,
     ]
 }

@@ -62,6 +62,7 @@ import Signals
 import Spreadsheets
 import Studies
 import SupplyChain
+import Surveys
 import Terminology
 import Trials
 import Views
@@ -126,6 +127,7 @@ struct Participant: Sendable {
             stores: ["case-register", "notifiable-conditions", "outbreak-alerts"]
         ) { try await $0.reportCases() },
         .init(PeerSupportFeature.self) { try await $0.writeToPeer() },
+        .init(SurveysFeature.self, stores: ["surveys"]) { try await $0.getSurveyToken() },
         .init(BreakGlassFeature.self) { try await $0.breakGlass() },
         .init(ReleasesFeature.self) { try await $0.askForRelease() },
         .init(InboxFeature.self, stores: ["notices", "notice-mail", "notice-progress"]) {

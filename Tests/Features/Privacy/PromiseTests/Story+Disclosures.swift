@@ -190,6 +190,15 @@ extension Story {
         }
     }
 
+    /// The private record of her token has no text of hers that could carry a marker.
+    func getSurveyToken() async throws {
+        let survey = try await self[.ada].member.administrator.post(
+            "/api/v1/surveys", json: #"{"title":"Stay","effects":[],"batch":5}"#)
+        let (id, blinded) = (try #require(survey.json.at("id")), String(repeating: "1", count: 512))
+        try await post(
+            "/api/v1/surveys/tokens", #"{"survey":"\#(id)","blinded":"\#(blinded)"}"#, as: .ada)
+    }
+
     // MARK: Research
 
     private static let trialProtocol = Array("Walk daily.".utf8)

@@ -1,0 +1,13 @@
+extension FeatureRoutes {
+    static let surveys = FeatureRoutes(
+        permissions: [
+            ("GET /api/v1/surveys", "*"), ("POST /api/v1/surveys", "a"),
+            ("POST /api/v1/surveys/tokens", "G"), ("POST /api/v1/surveys/answers", "*"),
+            ("GET /surveys", "G"), ("GET /surveys/public", "*"),
+        ],
+        // They read the caller's own records, or none.
+        apart: [
+            "listSurveys", "createSurvey", "issueSurveyToken", "answerSurvey", "surveyTokensPage",
+            "surveysPage",
+        ])
+}
