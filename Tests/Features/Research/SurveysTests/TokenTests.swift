@@ -1,6 +1,7 @@
 import Crypto
 import CryptoExtras
 import Foundation
+import Identity
 import LedgerCore
 @testable import Surveys
 import TestSupport

@@ -2,6 +2,7 @@ import Contracts
 import Crypto
 import FeatureKit
 import FoundationEssentials
+import Identity
 import LedgerCore
 import NodeSupport
 import RecordStore

@@ -1,3 +1,4 @@
+import Identity
 import LedgerCore
 
 /// A patient's right to answer one survey. It exists only on their device.

@@ -1,19 +1,21 @@
 import Crypto
 import CryptoExtras
-import FoundationEssentials
+package import FoundationEssentials
 import LedgerCore
 
 /// RSABSSA-SHA384-PSS-Deterministic of RFC 9474, with all values in hexadecimal. The variant needs
-/// messages that the issuer cannot guess: ours end in a random nonce.
-enum BlindRSA {
+/// messages that the issuer cannot guess, such as those with a random nonce.
+package enum BlindRSA {
     private typealias Scheme = _RSA.BlindSigning
 
-    static func newKey() throws -> (der: Data, modulus: String) {
+    /// A private key, and the modulus of its public key, whose exponent is 65537.
+    package static func newKey() throws -> (der: Data, modulus: String) {
         let key = try Scheme.PrivateKey(keySize: .bits2048, parameters: variant)
         return (key.derRepresentation, Hex.encode(try key.publicKey.getKeyPrimitives().modulus))
     }
 
-    static func blind(_ message: String, modulus: String) throws
+    /// What to send to the issuer, and the secret that unblinds its signature.
+    package static func blind(_ message: String, modulus: String) throws
         -> (blinded: String, inverse: String)
     {
         let key = try publicKey(modulus)
@@ -24,13 +26,14 @@ enum BlindRSA {
         return (Hex.encode(result.blindedMessage), Hex.encode(inverse))
     }
 
-    static func sign(_ blinded: String, key der: Data) throws -> String {
+    /// Throws `CryptoKitError` unless the message is below the modulus and of its length.
+    package static func sign(_ blinded: String, key der: Data) throws -> String {
         let key = try Scheme.PrivateKey(derRepresentation: der, parameters: variant)
         return Hex.encode(try key.blindSignature(for: bytes(blinded)).rawRepresentation)
     }
 
     /// Unblinds a signature, and throws unless it is valid.
-    static func finalize(
+    package static func finalize(
         _ blindSignature: String, of message: String, inverse: String, modulus: String
     ) throws -> String {
         let key = try publicKey(modulus)
@@ -41,7 +44,10 @@ enum BlindRSA {
         return Hex.encode(signature.rawRepresentation)
     }
 
-    static func isValid(_ signature: String, of message: String, modulus: String) throws -> Bool {
+    /// Verifies an unblinded signature.
+    package static func isValid(_ signature: String, of message: String, modulus: String) throws
+        -> Bool
+    {
         guard let signature = Hex.decode(signature) else { return false }
         let key = try publicKey(modulus)
         return key.isValidSignature(
