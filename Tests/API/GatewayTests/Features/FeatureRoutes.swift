@@ -12,10 +12,6 @@ struct FeatureRoutes: Sendable {
         .models, .extracts, .trials, .peerSupport, .genomes, .publicHealth, .intake, .hl7v2,
         .imaging, .devices, .signals, .documentExchange, .clinicalDocuments, .medications,
         .offline, .channels, .bridges, .abroad,
-        .terminology, .profiles, .programs,
-        .offline, .channels,
-        .terminology, .profiles, .programs, .publicAnchor,
-        .offline, .channels,
-        .terminology, .profiles, .programs, .surveys,
+        .terminology, .profiles, .programs, .publicAnchor, .surveys,
     ]
 }
