@@ -67,9 +67,14 @@ let package = Package(
         shared("StudiesContract", ["Contracts"], path: "Features/Research/Studies/Contract"),
         shared("ChannelsContract", ["Contracts"], path: "Features/Operations/Channels/Contract"),
         shared(
+            "BridgesContract", ["ChannelsContract"], path: "Features/Operations/Bridges/Contract"),
+        .target(name: "CWasmtime", path: sources + "System/CWasmtime"),
+        shared("Wasm", ["CWasmtime", "Contracts"]),
+        shared("ProgramsContract", ["Wasm"], path: "Features/Operations/Programs/Contract"),
+        shared(
             "StandardContracts",
             [
-                "ChannelsContract", "InsuranceContract", "PrescriptionsContract",
+                "BridgesContract", "InsuranceContract", "PrescriptionsContract", "ProgramsContract",
                 "ReleasesContract", "StudiesContract",
             ]),
         shared("FHIR", ["CivilTime"]),
@@ -88,11 +93,13 @@ let package = Package(
                 .product(name: "GRDB", package: "GRDB.swift"),
             ]),
         shared("FHIRSearch", ["FHIRPath", "SearchIndex"]),
+        shared("Ordering", []),
+        shared("VaultJournal", ["LedgerCore"]),
         shared(
             "Vault",
             [
-                "LedgerCore", "KeyValue", "Compression", "CISAL", "CivilTime", "Threads", crypto,
-                protobuf,
+                "LedgerCore", "KeyValue", "Compression", "CISAL", "CivilTime", "Threads",
+                "Ordering", "VaultJournal", crypto, protobuf,
             ]),
         .target(name: "CPKCS11", path: sources + "System/CPKCS11"),
         shared(
