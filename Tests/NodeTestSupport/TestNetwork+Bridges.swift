@@ -18,7 +18,9 @@ extension TestNetwork {
                 try await home.bridge(to: abroad, named: "abroad")
                 try await abroad.bridge(to: home, named: "home")
                 for network in [home, abroad] {
-                    try await network.untilBridges("the bridge is open") { $0.isOpen }
+                    try await network.untilBridges("the bridge is open") {
+                        $0.isOpen && !$0.remote.seen.isEmpty
+                    }
                 }
                 try await body(home, abroad)
             }

@@ -14,7 +14,7 @@ final class BridgeContractTests {
         (home, abroad) = try (BridgedState("home"), BridgedState("abroad"))
         try home.vote(abroad.trusted(as: "abroad"))
         try abroad.vote(home.trusted(as: "home"))
-        try relay([])
+        for _ in 0..<2 { try relay([]) }
     }
 
     private func relay(_ ids: [Digest]) throws {
@@ -85,6 +85,102 @@ final class BridgeContractTests {
             #expect(try abroad.take(proof) == .proofInvalid)
         }
         #expect(try abroad.take(home.proof(keys, for: abroad, signers: [0, 3])) == nil)
+    }
+
+    @Test func rotationsAreFollowedWithoutAQuorumOfOldKeys() throws {
+        var thief = home
+        for number: UInt8 in [0, 1, 2] { _ = try home.rotate(number) }
+        let changes = try home.rotate(0)
+        #expect(try abroad.take(home.proof(for: abroad)) == .proofInvalid)
+        #expect(try abroad.run(changes) == nil)
+        #expect(try abroad.take(thief.proof(for: abroad)) == .proofInvalid)
+        try relay([send(1)])
+        #expect(try home.log == ["acknowledged([1])"])
+        #expect(try abroad.run(changes) == .alreadyExists)
+        #expect(try abroad.run(thief.rotate(0)) == .alreadyExists)
+        #expect(try abroad.state.bridge(home.id)?.keyChanges == [])
+    }
+
+    @Test(arguments: [false, true])
+    func oneOfTwoMembersCannotTakeOverUntilTheOtherResignsOrAVote(resigns: Bool) throws {
+        try home.setMembers([0, 1])
+        try relay([])
+        let before = try home.proof(for: abroad)
+        #expect(try abroad.take(home.proof(for: abroad, signers: [0])) == .proofInvalid)
+        try home.setMembers([0])
+        let id = try send(1)
+        #expect(try abroad.take(home.proof([.bridgeMessage(id)], for: abroad)) == nil)
+        #expect(try abroad.take(before) == .proofStale)
+        #expect(try abroad.run(home.resignation(of: 1, signedBy: 0)) == .proofInvalid)
+        try relay([id])
+        #expect(try abroad.log == [])
+        expect(.bridgeClosed) { try abroad.send(1, to: home.id) }
+        if resigns {
+            #expect(try abroad.run(home.resignation(of: 1, signedBy: 1)) == nil)
+        } else {
+            try abroad.vote(home.trusted(as: "home"))
+        }
+        #expect(try abroad.take(home.proof(for: abroad, signers: [1])) == .proofInvalid)
+        try relay([id])
+        #expect(try abroad.log == ["[1]"] && abroad.state.bridge(home.id)?.isOpen == true)
+    }
+
+    @Test func anOldProofDoesNotUndoAResignation() throws {
+        let before = try home.proof([.bridgeMessage(send(1))], for: abroad)
+        #expect(try abroad.run(home.resignation(of: 2, signedBy: 2)) == nil)
+        #expect(try abroad.take(before) == nil)
+        #expect(try abroad.state.bridge(home.id)?.members.count == 2)
+    }
+
+    @Test(arguments: [false, true])
+    func aShorterForkFreezesByItsTimeOrByAPath(isNewer: Bool) throws {
+        var fork = abroad
+        let honest = try abroad.proof(for: home)
+        try relay([send(1)])
+        try fork.send(9, to: home.id)
+        if isNewer { fork.timeMs += 1 }
+        var evidence = try fork.proof(for: home)
+        if !isNewer {
+            #expect(try home.take(evidence) == .proofStale)
+            let (rival, size) = (evidence.head, evidence.head.seal.leaf + 1)
+            evidence = try abroad.proof([], for: home.id, since: size)
+            evidence.rival = honest.head
+            #expect(try home.take(evidence) == .proofStale)
+            evidence.rival = rival
+        }
+        #expect(try home.take(evidence) == nil)
+        #expect(try home.state.bridge(abroad.id)?.isFrozen == true)
+
+        // The evidence is on the ledger, so any member could repeat it after the vote.
+        home.timeMs += 10
+        abroad.timeMs += 10
+        try home.vote(abroad.trusted(as: "abroad"))
+        #expect(try home.take(evidence) == .proofStale)
+        try relay([])
+        #expect(try home.state.bridge(abroad.id)?.isOpen == true)
+    }
+
+    @Test func aMessageEndsAlthoughTheOtherSideClosedAndFellSilent() throws {
+        _ = try send(1)
+        try abroad.vote(BridgeCommand.remove("home"))
+        try relay([])
+        home.timeMs += Delivery.graceMs + 1_000
+        try home.run(.abandon(abroad.id.bytes.field))
+        #expect(try home.log == ["abandoned"])
+    }
+
+    @Test func aFullProofFitsAnIntent() throws {
+        let payload = [UInt8](repeating: 1, count: BridgeMessage.bytesMax)
+        let (member, context) = (try #require(Identifier(payload.prefix(16))), home.context)
+        let keys = try (0..<2 * WireBridgeProof.batchMax).map { _ in
+            StateKey.bridgeMessage(
+                try home.state.send(
+                    payload, from: Echo.self, by: member, to: abroad.id, deadlineMs: 2_000, context)
+            )
+        }
+        // With paths as in a state of a billion entries, and in base64.
+        let bytes = try Wire.encode(home.proof(keys, for: abroad)).count + keys.count * 30 * 34
+        #expect(bytes * 4 / 3 < WireLimit.intentBytes)
     }
 
     @Test func anOldProofDoesNotUndoAVote() throws {

@@ -69,6 +69,51 @@ struct BridgeNetworkTests {
         }
     }
 
+    @Test func oneOfTwoIsRemovedWhileItsNodeIsDownAndThenAShorterForkAppears() async throws {
+        try await TestNetwork.bridged(["Hospital", "Lab"], ["Clinic"]) { home, abroad in
+            let (clinic, lab) = (abroad[0], home[1].node.services[BridgeLedger.self])
+            let call = try WireBridgeEnvelope(
+                to: clinic.id.bytes.field, in: abroad.id.bytes.field, lab
+            ).signed(lab)
+            #expect(try await post(call, "call", to: clinic).status == 200)
+            let ledger = clinic.node.services[BridgeLedger.self]
+            let early = try await ledger.offer(to: home.id, receipts: [], since: 0)
+            try await home.stop(home[1])
+            var command = WireMembersCommand()
+            command.strike.member = home[1].id.bytes.field
+            try await home[0].administrator.stamp(
+                "members", Wire.encode(command), version: 3, approvedBy: [home[1].administrator])
+            try await clinic.administrator.wait("/readyz", for: "a bridge is outdated")
+            #expect(try await post(call, "call", to: clinic).status == 403)
+            try await abroad.bridge(to: home, named: "home")
+            try await abroad.untilBridges("the vote reopens it") { $0.isOpen }
+            let hospital = home[0].node.services[BridgeLedger.self]
+            try await home.eventually("the hospital knows") {
+                try hospital.state.isInStep(hospital.bridge(abroad.id))
+            }
+
+            // The clinic signs the same header in a log with other leaves before it.
+            var fork = try required(early.decodedProof())
+            let honest = try required(fork.head.unverifiedCheckpoint)
+            let path = fork.head.seal.path.map { _ in Digest.zero }
+            let root = MerkleTree.root(
+                leaf: BlockHash.of(header: [UInt8](fork.head.seal.header)),
+                index: fork.head.seal.leaf, size: honest.size, path: path)
+            var rival = try Checkpoint(
+                origin: honest.origin, size: honest.size, root: required(root))
+            let signer = CheckpointSigner(
+                channel: "main", keys: clinic.node.engine.keys, clock: ledger.clock)
+            rival.signatures = [try signer.witness(rival)]
+            fork.head.checkpoint = Array(rival.note.utf8).field
+            fork.head.seal.path = path.map { $0.bytes.field }
+            let request = ProofExchange(proof: Base64.encode(Wire.encode(fork)), acceptedSize: 0)
+            try await home.eventually("the relay proves the fork") {
+                try await post(request, "relay", to: home[0]).status == 409
+            }
+            #expect(try hospital.bridge(abroad.id).size > rival.size)
+        }
+    }
+
     @Test func aNodeProvesOnlyReceiptsAndFreezesOnAFork() async throws {
         try await TestNetwork.with(["Clinic"]) { network in
             let clinic = network[0]

@@ -40,7 +40,7 @@ struct BridgedState {
     var timeMs: UInt64 = 1_000
     private var leaves = [Digest.zero]
     private var members = [UInt8]()
-    private let keys = (0..<8).map { _ in SigningKey.ed25519(.init()) }
+    private var keys = (0..<8).map { _ in SigningKey.ed25519(.init()) }
 
     init(_ name: String) throws {
         id = .sha256(Array(name.utf8))
@@ -79,6 +79,32 @@ struct BridgedState {
         }
         state.set(.roll, roll)
         for bridge in try state.bridges() { try run(.publish(bridge.network)) }
+    }
+
+    /// Replaces a member's key, and returns the command that tells another network.
+    mutating func rotate(_ number: UInt8) throws -> WireBridgesCommand.OneOf_Command {
+        let next = SigningKey.ed25519(.init())
+        let change = try WireBridgeKeyChange(
+            of: member(number), in: id, from: keys[Int(number)], to: next)
+        try run(.announce(change))
+        keys[Int(number)] = next
+        try setMembers(members)
+        return command(try state.keyChanges())
+    }
+
+    func resignation(of number: UInt8, signedBy signer: UInt8) throws
+        -> WireBridgesCommand.OneOf_Command
+    {
+        var change = try WireBridgeKeyChange(
+            of: member(number), in: id, from: keys[Int(signer)], to: nil)
+        change.oldKey = try noteKey(number).publicKey.field
+        return command([change])
+    }
+
+    private func command(_ changes: [WireBridgeKeyChange]) -> WireBridgesCommand.OneOf_Command {
+        var list = WireBridgeKeyChanges()
+        (list.network, list.changes) = (id.bytes.field, changes)
+        return .changeKeys(list)
     }
 
     mutating func pauseEcho(_ isPaused: Bool) {

@@ -2,6 +2,7 @@ package import ArgumentParser
 import BridgesContract
 package import CLIKit
 import CairnClient
+import ChannelsContract
 import Contracts
 import Identity
 import LedgerCore
@@ -46,28 +47,18 @@ struct BridgeVote: ParsableArguments {
         }
     }
 
-    /// - Parameter objection: spares the members a vote on what the contract would refuse.
-    func submit(_ command: [UInt8], _ done: String, unless objection: (BridgeSummary?) -> String?)
-        async throws
+    /// - Parameter command: is given the bridge of that name and this network. It throws to spare
+    ///   the members a vote that would change nothing.
+    func submit(_ done: String, _ command: (BridgeSummary?, Digest) throws -> [UInt8]) async throws
     {
         try await acting.server.withClient { client, wallet in
             let list = try await client.answer(to: BridgeRoutes.list.call())
-            if let problem = objection(list.bridges.first { $0.name == name }) {
-                throw CommandFailure.usage(problem, hint: "`cairn bridge list` shows the bridges")
-            }
-            if Self.network(of: command) == wallet.network {
-                throw CommandFailure.usage(
-                    "these are this network's own keys", hint: BridgeAddCommand.keysHint)
-            }
             try await acting.act(
-                command, of: (Contracts.Name.bridges.rawValue, 1),
+                command(list.bridges.first { $0.name == name }, wallet.network),
+                of: (Contracts.Name.bridges.rawValue, 1),
                 client.contracts(channel: Execution.main), client, wallet, "\(done) bridge \(name)",
                 about: [("bridge", name)])
         }
-    }
-
-    static func network(of command: [UInt8]) -> Digest? {
-        WireBridgesCommand(command: command).flatMap { Digest($0.add.network) }
     }
 }
 
@@ -81,8 +72,11 @@ struct BridgeAddCommand: AsyncParsableCommand {
     @Option(help: "The address of a node of the other network; repeat for several.")
     var url: [String]
 
-    @Option(help: ArgumentHelp("The other network's `cairn network keys`.", valueName: "file"))
-    var trust: String
+    @Option(
+        help: ArgumentHelp(
+            "The other network's `cairn network keys`. Without it, a bridge keeps its keys.",
+            valueName: "file"))
+    var trust: String?
 
     @OptionGroup var vote: BridgeVote
 
@@ -93,16 +87,47 @@ struct BridgeAddCommand: AsyncParsableCommand {
                 "--url takes up to \(BridgeCommand.urlsMax) HTTP or HTTPS addresses",
                 hint: "for example https://cairn.hospital.example")
         }
-        let file = try FileWriting.read(trust, bytesMax: WireLimit.genesisBytes)
+        let given = try trust.map { try terms(trusting: $0, urls) }
+        try await vote.submit("added") { existing, own in
+            guard let network = given.flatMap({ Digest($0.network) }) ?? existing?.network else {
+                throw CommandFailure.usage(
+                    "there is no bridge \(vote.name), and a new one needs --trust",
+                    hint: Self.keysHint)
+            }
+            guard network != own else {
+                throw CommandFailure.usage("these are this network's own keys", hint: Self.keysHint)
+            }
+            var terms = given ?? WireBridgeTerms()
+            (terms.name, terms.network, terms.urls) = (vote.name, network.bytes.field, urls)
+            if let existing, existing.status != .removed { try check(terms, replace: existing) }
+            return BridgeCommand.bytes(.add(terms))
+        }
+    }
+
+    private func terms(trusting path: String, _ urls: [String]) throws -> WireBridgeTerms {
+        let file = try FileWriting.read(path, bytesMax: WireLimit.genesisBytes)
         guard case .keys(let keys, let quorum)? = try? ProofTrust(file: file),
-            let command = BridgeCommand.add(vote.name, urls: urls, keys: keys, quorum: quorum)
+            let command = BridgeCommand.add(vote.name, urls: urls, keys: keys, quorum: quorum),
+            let terms = WireBridgesCommand(command: command)?.add
         else {
             throw CommandFailure.usage(
-                "\(trust) is not a list of one network's checkpoint keys", hint: Self.keysHint)
+                "\(path) is not a list of one network's checkpoint keys", hint: Self.keysHint)
         }
-        try await vote.submit(command, "added") {
-            $0 == nil || $0?.network == BridgeVote.network(of: command)
-                ? nil : "the bridge to another network is called \(vote.name)"
+        return terms
+    }
+
+    private func check(_ terms: WireBridgeTerms, replace existing: BridgeSummary) throws {
+        guard existing.network == Digest(terms.network) else {
+            throw CommandFailure.usage(
+                "the bridge to another network is called \(vote.name)",
+                hint: "choose another name, or run `cairn bridge remove \(vote.name)` first")
+        }
+        if ![.frozen, .outdated].contains(existing.status), existing.urls == terms.urls,
+            !terms.hasValidators || terms.validators.fingerprint == existing.fingerprint
+        {
+            throw CommandFailure.usage(
+                "the bridge \(vote.name) already has these addresses and keys",
+                hint: "`cairn bridge list` shows its status")
         }
     }
 }
@@ -119,12 +144,16 @@ struct BridgeListCommand: AsyncParsableCommand {
     func run() async throws {
         try await server.show(BridgeRoutes.list.call(), output) { list in
             let rows: [[String]] = list.bridges.map {
-                [$0.name, $0.status.rawValue, "\($0.pending)", $0.members.joined(separator: ", ")]
+                [
+                    $0.name, $0.status.rawValue, "\($0.pending)",
+                    $0.members.joined(separator: ", "), $0.urls.joined(separator: " "),
+                ]
             }
-            let heading = ["bridge", "status", "pending", "members"]
+            let heading = ["bridge", "status", "pending", "members", "addresses"]
             let table = rows.isEmpty ? ["no bridges"] : TextTable.lines([heading] + rows)
             let trusted = list.bridges.map { "fingerprint of \($0.name): \($0.fingerprint)" }
-            return table + ["fingerprint of this network: \(list.fingerprint)"] + trusted
+            let own = ["fingerprint of this network: \(list.fingerprint)"]
+            return table + own + trusted + list.bridges.compactMap(\.problem)
         }
     }
 }
@@ -138,8 +167,13 @@ struct BridgeRemoveCommand: AsyncParsableCommand {
     @OptionGroup var vote: BridgeVote
 
     func run() async throws {
-        try await vote.submit(BridgeCommand.remove(vote.name), "removed") {
-            $0 == nil || $0?.status == .removed ? "there is no bridge \(vote.name) to remove" : nil
+        try await vote.submit("removed") { existing, _ in
+            guard let existing, existing.status != .removed else {
+                throw CommandFailure.usage(
+                    "there is no bridge \(vote.name) to remove",
+                    hint: "`cairn bridge list` shows the bridges")
+            }
+            return BridgeCommand.remove(vote.name)
         }
     }
 }

@@ -52,13 +52,15 @@ package enum BridgeCommand {
         case .add(let terms):
             guard Name.isValid(terms.name), let network = Digest(terms.network),
                 (1...urlsMax).contains(terms.urls.count), terms.urls.allSatisfy(isURL),
-                terms.validators.isWellFormed
+                !terms.hasValidators || terms.validators.isWellFormed
             else { return nil }
+            let keys =
+                terms.hasValidators
+                ? "the keys with fingerprint \(terms.validators.fingerprint)" : "its present keys"
             return "add the bridge \(terms.name) to network \(network) at "
-                + terms.urls.joined(separator: ", ")
-                + ", trusting the keys with fingerprint \(terms.validators.fingerprint)"
+                + terms.urls.joined(separator: ", ") + ", trusting \(keys)"
         case .remove(let name): return Name.isValid(name) ? "remove the bridge \(name)" : nil
-        case .relay, .publish, .abandon, nil: return nil
+        case .relay, .publish, .abandon, .announce, .changeKeys, nil: return nil
         }
     }
 }

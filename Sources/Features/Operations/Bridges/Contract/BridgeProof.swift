@@ -18,7 +18,7 @@ extension WireValidatorSet {
 }
 
 extension WireBridgeProof {
-    /// Messages or receipts in one proof. With the largest, it still fits an intent.
+    /// Messages in one proof, and as many receipts. With the largest, it still fits an intent.
     package static let batchMax = 32
 
     /// The ids of its entries of one kind, such as `StateKey.bridgeMessage`.
@@ -31,40 +31,8 @@ extension WireBridgeProof {
     }
 }
 
-/// The light client.
-extension WireBridgeState {
-    /// Advances to a proof's checkpoint and validators, which a quorum of the present ones signed.
-    ///
-    /// - Returns: its entries; `nil` if its log conflicts with the accepted one, which freezes.
-    /// - Throws: `Refusal`.
-    mutating func follow(_ proof: WireBridgeProof, at own: Digest) throws -> ProvenEntries? {
-        guard proof.entries.count <= WireBridgeProof.batchMax + 1 else { throw Refusal(.malformed) }
-        let final = try remote.validators.verify(proof.head, network: id, channel: Execution.main)
-        guard !isFrozen else { throw Refusal(.bridgeFrozen) }
-        if size > 0, try rootAtAcceptedSize(of: final.checkpoint, proof) != Digest(root) {
-            isFrozen = true
-            return nil
-        }
-        // An older state could bring a removed member back.
-        guard final.height >= height else { throw Refusal(.proofStale) }
-        let entries = try ProvenEntries(proof.entries, root: final.root, height: final.height)
-        guard let end = try entries.value(.bridgeEnd(for: own), as: WireBridgeEnd.self),
-            end.validators.isWellFormed, end.names.count == end.validators.members.count,
-            isConfirmed || end.validators == remote.validators
-        else { throw Refusal(.proofInvalid) }
-        (remote, height) = (end, final.height)
-        (size, root) = (final.checkpoint.size, final.checkpoint.root.bytes.field)
-        return entries
-    }
-
-    /// The path binds this root to the signed one, so a relay cannot invent a conflict.
-    private func rootAtAcceptedSize(of log: Checkpoint, _ proof: WireBridgeProof) throws -> Digest {
-        if log.size == size { return log.root }
-        guard log.size > size, proof.since.size == size else { throw Refusal(.proofStale) }
-        guard let old = Digest(proof.sinceRoot), let path = [Digest](fields: proof.since.path),
-            LogConsistency.holds(
-                oldSize: size, oldRoot: old, newSize: log.size, newRoot: log.root, path: path)
-        else { throw Refusal(.proofInvalid) }
-        return old
+extension WireFinalHeader {
+    package var unverifiedCheckpoint: Checkpoint? {
+        String(validating: checkpoint, as: UTF8.self).flatMap { try? Checkpoint(note: $0) }
     }
 }

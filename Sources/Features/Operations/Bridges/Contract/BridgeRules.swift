@@ -51,6 +51,9 @@ package enum BridgeRules<Ports: BridgePorts>: GovernedContract {
             hasChanged = try delivery.relay(proof, over: known(proof.network, state), &state)
         case .publish(let network): hasChanged = try state.publishEnd(of: known(network, state))
         case .abandon(let network): hasChanged = try delivery.abandon(known(network, state), &state)
+        case .announce(let change): hasChanged = try state.announce(change, in: context.network)
+        case .changeKeys(let list):
+            hasChanged = try state.follow(list.changes, over: known(list.network, state))
         case .add, .remove, nil: throw Refusal(.malformed)
         }
         guard hasChanged else { throw Refusal(.alreadyExists) }
@@ -67,7 +70,7 @@ package enum BridgeRules<Ports: BridgePorts>: GovernedContract {
             guard !found.isRemoved else { throw Refusal(.bridgeClosed) }
             bridge = found
             bridge.isRemoved = true
-        case .relay, .publish, .abandon, nil: throw Refusal(.malformed)
+        case .relay, .publish, .abandon, .announce, .changeKeys, nil: throw Refusal(.malformed)
         }
         state.set(.bridge(bridge.id), bridge)
         try state.publishEnd(of: bridge)
@@ -79,21 +82,30 @@ package enum BridgeRules<Ports: BridgePorts>: GovernedContract {
     ) throws -> WireBridgeState {
         guard Digest(terms.network) != context.network else { throw Refusal(.wrongNetwork) }
         let all = try state.bridges()
-        guard !all.contains(where: { $0.name == terms.name && $0.network != terms.network }) else {
-            throw Refusal(.alreadyExists)
+        if var namesake = all.first(where: { $0.name == terms.name && $0.network != terms.network })
+        {
+            guard namesake.isRemoved else { throw Refusal(.alreadyExists) }
+            namesake.name = "\(namesake.id)"
+            state.set(.bridge(namesake.id), namesake)
         }
         var bridge = all.first { $0.network == terms.network } ?? WireBridgeState()
         if bridge.network.isEmpty {
+            guard terms.hasValidators else { throw Refusal(.unknownBridge) }
             guard all.count < bridgesMax else { throw Refusal(.bridgeFull) }
             var index = WireBridgeIndex()
             index.networks = all.map(\.network) + [terms.network]
             state.set(.bridgeIndex, index)
         }
-        if bridge.isFrozen || bridge.remote.validators != terms.validators {
+        let validators = terms.hasValidators ? terms.validators : bridge.remote.validators
+        if bridge.remote.validators != validators { bridge.keyChanges = [] }
+        if bridge.isFrozen || bridge.remote.validators != validators {
             bridge.clearRemote()
-            bridge.remote.validators = terms.validators
+            bridge.remote.validators = validators
         }
-        if bridge.isFrozen { (bridge.size, bridge.height) = (0, 0) }
+        if terms.hasValidators { (bridge.doubted, bridge.doubtedAt) = ([], 0) }
+        if bridge.isFrozen {
+            (bridge.size, bridge.height, bridge.thawedMs) = (0, 0, context.timeMs)
+        }
         (bridge.name, bridge.network, bridge.urls) = (terms.name, terms.network, terms.urls)
         (bridge.isRemoved, bridge.isFrozen) = (false, false)
         return bridge

@@ -24,6 +24,7 @@ extension StateKey {
     /// What became of a message, at its destination.
     package static func bridgeReceipt(_ id: Digest) -> StateKey { own("r", id.bytes) }
     static let bridgeIndex = own("i", [])
+    static let bridgeKeyChanges = own("k", [])
 
     private static func own(_ kind: Unicode.Scalar, _ id: [UInt8]) -> StateKey {
         StateKey(contract: .bridges, [UInt8(ascii: kind)] + id)
@@ -35,8 +36,8 @@ extension WireBridgeState {
     package var id: Digest { Digest(network) ?? .zero }
     /// Whether this network still takes part.
     package var isActive: Bool { !isRemoved && !isFrozen }
-    /// Whether both do.
-    package var isOpen: Bool { isActive && remote.isOpen }
+    /// Whether both do, and the trusted keys can still prove anything.
+    package var isOpen: Bool { isActive && remote.isOpen && doubted.isEmpty }
     /// Whether the other network has proved that it has the keys that were voted for.
     package var isConfirmed: Bool { !remote.names.isEmpty }
     package var pendingIDs: [Digest] { pending.compactMap { Digest($0) } }
@@ -59,6 +60,15 @@ extension WireBridgeState {
     }
 }
 
+extension WireBridgeEnd {
+    /// Leaves out `seen`, or each acknowledgement would need another.
+    fileprivate var digest: Digest {
+        var end = self
+        end.seen = [UInt8]().field
+        return .sha256(Wire.encode(end))
+    }
+}
+
 extension StateOverlay {
     /// The bridge to a network, also a removed one.
     package func bridge(_ network: Digest) throws -> WireBridgeState? {
@@ -76,6 +86,12 @@ extension StateOverlay {
             .compactMap { try Digest($0).flatMap(bridge) }
     }
 
+    /// Whether the other network has proved that it knows this one's present members and status.
+    package func isInStep(_ bridge: WireBridgeState) throws -> Bool {
+        let end = try value(.bridgeEnd(for: bridge.id), as: WireBridgeEnd.self)
+        return bridge.doubted.isEmpty && end?.digest == Digest(bridge.remote.seen)
+    }
+
     /// Updates what the other network is told: a copy, because members' own entries reveal more.
     ///
     /// - Returns: whether it changed.
@@ -83,6 +99,7 @@ extension StateOverlay {
     mutating func publishEnd(of bridge: WireBridgeState) throws -> Bool {
         var end = WireBridgeEnd()
         (end.validators, end.isOpen) = (try validators(), bridge.isActive)
+        if bridge.isConfirmed { end.seen = bridge.remote.digest.bytes.field }
         end.names = try end.validators.members.compactMap { Identifier($0) }.map {
             try value(.member($0), as: WireMemberState.self)?.description_p.name ?? ""
         }

@@ -9,7 +9,7 @@ struct Delivery {
     let ports: [any BridgePort.Type]
     let context: BlockContext
 
-    /// How long after a deadline a removed bridge still waits for the receipt.
+    /// How long after a deadline a bridge that either side closed still waits for the receipt.
     static let graceMs = Duration.days(1).ms
 
     /// A newer checkpoint alone is no change, or two idle networks would keep each other writing.
@@ -19,12 +19,14 @@ struct Delivery {
         var bridge = before
         let entries = try bridge.follow(proof, at: context.network)
         state.set(.bridge(bridge.id), bridge)
+        try state.publishEnd(of: bridge)
         guard let entries else {
-            try state.publishEnd(of: bridge)
             _ = try abandon(bridge, &state)
             return true
         }
-        var hasChanged = bridge.remote != before.remote
+        var hasChanged =
+            bridge.remote != before.remote || bridge.doubted != before.doubted
+            || bridge.keyChanges != before.keyChanges
         for id in proof.ids(StateKey.bridgeMessage) {
             guard let packet = try entries.value(.bridgeMessage(id), as: WireBridgePacket.self),
                 let message = BridgeMessage(packet), message.id == id,
@@ -53,7 +55,7 @@ struct Delivery {
     }
 
     func abandon(_ bridge: WireBridgeState, _ state: inout StateOverlay) throws -> Bool {
-        guard !bridge.isActive else { return false }
+        guard !bridge.isActive || bridge.isConfirmed && !bridge.remote.isOpen else { return false }
         var hasChanged = false
         for message in try bridge.pendingIDs.compactMap(state.message)
         where bridge.isFrozen || message.deadlineMs + Self.graceMs <= context.timeMs {

@@ -83,6 +83,7 @@ extension WireBridgeEnvelope {
         envelope.signature = Data()
         guard Digest(envelope.destination) == ledger.main.engine.network,
             max(now, envelope.timeMs) - min(now, envelope.timeMs) <= Self.skewMaxMs,
+            !bridge.doubted.contains(envelope.sender),
             let place = signers.members.firstIndex(of: envelope.sender),
             try Curve25519.Signing.PublicKey(rawRepresentation: signers.keys[place])
                 .isValidSignature(signature, for: Self.domain + Wire.encode(envelope))

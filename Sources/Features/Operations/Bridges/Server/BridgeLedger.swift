@@ -40,10 +40,7 @@ struct BridgeLedger: Sendable {
         switch refusal {
         case .proofStale: return false
         case .bridgeFrozen: throw NodeError.bridgeFrozen
-        case .proofInvalid, .malformed:
-            throw NodeError(
-                .forbidden, "the proof does not match the keys that the bridge trusts",
-                hint: "compare the fingerprints in both networks' `cairn bridge list`")
+        case .proofInvalid, .malformed: throw NodeError.untrustedProof
         default: throw NodeError(.unavailable, "the ledger refused a relay's command: \(refusal)")
         }
     }
@@ -62,25 +59,41 @@ struct BridgeLedger: Sendable {
         }
     }
 
-    /// Proves this end of a bridge, and those of the entries that exist: a proof of absence would
-    /// show a neighbouring entry.
+    /// The oldest messages to a network that can end; those of a paused contract cannot.
+    func outgoing(to network: Digest) throws -> [Digest] {
+        var ids = [Digest]()
+        let state = state
+        for id in try bridge(network).pendingIDs where ids.count < WireBridgeProof.batchMax {
+            guard let port = try state.message(id)?.port.rawValue else { continue }
+            if try !ContractVersions.isPaused(port, state) { ids.append(id) }
+        }
+        return ids
+    }
+
+    /// Proves this end of a bridge, its oldest messages, and those of the receipts that exist: a
+    /// proof of absence would show a neighbouring entry.
     ///
     /// - Parameter size: of this network's log, as the other has accepted it.
-    func proof(of keys: [StateKey], for network: Digest, since size: UInt64) async throws -> [UInt8]
+    func offer(to network: Digest, receipts: [Digest], since size: UInt64) async throws
+        -> ProofExchange
     {
         try await submit(.publish(network.bytes.field))
-        let keys = [.bridgeEnd(for: network)] + keys
+        var keys = [StateKey.bridgeEnd(for: network)]
+        keys += try outgoing(to: network).map(StateKey.bridgeMessage)
+        keys += receipts.prefix(WireBridgeProof.batchMax).map(StateKey.bridgeReceipt)
         let head = try await head(showing: keys, size: size)
         var proof = WireBridgeProof()
         (proof.network, proof.head) = (main.engine.network.bytes.field, head.wire)
         proof.entries = try main.engine.state.proofs(of: keys, at: head.height).filter(\.present)
-        if size > 0, let root = try main.finality.root(size: size),
+        if size > 0, size <= head.logSize, let root = try main.finality.root(size: size),
             let path = try main.reader.tiles(size: head.logSize).consistency(from: size)
         {
             (proof.since.size, proof.sinceRoot) = (size, root.bytes.field)
             proof.since.path = path.map { $0.bytes.field }
         }
-        return Wire.encode(proof)
+        return try ProofExchange(
+            proof: Base64.encode(Wire.encode(proof)), acceptedSize: bridge(network).size,
+            keyChanges: keyChanges())
     }
 
     /// Waits only if it must, so that a relay that lost a race can win the next.
@@ -95,26 +108,12 @@ struct BridgeLedger: Sendable {
         }
         return try await main.currentFinalHead()
     }
-
-    /// Submits another network's messages, and proves their receipts. The proof is the credential.
-    func answer(_ request: ProofExchange) async throws -> ProofExchange {
-        guard let bytes = request.proof.flatMap(Base64.decode),
-            let proof = WireBridgeProof(command: bytes)
-        else { throw NodeError(.badRequest, "proof must be a BridgeProof in base64") }
-        let network = try bridge(Digest(proof.network)).id
-        var receipts: String?
-        if try await submit(.relay(bytes.field)) {
-            // The entries of a conflicting proof were not checked.
-            guard try !bridge(network).isFrozen else { throw NodeError.bridgeFrozen }
-            let keys = proof.ids(StateKey.bridgeMessage).map(StateKey.bridgeReceipt)
-            receipts = Base64.encode(
-                try await self.proof(of: keys, for: network, since: request.acceptedSize))
-        }
-        return ProofExchange(proof: receipts, acceptedSize: try bridge(network).size)
-    }
 }
 
 extension NodeError {
+    static let untrustedProof = NodeError(
+        .forbidden, "the proof does not match the keys that the bridge trusts",
+        hint: "compare the fingerprints in both networks' `cairn bridge list`")
     static let bridgeFrozen = NodeError(
         .conflict, "the bridge is frozen because of conflicting final checkpoints",
         hint: "see docs/guides/bridges.md")

@@ -1,13 +1,15 @@
 import BridgesContract
 import Channels
+import ChannelsContract
 import CivilTime
 import Contracts
 import FeatureKit
 import LedgerCore
 import NodeSupport
+import Ordering
 import Synchronization
 
-/// Carries this network's messages and membership to bridged networks, and their receipts back.
+/// Decides when to exchange proofs with bridged networks, in one task for each.
 /// What is left to do stands on the ledger, so any member's relay can take over at any point.
 final class BridgeRelay: PrimaryWorker, BlockObserver, HealthSource {
     private enum Job: Hashable {
@@ -15,24 +17,35 @@ final class BridgeRelay: PrimaryWorker, BlockObserver, HealthSource {
         case relay(Digest)
     }
 
+    /// The ledger's part in a bridge; a change wakes its task.
+    private struct Entries: Equatable {
+        let bridge: WireBridgeState
+        let end: [UInt8]?
+        let hasLeft: Bool
+    }
+
+    private struct Lane {
+        var entries: Entries?
+        /// The last final checkpoint that was shorter than the accepted one.
+        var rival: WireFinalHeader?
+        var problem: String?
+    }
+
     /// The last complete exchange over a bridge.
     private struct Contact {
-        let end: [UInt8]?
+        let lane: Lane
         let time = ContinuousClock.now
     }
 
-    private let ledger: BridgeLedger
-    private let transport: BridgeTransport
+    let ledger: BridgeLedger
+    let transport: BridgeTransport
     private let queue: RetryQueue<Job>
-    private let bridges = Mutex<[WireBridgeState]>([])
-    private let contacts = Mutex<[Digest: Contact]>([:])
+    private let lanes = Watched([Digest: Lane]())
 
-    /// How often an idle bridge is checked for a fork or a missed change of members.
+    /// How often an idle bridge is checked for a fork.
     private static let heartbeat = Duration.minutes(10)
     /// Lets one scan cover many blocks.
     private static let scanDelay = Duration.milliseconds(100)
-    /// The first learns the accepted size; each further one has lost a race with another relay.
-    private static let attemptsMax = 6
 
     init(_ ledger: BridgeLedger, _ transport: BridgeTransport, _ services: FeatureServices) {
         (self.ledger, self.transport) = (ledger, transport)
@@ -40,12 +53,22 @@ final class BridgeRelay: PrimaryWorker, BlockObserver, HealthSource {
     }
 
     var healthWarnings: [String] {
-        bridges.withLock { $0.contains { $0.isFrozen && !$0.isRemoved } }
-            ? ["a bridge is frozen; see `cairn bridge list`"] : []
+        let all = lanes.withLock { $0.values.compactMap(\.entries) }
+            .map { BridgeSummary.Status($0.bridge) }
+        return [BridgeSummary.Status.frozen, .outdated].filter { all.contains($0) }
+            .map { "a bridge is \($0.rawValue); see `cairn bridge list`" }
+    }
+
+    /// Why this node's last exchange with a network failed.
+    func problem(with network: Digest) -> String? { lanes.withLock { $0[network]?.problem } }
+
+    /// Has the next exchange find out whether a checkpoint is only old, or of a fork.
+    func examine(_ rival: WireFinalHeader, of network: Digest) {
+        lanes.change { $0[network, default: Lane()].rival = rival }
     }
 
     func note(_ blocks: [ExecutedBlock]) {
-        let isInUse = bridges.withLock { !$0.isEmpty }
+        let isInUse = lanes.withLock { !$0.isEmpty }
         if isInUse || blocks.contains(where: { $0.accepts(anyOf: [.bridges, .approvals]) }) {
             queue.add(.scan, after: Self.scanDelay)
         }
@@ -54,63 +77,90 @@ final class BridgeRelay: PrimaryWorker, BlockObserver, HealthSource {
     func run(_ environment: WorkerEnvironment) async {
         transport.environment.withLock { $0 = environment }
         defer { transport.environment.withLock { $0 = nil } }
-        await queue.run(startingWith: [.scan]) { job in
-            switch job {
-            case .scan:
-                let all = try ledger.state.bridges()
-                bridges.withLock { $0 = all }
-                for bridge in all { queue.add(.relay(bridge.id), after: try ledger.main.turn()) }
-            case .relay(let network):
-                try await relay(to: network)
-                queue.add(job, after: Self.heartbeat)
+        await withDiscardingTaskGroup { group in
+            group.addTask {
+                await self.queue.run(startingWith: [.scan]) { _ in try await self.scan() }
+            }
+            var started = Set<Digest>()
+            while !Task.isCancelled {
+                for network in lanes.withLock({ Array($0.keys) })
+                where started.insert(network).inserted {
+                    group.addTask { await self.keep(network) }
+                }
+                await lanes.wait { [count = started.count] in $0.count == count }
             }
         }
     }
 
-    private func relay(to network: Digest) async throws {
-        try await ledger.submit(.publish(network.bytes.field))
-        try await ledger.submit(.abandon(network.bytes.field))
-        let bridge = try ledger.bridge(network)
-        let contact = Contact(end: try ledger.state.value(.bridgeEnd(for: network)))
-        var pending = bridge.pendingIDs[...]
-        let isNeeded = !pending.isEmpty || bridge.isActive && !bridge.isConfirmed
-        if !isNeeded, let last = contacts.withLock({ $0[network] }), last.end == contact.end,
-            contact.time < last.time + Self.heartbeat
-        {
-            return
+    /// Does what needs no other network, so none can hold it up.
+    private func scan() async throws {
+        let bridges = try ledger.state.bridges()
+        guard !bridges.isEmpty else { return }
+        let hasLeft = try ledger.hasLeft
+        for bridge in bridges {
+            let end = try ledger.state.value(.bridgeEnd(for: bridge.id))
+            let entries = Entries(bridge: bridge, end: end, hasLeft: hasLeft)
+            lanes.change { $0[bridge.id, default: Lane()].entries = entries }
         }
+        guard !hasLeft else { return }
+        try await ledger.announceRotation()
+        try await Task.sleep(for: ledger.main.turn())
+        for bridge in bridges {
+            try await ledger.submit(.publish(bridge.network))
+            try await ledger.submit(.abandon(bridge.network))
+        }
+        queue.add(.scan, after: Self.heartbeat)
+    }
+
+    private func keep(_ network: Digest) async {
+        var last: Contact?
+        while !Task.isCancelled, let lane = lanes.withLock({ $0[network] }) {
+            var problem: String?
+            let pause = await queue.attempt(.relay(network)) {
+                do {
+                    if try await relay(lane, since: last) { last = Contact(lane: lane) }
+                } catch {
+                    problem = (error as? NodeError)?.message ?? error.loggedReason
+                    throw error
+                }
+            }
+            lanes.withLock { $0[network]?.problem = problem }
+            await lanes.wait(atMost: pause ?? Self.heartbeat) {
+                $0[network]?.entries == lane.entries
+                    && (pause != nil || $0[network]?.rival == lane.rival)
+            }
+        }
+    }
+
+    /// - Returns: whether the other network was contacted.
+    private func relay(_ lane: Lane, since last: Contact?) async throws -> Bool {
+        guard let entries = lane.entries else { return false }
+        let isDue = last.map { $0.time + Self.heartbeat <= .now } ?? true
+        if entries.hasLeft {
+            guard isDue || last?.lane.entries?.hasLeft != true else { return false }
+            try await resign(from: entries.bridge)
+            return true
+        }
+        try await Task.sleep(for: ledger.main.turn() * 2)
+        let bridge = try ledger.bridge(entries.bridge.id)
+        // Another relay is at work, and the next scan wakes this one again.
+        if let oldest = entries.bridge.pending.first, oldest != bridge.pending.first {
+            return false
+        }
+        let isInStep = try ledger.state.isInStep(bridge)
+        let isNeeded = !bridge.pending.isEmpty || bridge.isActive && !isInStep
+        let hasNews = !isInStep && last?.lane.entries?.end != entries.end
+        let rival = lane.rival == last?.lane.rival ? nil : lane.rival
+        guard isNeeded || isDue || hasNews || rival != nil else { return false }
         do {
-            repeat {
-                let batch = Array(pending.prefix(WireBridgeProof.batchMax))
-                pending.removeFirst(batch.count)
-                try await transport.withURL(of: bridge) { try await exchange(batch, network, $0) }
-            } while !pending.isEmpty
+            try await transport.withURL(of: bridge) { try await exchange(bridge.id, rival, $0) }
         } catch  where !bridge.isActive && !isNeeded {
             // That network may be gone for good, which is no fault of this node.
             FailureLog.note("reaching the other end of a closed bridge", error)
         }
-        contacts.withLock { $0[network] = contact }
-        guard try Set(ledger.bridge(network).pending).isDisjoint(with: bridge.pending) else {
-            throw NodeError(
-                .unavailable,
-                "bridge \(bridge.name): a receipt is withheld, or its contract is paused")
+        if isNeeded, try ledger.bridge(bridge.id) == bridge {
+            throw NodeError(.unavailable, "bridge \(bridge.name): a message's contract is paused")
         }
-    }
-
-    private func exchange(_ ids: [Digest], _ network: Digest, _ url: String) async throws {
-        var size: UInt64 = 0
-        for _ in 0..<Self.attemptsMax {
-            let proof = try await ledger.proof(
-                of: ids.map(StateKey.bridgeMessage), for: network, since: size)
-            let bridge = try ledger.bridge(network)
-            let reply = try await transport.post(
-                ProofExchange(proof: Base64.encode(proof), acceptedSize: bridge.size), to: url,
-                BridgeRoutes.relay)
-            size = reply.acceptedSize
-            guard let receipts = reply.proof.flatMap(Base64.decode) else { continue }
-            if bridge.isFrozen { return }
-            if try await ledger.submit(.relay(receipts.field)) { return }
-        }
-        throw NodeError(.unavailable, "a node's log is behind the checkpoint that was accepted")
+        return true
     }
 }

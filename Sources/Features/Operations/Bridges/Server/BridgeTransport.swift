@@ -9,6 +9,8 @@ import Synchronization
 final class BridgeTransport: Sendable {
     /// Set while this node is its member's primary.
     let environment = Mutex<WorkerEnvironment?>(nil)
+    /// These addresses are tried last, so that one that hangs does not delay every message.
+    private let failed = Mutex(Set<String>())
 
     /// Also ends a response that trickles in.
     private static let timeout = Duration.seconds(20)
@@ -23,10 +25,19 @@ final class BridgeTransport: Sendable {
         async throws -> Result
     {
         var last: any Error = CancellationError()
-        for url in bridge.urls.shuffled() where !Task.isCancelled {
-            do { return try await body(url) } catch { last = error }
+        var urls = bridge.urls.shuffled()
+        _ = failed.withLock { failed in urls.partition { failed.contains($0) } }
+        for url in urls where !Task.isCancelled {
+            do {
+                let result = try await body(url)
+                failed.withLock { _ = $0.remove(url) }
+                return result
+            } catch {
+                failed.withLock { _ = $0.insert(url) }
+                last = error
+            }
         }
-        let cause = (last as? NodeError)?.message ?? "no valid answer from the other network"
+        let cause = (last as? NodeError)?.message ?? "no valid answer from its addresses"
         throw NodeError(.unavailable, "bridge \(bridge.name): \(cause)", hint: "try again later")
     }
 

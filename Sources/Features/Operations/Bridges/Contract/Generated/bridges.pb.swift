@@ -43,6 +43,7 @@ package nonisolated struct WireBridgeTerms: Sendable {
 
   package var urls: [String] = []
 
+  /// absent: an existing bridge keeps its own
   package var validators: ChannelsContract.WireValidatorSet {
     get {_validators ?? ChannelsContract.WireValidatorSet()}
     set {_validators = newValue}
@@ -89,8 +90,18 @@ package nonisolated struct WireBridgeProof: Sendable {
   /// this log's root at that size
   package var sinceRoot: Data = Data()
 
-  /// a BridgeEnd, then packets or receipts; all present
+  /// a BridgeEnd, then packets and receipts; all present
   package var entries: [LedgerCore.WireProvenState] = []
+
+  /// evidence of a fork: `since` is from its size, with another root
+  package var rival: ChannelsContract.WireFinalHeader {
+    get {_rival ?? ChannelsContract.WireFinalHeader()}
+    set {_rival = newValue}
+  }
+  /// Returns true if `rival` has been explicitly set.
+  package var hasRival: Bool {self._rival != nil}
+  /// Clears the value of `rival`. Subsequent reads from it will return its default value.
+  package mutating func clearRival() {self._rival = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -98,6 +109,41 @@ package nonisolated struct WireBridgeProof: Sendable {
 
   fileprivate var _head: ChannelsContract.WireFinalHeader? = nil
   fileprivate var _since: LedgerCore.WireConsistency? = nil
+  fileprivate var _rival: ChannelsContract.WireFinalHeader? = nil
+}
+
+package nonisolated struct WireBridgeKeyChange: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var member: Data = Data()
+
+  package var oldKey: Data = Data()
+
+  /// empty: the member has been removed
+  package var newKey: Data = Data()
+
+  /// by the old key
+  package var signature: Data = Data()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct WireBridgeKeyChanges: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var network: Data = Data()
+
+  package var changes: [WireBridgeKeyChange] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
 }
 
 package nonisolated struct WireBridgesCommand: Sendable {
@@ -151,6 +197,24 @@ package nonisolated struct WireBridgesCommand: Sendable {
     set {command = .abandon(newValue)}
   }
 
+  /// of this network
+  package var announce: WireBridgeKeyChange {
+    get {
+      if case .announce(let v)? = command {return v}
+      return WireBridgeKeyChange()
+    }
+    set {command = .announce(newValue)}
+  }
+
+  /// of another
+  package var changeKeys: WireBridgeKeyChanges {
+    get {
+      if case .changeKeys(let v)? = command {return v}
+      return WireBridgeKeyChanges()
+    }
+    set {command = .changeKeys(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Command: Equatable, Sendable {
@@ -163,6 +227,10 @@ package nonisolated struct WireBridgesCommand: Sendable {
     case publish(Data)
     /// a network: ends the packets that can expect no receipt
     case abandon(Data)
+    /// of this network
+    case announce(WireBridgeKeyChange)
+    /// of another
+    case changeKeys(WireBridgeKeyChanges)
 
   }
 
@@ -188,6 +256,9 @@ package nonisolated struct WireBridgeEnd: Sendable {
   package var names: [String] = []
 
   package var isOpen: Bool = false
+
+  /// SHA-256 of the reader's end as known here, without its `seen`
+  package var seen: Data = Data()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -266,49 +337,109 @@ package nonisolated struct WireBridgeReceipt: Sendable {
 }
 
 /// --- other state ---
-package nonisolated struct WireBridgeState: Sendable {
+package nonisolated struct WireBridgeState: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var name: String = String()
+  package var name: String {
+    get {_storage._name}
+    set {_uniqueStorage()._name = newValue}
+  }
 
-  package var network: Data = Data()
+  package var network: Data {
+    get {_storage._network}
+    set {_uniqueStorage()._network = newValue}
+  }
 
-  package var urls: [String] = []
+  package var urls: [String] {
+    get {_storage._urls}
+    set {_uniqueStorage()._urls = newValue}
+  }
 
   /// without names until a proof confirms the voted validators
   package var remote: WireBridgeEnd {
-    get {_remote ?? WireBridgeEnd()}
-    set {_remote = newValue}
+    get {_storage._remote ?? WireBridgeEnd()}
+    set {_uniqueStorage()._remote = newValue}
   }
   /// Returns true if `remote` has been explicitly set.
-  package var hasRemote: Bool {self._remote != nil}
+  package var hasRemote: Bool {_storage._remote != nil}
   /// Clears the value of `remote`. Subsequent reads from it will return its default value.
-  package mutating func clearRemote() {self._remote = nil}
+  package mutating func clearRemote() {_uniqueStorage()._remote = nil}
 
   /// of the newest accepted checkpoint
-  package var size: UInt64 = 0
+  package var size: UInt64 {
+    get {_storage._size}
+    set {_uniqueStorage()._size = newValue}
+  }
 
-  package var root: Data = Data()
+  package var root: Data {
+    get {_storage._root}
+    set {_uniqueStorage()._root = newValue}
+  }
 
   /// of the newest accepted state
-  package var height: UInt64 = 0
+  package var height: UInt64 {
+    get {_storage._height}
+    set {_uniqueStorage()._height = newValue}
+  }
 
-  package var isRemoved: Bool = false
+  package var isRemoved: Bool {
+    get {_storage._isRemoved}
+    set {_uniqueStorage()._isRemoved = newValue}
+  }
 
-  package var isFrozen: Bool = false
+  package var isFrozen: Bool {
+    get {_storage._isFrozen}
+    set {_uniqueStorage()._isFrozen = newValue}
+  }
 
-  package var sent: UInt64 = 0
+  package var sent: UInt64 {
+    get {_storage._sent}
+    set {_uniqueStorage()._sent = newValue}
+  }
 
   /// packets' ids, oldest first
-  package var pending: [Data] = []
+  package var pending: [Data] {
+    get {_storage._pending}
+    set {_uniqueStorage()._pending = newValue}
+  }
+
+  /// the newest accepted one
+  package var header: Data {
+    get {_storage._header}
+    set {_uniqueStorage()._header = newValue}
+  }
+
+  /// when a vote ended a freeze; older headers no longer count
+  package var thawedMs: UInt64 {
+    get {_storage._thawedMs}
+    set {_uniqueStorage()._thawedMs = newValue}
+  }
+
+  /// applied to `remote`, and not yet in a proof
+  package var keyChanges: [WireBridgeKeyChange] {
+    get {_storage._keyChanges}
+    set {_uniqueStorage()._keyChanges = newValue}
+  }
+
+  /// members whose keys fewer than a quorum have shown as dropped
+  package var doubted: [Data] {
+    get {_storage._doubted}
+    set {_uniqueStorage()._doubted = newValue}
+  }
+
+  /// the height of that state
+  package var doubtedAt: UInt64 {
+    get {_storage._doubtedAt}
+    set {_uniqueStorage()._doubtedAt = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _remote: WireBridgeEnd? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct WireBridgeIndex: Sendable {
@@ -433,7 +564,7 @@ nonisolated extension WireBridgeTerms: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension WireBridgeProof: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BridgeProof"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}network\0\u{1}head\0\u{1}since\0\u{3}since_root\0\u{1}entries\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}network\0\u{1}head\0\u{1}since\0\u{3}since_root\0\u{1}entries\0\u{1}rival\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -446,6 +577,7 @@ nonisolated extension WireBridgeProof: SwiftProtobuf.Message, SwiftProtobuf._Mes
       case 3: try { try decoder.decodeSingularMessageField(value: &self._since) }()
       case 4: try { try decoder.decodeSingularBytesField(value: &self.sinceRoot) }()
       case 5: try { try decoder.decodeRepeatedMessageField(value: &self.entries) }()
+      case 6: try { try decoder.decodeSingularMessageField(value: &self._rival) }()
       default: break
       }
     }
@@ -471,6 +603,9 @@ nonisolated extension WireBridgeProof: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if !self.entries.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.entries, fieldNumber: 5)
     }
+    try { if let v = self._rival {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -480,6 +615,87 @@ nonisolated extension WireBridgeProof: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if lhs._since != rhs._since {return false}
     if lhs.sinceRoot != rhs.sinceRoot {return false}
     if lhs.entries != rhs.entries {return false}
+    if lhs._rival != rhs._rival {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireBridgeKeyChange: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".BridgeKeyChange"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}member\0\u{3}old_key\0\u{3}new_key\0\u{1}signature\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.member) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.oldKey) }()
+      case 3: try { try decoder.decodeSingularBytesField(value: &self.newKey) }()
+      case 4: try { try decoder.decodeSingularBytesField(value: &self.signature) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.member.isEmpty {
+      try visitor.visitSingularBytesField(value: self.member, fieldNumber: 1)
+    }
+    if !self.oldKey.isEmpty {
+      try visitor.visitSingularBytesField(value: self.oldKey, fieldNumber: 2)
+    }
+    if !self.newKey.isEmpty {
+      try visitor.visitSingularBytesField(value: self.newKey, fieldNumber: 3)
+    }
+    if !self.signature.isEmpty {
+      try visitor.visitSingularBytesField(value: self.signature, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireBridgeKeyChange, rhs: WireBridgeKeyChange) -> Bool {
+    if lhs.member != rhs.member {return false}
+    if lhs.oldKey != rhs.oldKey {return false}
+    if lhs.newKey != rhs.newKey {return false}
+    if lhs.signature != rhs.signature {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireBridgeKeyChanges: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".BridgeKeyChanges"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}network\0\u{1}changes\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.network) }()
+      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.changes) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.network.isEmpty {
+      try visitor.visitSingularBytesField(value: self.network, fieldNumber: 1)
+    }
+    if !self.changes.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.changes, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireBridgeKeyChanges, rhs: WireBridgeKeyChanges) -> Bool {
+    if lhs.network != rhs.network {return false}
+    if lhs.changes != rhs.changes {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -487,7 +703,7 @@ nonisolated extension WireBridgeProof: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension WireBridgesCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BridgesCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}add\0\u{1}remove\0\u{1}relay\0\u{1}publish\0\u{1}abandon\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}add\0\u{1}remove\0\u{1}relay\0\u{1}publish\0\u{1}abandon\0\u{1}announce\0\u{3}change_keys\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -540,6 +756,32 @@ nonisolated extension WireBridgesCommand: SwiftProtobuf.Message, SwiftProtobuf._
           self.command = .abandon(v)
         }
       }()
+      case 6: try {
+        var v: WireBridgeKeyChange?
+        var hadOneofValue = false
+        if let current = self.command {
+          hadOneofValue = true
+          if case .announce(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.command = .announce(v)
+        }
+      }()
+      case 7: try {
+        var v: WireBridgeKeyChanges?
+        var hadOneofValue = false
+        if let current = self.command {
+          hadOneofValue = true
+          if case .changeKeys(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.command = .changeKeys(v)
+        }
+      }()
       default: break
       }
     }
@@ -571,6 +813,14 @@ nonisolated extension WireBridgesCommand: SwiftProtobuf.Message, SwiftProtobuf._
       guard case .abandon(let v)? = self.command else { preconditionFailure() }
       try visitor.visitSingularBytesField(value: v, fieldNumber: 5)
     }()
+    case .announce?: try {
+      guard case .announce(let v)? = self.command else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
+    }()
+    case .changeKeys?: try {
+      guard case .changeKeys(let v)? = self.command else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
+    }()
     case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
@@ -585,7 +835,7 @@ nonisolated extension WireBridgesCommand: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension WireBridgeEnd: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BridgeEnd"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}validators\0\u{1}names\0\u{3}is_open\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}validators\0\u{1}names\0\u{3}is_open\0\u{1}seen\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -596,6 +846,7 @@ nonisolated extension WireBridgeEnd: SwiftProtobuf.Message, SwiftProtobuf._Messa
       case 1: try { try decoder.decodeSingularMessageField(value: &self._validators) }()
       case 2: try { try decoder.decodeRepeatedStringField(value: &self.names) }()
       case 3: try { try decoder.decodeSingularBoolField(value: &self.isOpen) }()
+      case 4: try { try decoder.decodeSingularBytesField(value: &self.seen) }()
       default: break
       }
     }
@@ -615,6 +866,9 @@ nonisolated extension WireBridgeEnd: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if self.isOpen != false {
       try visitor.visitSingularBoolField(value: self.isOpen, fieldNumber: 3)
     }
+    if !self.seen.isEmpty {
+      try visitor.visitSingularBytesField(value: self.seen, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -622,6 +876,7 @@ nonisolated extension WireBridgeEnd: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if lhs._validators != rhs._validators {return false}
     if lhs.names != rhs.names {return false}
     if lhs.isOpen != rhs.isOpen {return false}
+    if lhs.seen != rhs.seen {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -758,83 +1013,174 @@ nonisolated extension WireBridgeReceipt: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension WireBridgeState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BridgeState"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}network\0\u{1}urls\0\u{1}remote\0\u{1}size\0\u{1}root\0\u{1}height\0\u{3}is_removed\0\u{3}is_frozen\0\u{1}sent\0\u{1}pending\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}network\0\u{1}urls\0\u{1}remote\0\u{1}size\0\u{1}root\0\u{1}height\0\u{3}is_removed\0\u{3}is_frozen\0\u{1}sent\0\u{1}pending\0\u{1}header\0\u{3}thawed_ms\0\u{3}key_changes\0\u{1}doubted\0\u{3}doubted_at\0")
+
+  fileprivate class _StorageClass {
+    var _name: String = String()
+    var _network: Data = Data()
+    var _urls: [String] = []
+    var _remote: WireBridgeEnd? = nil
+    var _size: UInt64 = 0
+    var _root: Data = Data()
+    var _height: UInt64 = 0
+    var _isRemoved: Bool = false
+    var _isFrozen: Bool = false
+    var _sent: UInt64 = 0
+    var _pending: [Data] = []
+    var _header: Data = Data()
+    var _thawedMs: UInt64 = 0
+    var _keyChanges: [WireBridgeKeyChange] = []
+    var _doubted: [Data] = []
+    var _doubtedAt: UInt64 = 0
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _name = source._name
+      _network = source._network
+      _urls = source._urls
+      _remote = source._remote
+      _size = source._size
+      _root = source._root
+      _height = source._height
+      _isRemoved = source._isRemoved
+      _isFrozen = source._isFrozen
+      _sent = source._sent
+      _pending = source._pending
+      _header = source._header
+      _thawedMs = source._thawedMs
+      _keyChanges = source._keyChanges
+      _doubted = source._doubted
+      _doubtedAt = source._doubtedAt
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularStringField(value: &self.name) }()
-      case 2: try { try decoder.decodeSingularBytesField(value: &self.network) }()
-      case 3: try { try decoder.decodeRepeatedStringField(value: &self.urls) }()
-      case 4: try { try decoder.decodeSingularMessageField(value: &self._remote) }()
-      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.size) }()
-      case 6: try { try decoder.decodeSingularBytesField(value: &self.root) }()
-      case 7: try { try decoder.decodeSingularUInt64Field(value: &self.height) }()
-      case 8: try { try decoder.decodeSingularBoolField(value: &self.isRemoved) }()
-      case 9: try { try decoder.decodeSingularBoolField(value: &self.isFrozen) }()
-      case 10: try { try decoder.decodeSingularUInt64Field(value: &self.sent) }()
-      case 11: try { try decoder.decodeRepeatedBytesField(value: &self.pending) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularStringField(value: &_storage._name) }()
+        case 2: try { try decoder.decodeSingularBytesField(value: &_storage._network) }()
+        case 3: try { try decoder.decodeRepeatedStringField(value: &_storage._urls) }()
+        case 4: try { try decoder.decodeSingularMessageField(value: &_storage._remote) }()
+        case 5: try { try decoder.decodeSingularUInt64Field(value: &_storage._size) }()
+        case 6: try { try decoder.decodeSingularBytesField(value: &_storage._root) }()
+        case 7: try { try decoder.decodeSingularUInt64Field(value: &_storage._height) }()
+        case 8: try { try decoder.decodeSingularBoolField(value: &_storage._isRemoved) }()
+        case 9: try { try decoder.decodeSingularBoolField(value: &_storage._isFrozen) }()
+        case 10: try { try decoder.decodeSingularUInt64Field(value: &_storage._sent) }()
+        case 11: try { try decoder.decodeRepeatedBytesField(value: &_storage._pending) }()
+        case 12: try { try decoder.decodeSingularBytesField(value: &_storage._header) }()
+        case 13: try { try decoder.decodeSingularUInt64Field(value: &_storage._thawedMs) }()
+        case 14: try { try decoder.decodeRepeatedMessageField(value: &_storage._keyChanges) }()
+        case 15: try { try decoder.decodeRepeatedBytesField(value: &_storage._doubted) }()
+        case 16: try { try decoder.decodeSingularUInt64Field(value: &_storage._doubtedAt) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.name.isEmpty {
-      try visitor.visitSingularStringField(value: self.name, fieldNumber: 1)
-    }
-    if !self.network.isEmpty {
-      try visitor.visitSingularBytesField(value: self.network, fieldNumber: 2)
-    }
-    if !self.urls.isEmpty {
-      try visitor.visitRepeatedStringField(value: self.urls, fieldNumber: 3)
-    }
-    try { if let v = self._remote {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-    } }()
-    if self.size != 0 {
-      try visitor.visitSingularUInt64Field(value: self.size, fieldNumber: 5)
-    }
-    if !self.root.isEmpty {
-      try visitor.visitSingularBytesField(value: self.root, fieldNumber: 6)
-    }
-    if self.height != 0 {
-      try visitor.visitSingularUInt64Field(value: self.height, fieldNumber: 7)
-    }
-    if self.isRemoved != false {
-      try visitor.visitSingularBoolField(value: self.isRemoved, fieldNumber: 8)
-    }
-    if self.isFrozen != false {
-      try visitor.visitSingularBoolField(value: self.isFrozen, fieldNumber: 9)
-    }
-    if self.sent != 0 {
-      try visitor.visitSingularUInt64Field(value: self.sent, fieldNumber: 10)
-    }
-    if !self.pending.isEmpty {
-      try visitor.visitRepeatedBytesField(value: self.pending, fieldNumber: 11)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._name.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._name, fieldNumber: 1)
+      }
+      if !_storage._network.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._network, fieldNumber: 2)
+      }
+      if !_storage._urls.isEmpty {
+        try visitor.visitRepeatedStringField(value: _storage._urls, fieldNumber: 3)
+      }
+      try { if let v = _storage._remote {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+      } }()
+      if _storage._size != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._size, fieldNumber: 5)
+      }
+      if !_storage._root.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._root, fieldNumber: 6)
+      }
+      if _storage._height != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._height, fieldNumber: 7)
+      }
+      if _storage._isRemoved != false {
+        try visitor.visitSingularBoolField(value: _storage._isRemoved, fieldNumber: 8)
+      }
+      if _storage._isFrozen != false {
+        try visitor.visitSingularBoolField(value: _storage._isFrozen, fieldNumber: 9)
+      }
+      if _storage._sent != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._sent, fieldNumber: 10)
+      }
+      if !_storage._pending.isEmpty {
+        try visitor.visitRepeatedBytesField(value: _storage._pending, fieldNumber: 11)
+      }
+      if !_storage._header.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._header, fieldNumber: 12)
+      }
+      if _storage._thawedMs != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._thawedMs, fieldNumber: 13)
+      }
+      if !_storage._keyChanges.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._keyChanges, fieldNumber: 14)
+      }
+      if !_storage._doubted.isEmpty {
+        try visitor.visitRepeatedBytesField(value: _storage._doubted, fieldNumber: 15)
+      }
+      if _storage._doubtedAt != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._doubtedAt, fieldNumber: 16)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: WireBridgeState, rhs: WireBridgeState) -> Bool {
-    if lhs.name != rhs.name {return false}
-    if lhs.network != rhs.network {return false}
-    if lhs.urls != rhs.urls {return false}
-    if lhs._remote != rhs._remote {return false}
-    if lhs.size != rhs.size {return false}
-    if lhs.root != rhs.root {return false}
-    if lhs.height != rhs.height {return false}
-    if lhs.isRemoved != rhs.isRemoved {return false}
-    if lhs.isFrozen != rhs.isFrozen {return false}
-    if lhs.sent != rhs.sent {return false}
-    if lhs.pending != rhs.pending {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._name != rhs_storage._name {return false}
+        if _storage._network != rhs_storage._network {return false}
+        if _storage._urls != rhs_storage._urls {return false}
+        if _storage._remote != rhs_storage._remote {return false}
+        if _storage._size != rhs_storage._size {return false}
+        if _storage._root != rhs_storage._root {return false}
+        if _storage._height != rhs_storage._height {return false}
+        if _storage._isRemoved != rhs_storage._isRemoved {return false}
+        if _storage._isFrozen != rhs_storage._isFrozen {return false}
+        if _storage._sent != rhs_storage._sent {return false}
+        if _storage._pending != rhs_storage._pending {return false}
+        if _storage._header != rhs_storage._header {return false}
+        if _storage._thawedMs != rhs_storage._thawedMs {return false}
+        if _storage._keyChanges != rhs_storage._keyChanges {return false}
+        if _storage._doubted != rhs_storage._doubted {return false}
+        if _storage._doubtedAt != rhs_storage._doubtedAt {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
