@@ -206,6 +206,12 @@ let features = [
     Feature(
         .care, "Questionnaires", uses: ["Orders", "Terminology"], [.assets, .tests],
         settings: unoptimised),
+    Feature(
+        .pharmacy, "CrossBorder",
+        uses: [
+            "Bridges", "BridgesContract", "Insurance", "Prescriptions", "PrescriptionsContract",
+        ],
+        [.contract, .tests], settings: unoptimised),
     Feature(.pharmacy, "EPCIS", [.tests]),
     Feature(.pharmacy, "Formulary", uses: ["Terminology"], [.assets, .tests]),
     Feature(

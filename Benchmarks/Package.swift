@@ -70,11 +70,15 @@ let package = Package(
             "BridgesContract", ["ChannelsContract"], path: "Features/Operations/Bridges/Contract"),
         .target(name: "CWasmtime", path: sources + "System/CWasmtime"),
         shared("Wasm", ["CWasmtime", "Contracts"]),
+        shared(
+            "CrossBorderContract", ["BridgesContract", "PrescriptionsContract"],
+            path: "Features/Pharmacy/CrossBorder/Contract"),
         shared("ProgramsContract", ["Wasm"], path: "Features/Operations/Programs/Contract"),
         shared(
             "StandardContracts",
             [
-                "BridgesContract", "InsuranceContract", "PrescriptionsContract", "ProgramsContract",
+                "BridgesContract", "CrossBorderContract", "InsuranceContract",
+                "PrescriptionsContract", "ProgramsContract",
                 "ReleasesContract", "StudiesContract",
             ]),
         shared("FHIR", ["CivilTime"]),

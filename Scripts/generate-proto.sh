@@ -19,6 +19,7 @@ declare -A homes=(
     [bridges]=Features/Operations/Bridges/Contract
     [channels]=Features/Operations/Channels/Contract
     [claims]=Features/Insurance/Insurance/Contract
+    [crossborder]=Features/Pharmacy/CrossBorder/Contract
     [packs]=Features/Pharmacy/SupplyChain/Contract
     [prescriptions]=Features/Pharmacy/Prescriptions/Contract
     [programs]=Features/Operations/Programs/Contract

@@ -87,10 +87,16 @@ let package = Package(
             ["ChannelsContract", "CivilTime", "LedgerCore", "Contracts", protobuf],
             path: "Features/Operations/Bridges/Contract"),
         shared(
+            "CrossBorderContract",
+            [
+                "BridgesContract", "CivilTime", "LedgerCore", "Contracts", "PrescriptionsContract",
+                protobuf,
+            ], path: "Features/Pharmacy/CrossBorder/Contract"),
+        shared(
             "StandardContracts",
             [
                 "LedgerCore", "Contracts", "ProgramsContract", "ReleasesContract",
-                "BridgesContract", "ChannelsContract", "SupplyChainContract",
+                "BridgesContract", "ChannelsContract", "CrossBorderContract", "SupplyChainContract",
                 "PrescriptionsContract", "InsuranceContract", "StudiesContract", protobuf,
             ]),
         shared("FHIR", ["CivilTime"]),

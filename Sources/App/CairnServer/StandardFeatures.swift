@@ -11,6 +11,7 @@ import ClinicalDocuments
 import Cohorts
 import Consent
 import Corrections
+import CrossBorder
 import DICOMNetwork
 import Devices
 import Directory
@@ -98,6 +99,7 @@ package enum StandardFeatures {
         FormularyFeature.self,
         PrescriptionsFeature.self,
         InsuranceFeature.self,
+        CrossBorderFeature.self,
         StudiesFeature.self,
         CohortsFeature.self,
         ModelsFeature.self,

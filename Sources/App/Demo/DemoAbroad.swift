@@ -14,11 +14,11 @@ struct DemoAbroad: DemoSetup {
     }
 
     /// Both networks vote at every start, since their ports can change.
-    func setUp() async throws {
+    func setUp(prescriptionToken: String?) async throws {
         let people = DemoPeople(layout: layout)
         try await concurrently(layout.users, people.enrol)
         try await layout.step("names") { try await concurrently(layout.users, recordName) }
-        try people.offerLogins(prescriptionToken: nil)
+        try people.offerLogins(prescriptionToken: prescriptionToken)
         for (own, other, name) in [(home, layout, "spain"), (layout, home, "home")] {
             let file = try await other.run(["network", "keys"], at: other.founder)
             guard case .keys(let keys, let quorum) = try ProofTrust(file: Array(file.utf8)),

@@ -130,7 +130,7 @@ package struct DemoCommand: AsyncParsableCommand {
         let second = try abroad.map { try DemoNetwork($0.layout) }
         defer { second?.stop() }
         try await second?.start()
-        try await abroad?.setUp()
+        try await abroad?.setUp(prescriptionToken: prescription?.token)
         var report = DemoReport(
             layout: layout, members: network.processes, etcd: network.etcdServers,
             prescription: prescription, people: asJSON ? try await people.withLinks() : [],

@@ -36,6 +36,8 @@ struct DemoPeople {
         "privacy-officer": "Review Dr. Calloway's break-glass access.",
         "administrator": "Vote on the clinic's proposal, or change somebody's roles.",
         "pharmacist": "Accept a shipment, check what expires soon, and dispense Maren's insulin.",
+        "pharmacist-abroad":
+            "Under Prescriptions from abroad, dispense Maren's insulin and bill it in USD.",
         "hospital-pharmacist": "Accept a shipment, and see where the insulin's cold chain broke.",
         "supply-chain-officer": "Follow a pack's journey, then recall atorvastatin lot AT2041.",
         "insurer-officer": "Decide on Maren's MRI claim, and pay for her eye examination.",
@@ -107,7 +109,8 @@ struct DemoPeople {
                 let title = user.title.prefix(1).uppercased() + user.title.dropFirst()
                 // The patient signs for her account at the clinic in the same browser.
                 let accounts = user.role == "patient" ? [user, .clinicPatient] : [user]
-                let token = user.label == DemoUser.pharmacist.label ? prescriptionToken : nil
+                let pharmacists = [DemoUser.pharmacist, .pharmacistAbroad].map(\.label)
+                let token = pharmacists.contains(user.label) ? prescriptionToken : nil
                 let suggestion = Self.suggestions[user.label] ?? ""
                 return LoginChoice(
                     label: user.label, name: user.name, title: "\(title), \(home.name)",

@@ -1,6 +1,7 @@
 package import BridgesContract
 import ChannelsContract
 package import Contracts
+import CrossBorderContract
 import InsuranceContract
 import PrescriptionsContract
 import ProgramsContract
@@ -23,6 +24,7 @@ extension ContractRegistry {
         ReleaseContract.self,
         Packs.self,
         PrescriptionContract.self,
+        CrossBorderContract.self,
         ProgramContract.self,
         ClaimsContract.self,
         StudyContract.self,
@@ -31,7 +33,7 @@ extension ContractRegistry {
 
 /// The contracts of this release that exchange messages with other networks.
 package enum StandardPorts: BridgePorts {
-    package static let all: [any BridgePort.Type] = []
+    package static let all: [any BridgePort.Type] = [CrossBorderContract.self]
 }
 
 extension StateOverlay {

@@ -122,11 +122,13 @@ enum PrescriptionAPI {
         /// What was handed over, and why if it is a substitute.
         var product, substitution: String?
         var resource: Order?
+        /// The part of `dispensed` that a pharmacy abroad has not confirmed.
+        var unconfirmed: Amount?
 
         enum CodingKeys: String, CodingKey {
             case state, summary, medication, dosage, unit, repeats, quantity, total, dispensed
             case remaining, patient, prescriber, token, prescription, dispense, replay, dispenses
-            case warnings, check, alerts, overrides, product, substitution, resource
+            case warnings, check, alerts, overrides, product, substitution, resource, unconfirmed
             case validFrom = "valid_from"
             case validUntil = "valid_until"
             case dispenseQuantity = "dispense_quantity"

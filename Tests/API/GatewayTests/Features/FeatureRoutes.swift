@@ -11,7 +11,7 @@ struct FeatureRoutes: Sendable {
         .results, .resourceOperations, .questionnaires, .setup, .accounts, .patientHome, .hosting,
         .models, .extracts, .trials, .peerSupport, .genomes, .publicHealth, .intake, .hl7v2,
         .imaging, .devices, .signals, .documentExchange, .clinicalDocuments, .medications,
-        .offline, .channels, .bridges, .abroad,
+        .offline, .channels, .bridges, .abroad, .crossBorder,
         .terminology, .profiles, .programs, .publicAnchor, .surveys,
     ]
 }

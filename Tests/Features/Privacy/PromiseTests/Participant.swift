@@ -12,6 +12,7 @@ import Cohorts
 import Consent
 import Console
 import Corrections
+import CrossBorder
 import DICOMNetwork
 import Devices
 import Directory
@@ -236,6 +237,8 @@ struct Participant: Sendable {
         // It has none without a second network: see AbroadTests.
         .init(withoutPatientData: AbroadFeature.self, stores: ["copies-abroad"]),
         .init(withoutPatientData: BridgesFeature.self),
+        // It writes only FHIR records, and needs a second network: see CrossBorderTests.
+        .init(withoutPatientData: CrossBorderFeature.self),
         .init(withoutPatientData: ChannelsFeature.self, stores: ["channel-keys"]),
         .init(withoutPatientData: GovernanceFeature.self, stores: ["roster"]),
         .init(withoutPatientData: NetworkStatusFeature.self),

@@ -22,7 +22,8 @@ extension InsuranceService {
     {
         var view = ClaimView(
             id: "\(id)", status: ClaimStatus(entry),
-            provider: try name(of: Identifier(entry.member)),
+            provider: try name(of: Identifier(entry.member))
+                + (ForwardedClaim.payee(of: claim).map { " (\($0))" } ?? ""),
             insurer: try name(of: Identifier(entry.insurer)), submittedMs: entry.sinceMs,
             claim: claim)
         guard let outcome: ClaimOutcome = try outcome?.decoded() else {

@@ -36,6 +36,11 @@ package struct Product: Sendable {
     /// The formulary's names for them, in the order of the text.
     package var ingredients: [String] { names(.ingredient) }
 
+    /// Its substances, and all the groups that they are in.
+    package var groups: Set<String> {
+        Set(substances.filter { $0.kind != .lookAlike }.flatMap(\.tags))
+    }
+
     /// Whether the formulary has everything that the text names.
     package var isRecognised: Bool {
         !ingredients.isEmpty && !namesAllergen && substances.allSatisfy { $0.kind == .ingredient }

@@ -75,7 +75,7 @@ struct PrescriptionCommand: ParsableCommand {
         isToken(text) ? .init(token: text) : .init(prescription: text)
     }
 
-    private static func describe(_ reply: PrescriptionAPI.Reply) -> [String] {
+    static func describe(_ reply: PrescriptionAPI.Reply) -> [String] {
         let (patient, prescriber) = (reply.patient, reply.prescriber)
         let facts: [(String, [String?])] = [
             ("medication", [reply.medication]), ("dosage", [reply.dosage]),

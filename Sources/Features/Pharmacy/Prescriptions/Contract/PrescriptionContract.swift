@@ -143,7 +143,8 @@ package enum PrescriptionContract: LedgerContract {
         state.set(.fill(id, of: member), fill)
     }
 
-    static func found(_ id: [UInt8], _ state: StateOverlay) throws
+    /// A prescription that must exist.
+    package static func found(_ id: [UInt8], _ state: StateOverlay) throws
         -> (StateKey, WirePrescriptionState)
     {
         guard let key = Digest(id).map(StateKey.prescription) else { throw Refusal(.malformed) }

@@ -43,6 +43,7 @@ package enum PrescriptionStatus: String, Sendable, CaseIterable, Codable {
     case dispensed, cancelled, expired
     case notYetValid = "not-yet-valid"
     case onHold = "on-hold"
+    case lockedAbroad = "locked-abroad"
 
     /// Whether a pharmacy can dispense from it.
     package var isDispensable: Bool { self == .active || self == .partlyDispensed }
@@ -60,7 +61,8 @@ extension WirePrescriptionState {
 
     /// Where it stands at a time in ms since 1970.
     package func status(atMs timeMs: UInt64) -> PrescriptionStatus {
-        if dispensed > 0, remaining == 0 { return .dispensed }
+        if timeMs < lockedUntilMs, cancelledMs == 0 { return .lockedAbroad }
+        if dispensed > 0, remaining == 0, unconfirmed == 0 || cancelledMs == 0 { return .dispensed }
         if cancelledMs != 0 { return .cancelled }
         if terms.untilMs != 0, timeMs > terms.untilMs { return .expired }
         if terms.held { return .onHold }

@@ -247,8 +247,10 @@ final class Issuer: Sendable {
     ///
     /// The ledger is brought up to date first, so no dispense that begins after a change to the
     /// record can miss it.
-    func present(_ question: PrescriptionQuestion, to pharmacist: Caller) async throws
-        -> PrescriptionAnswer
+    ///
+    /// - Parameter abroad: the name of a pharmacy in another network, which gets no share.
+    func present(_ question: PrescriptionQuestion, to pharmacist: Caller, abroad: String? = nil)
+        async throws -> PrescriptionAnswer
     {
         let token = try PrescriptionToken(text: question.token)
         guard var source = try await synchronize(token.record),
@@ -257,7 +259,8 @@ final class Issuer: Sendable {
         guard !mustWait(token.record),
             try command(for: source, issuing: false) == nil || records.outbox == nil
         else { throw Self.notSent }
-        let request = AccessRequest(pharmacist, purpose: .treat, workstation: "prescription token")
+        let request = AccessRequest(
+            pharmacist, purpose: .treat, workstation: abroad ?? "prescription token")
         let objects =
             try pharmacist.member != access.member
             && disclosures.objects(
@@ -295,7 +298,8 @@ final class Issuer: Sendable {
             answer.hasUnreviewedAllergy = allergy != nil
             answer.isReportedStopped = try isReportedStopped(source)
             answer.overrideCount = all.count
-            answer.overrides = try await share(all, of: source, with: pharmacist.member)
+            let offered = abroad == nil ? all : []
+            answer.overrides = try await share(offered, of: source, with: pharmacist.member)
                 .map { "\($0.row.record)" }
         }
         let person = objects ? nil : try patient.parsed()
@@ -303,10 +307,8 @@ final class Issuer: Sendable {
         answer.patientName = person?["name"]?.humanName
         answer.birthDate = person?["birthDate"]?.string
         // A pharmacy that has dispensed must be able to call about a recall.
-        answer.phone =
-            person?.items("telecom").first {
-                question.version != nil && $0["system"]?.string == "phone"
-            }?["value"]?.string
+        let phone = person?.items("telecom").first { $0["system"]?.string == "phone" }
+        if question.version != nil { answer.phone = phone?["value"]?.string }
         var note = AccessNote(.opening, of: source.found.data.subject, nil)
         note.step = .order
         let trail = access.trail()

@@ -149,7 +149,8 @@ struct PrescriptionHandler: RouteHandler {
         let order = try MedicationOrder(try stored.served())
         guard !order.isEnded else { return try await prescription(stored) }
         if let id = try await issuer.source(stored.row.record)?.id,
-            try ledger.entry(id)?.status(atMs: ledger.nowMs) == .dispensed
+            let entry = try ledger.entry(id), entry.status(atMs: ledger.nowMs) == .dispensed,
+            entry.unconfirmed == 0
         {
             throw NodeError(
                 .conflict, "the prescription is fully dispensed, so nothing is left to cancel",

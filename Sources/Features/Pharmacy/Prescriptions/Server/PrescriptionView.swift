@@ -40,6 +40,7 @@ struct PrescriptionView: Sendable {
     var summary: String {
         "\(status.words): \(Amount(entry.dispensed)) of \(words(entry.total)) dispensed, "
             + "\(Amount(entry.remaining)) remaining" + (ending.map { "; \($0)" } ?? "")
+            + (entry.unconfirmed == 0 ? "" : "; \(Amount(entry.unconfirmed)) unconfirmed abroad")
     }
 
     /// Why a quantity cannot be dispensed now.
@@ -50,6 +51,7 @@ struct PrescriptionView: Sendable {
                 "\(quantity) is too much; dispense at most \(words(entry.available)) now"
             case .notYetValid:
                 "it is valid from \(FHIRTime.minute(Int64(clamping: entry.terms.fromMs)))"
+            case .lockedAbroad: "try again in a few minutes"
             case .onHold: "ask the prescriber to release it"
             case .dispensed, .cancelled, .expired:
                 ending == nil ? "the patient needs a new prescription" : "contact the prescriber"
@@ -72,7 +74,8 @@ struct PrescriptionView: Sendable {
             prescriber: .init(
                 person: "\(signature.person)", name: signature.name, member: "\(issuer)",
                 memberName: issuerName, signature: signature.isVerified ? "verified" : "unverified",
-                signedWith: signature.isOwnKey ? "own-key" : "node-key"))
+                signedWith: signature.isOwnKey ? "own-key" : "node-key"),
+            unconfirmed: entry.unconfirmed == 0 ? nil : Amount(entry.unconfirmed))
     }
 }
 

@@ -37,6 +37,7 @@ extension InsuranceHandler {
             "MedicationDispense",
             parameters + [("status", "completed"), ("_sort", "-_lastUpdated")]
         )
+        .filter { $0["id"]?.string?.hasPrefix(ForwardedClaim.dispensePrefix) != true }
         .map { billable($0, at: "/bill-dispense", when: $0["whenHandedOver"]) }
     }
 

@@ -249,6 +249,11 @@ package nonisolated struct WirePrescriptionState: Sendable {
 
   package var cancelledMs: UInt64 = 0
 
+  /// Only the contract crossborder sets these.
+  package var unconfirmed: UInt64 = 0
+
+  package var lockedUntilMs: UInt64 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -718,7 +723,7 @@ nonisolated extension WirePrescriptionCommand: SwiftProtobuf.Message, SwiftProto
 
 nonisolated extension WirePrescriptionState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PrescriptionState"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}member\0\u{1}key\0\u{1}terms\0\u{1}dispensed\0\u{3}cancelled_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}member\0\u{1}key\0\u{1}terms\0\u{1}dispensed\0\u{3}cancelled_ms\0\u{1}unconfirmed\0\u{3}locked_until_ms\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -731,6 +736,8 @@ nonisolated extension WirePrescriptionState: SwiftProtobuf.Message, SwiftProtobu
       case 3: try { try decoder.decodeSingularMessageField(value: &self._terms) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.dispensed) }()
       case 5: try { try decoder.decodeSingularUInt64Field(value: &self.cancelledMs) }()
+      case 6: try { try decoder.decodeSingularUInt64Field(value: &self.unconfirmed) }()
+      case 7: try { try decoder.decodeSingularUInt64Field(value: &self.lockedUntilMs) }()
       default: break
       }
     }
@@ -756,6 +763,12 @@ nonisolated extension WirePrescriptionState: SwiftProtobuf.Message, SwiftProtobu
     if self.cancelledMs != 0 {
       try visitor.visitSingularUInt64Field(value: self.cancelledMs, fieldNumber: 5)
     }
+    if self.unconfirmed != 0 {
+      try visitor.visitSingularUInt64Field(value: self.unconfirmed, fieldNumber: 6)
+    }
+    if self.lockedUntilMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.lockedUntilMs, fieldNumber: 7)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -765,6 +778,8 @@ nonisolated extension WirePrescriptionState: SwiftProtobuf.Message, SwiftProtobu
     if lhs._terms != rhs._terms {return false}
     if lhs.dispensed != rhs.dispensed {return false}
     if lhs.cancelledMs != rhs.cancelledMs {return false}
+    if lhs.unconfirmed != rhs.unconfirmed {return false}
+    if lhs.lockedUntilMs != rhs.lockedUntilMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -64,6 +64,14 @@ extension HTML {
             ? ": " + localized("\(view.shown(entry.remaining)) left")
             : view.ending.map { ": " + translated($0) } ?? ""
         element("p", [("class", "verdict"), ("id", "rx-state")], view.status.label + left)
+        if entry.unconfirmed > 0 {
+            let sentence = localized(
+                """
+                Reserved for a pharmacy abroad: \(view.shown(entry.unconfirmed)). This counts as \
+                dispensed unless that pharmacy's network releases it.
+                """)
+            alert(sentence, style: "incomplete")
+        }
         let signer =
             signature.isOwnKey
             ? localized("Verified: signed by the prescriber's own key")
@@ -119,6 +127,14 @@ extension JSONView {
     /// The pharmacy of a MedicationDispense.
     var pharmacyName: String? { items("performer").last?.reference("actor")?.display }
 
+    private var dispenseBadge: String? {
+        switch self["status"]?.string {
+        case "entered-in-error", "cancelled": localized("Undone")
+        case "in-progress", "unknown": localized("Not confirmed by the pharmacy")
+        default: nil
+        }
+    }
+
     /// A MedicationDispense as a line of a list.
     func dispenseItem(path: String?, badge: String? = nil, patient: String? = nil) -> WorkItem {
         let given = quantity("quantity")
@@ -133,8 +149,7 @@ extension JSONView {
         return WorkItem(
             self["medicationCodeableConcept"]?.concept ?? localized("Medicine"), path: path,
             detail: Local.joined(details.compactMap { $0 }, separator: " · "),
-            badge: badge
-                ?? (self["status"]?.string == "entered-in-error" ? localized("Undone") : nil),
+            badge: badge ?? dispenseBadge,
             isUrgent: badge != nil)
     }
 }

@@ -36,6 +36,7 @@ extension PrescriptionHandler {
                 .token(parameter: "identifier", anyOf: [.system(DispenseRecord.prescriptionSystem)])
             ], sort: .lastUpdatedDescending, limit: Self.recentMax)
         let recent = try await open(query).filter { $0.stored.sidecar.origin == nil }
+            .filter { DispenseRecord.fill(of: $0.stored.row.fhirID) != nil }
             .map { $0.json.dispenseItem(path: path($0.stored)) }
         return { html in
             html.section(

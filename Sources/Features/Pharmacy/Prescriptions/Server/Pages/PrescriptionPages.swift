@@ -185,7 +185,9 @@ extension PrescriptionHandler {
                 DispenseRecord.prescriptionSystem, ["\(view.id)"], limit: Self.listMax)
         ).map(\.json)
         let overrides = try await overrides(of: own.source)
-        let isOpen = ![.dispensed, .cancelled, .expired].contains(view.status)
+        let isOpen =
+            ![.dispensed, .cancelled, .expired].contains(view.status)
+            || view.status == .dispensed && view.entry.unconfirmed > 0
         let token =
             isOpen && own.blocking == nil && !own.isWaiting && mayHoldToken(of: own.source.found)
             ? own.source.token.text : nil

@@ -1,0 +1,12 @@
+import Bridges
+package import FeatureKit
+import NodeSupport
+
+/// Lets a pharmacy dispense and bill a prescription of a bridged network.
+package enum CrossBorderFeature: NodeFeature {
+    package static let requiredServices: [any Sendable.Type] = [BridgeCalls.self]
+
+    package static func open(_ context: NodeContext) {
+        context.services.add(IssuerService(context))
+    }
+}

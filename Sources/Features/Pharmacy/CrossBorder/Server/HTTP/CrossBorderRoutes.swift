@@ -1,0 +1,72 @@
+import HTTPKit
+import Insurance
+import LedgerCore
+import NodeSupport
+import Prescriptions
+
+enum CrossBorderRoutes {
+    private static let path = "/api/v1/cross-border/dispenses"
+
+    static let lookup = Route<ForeignLookup, ForeignCounter.Lookup>(
+        .post, "/api/v1/cross-border/lookup")
+    static let dispense = Route<ForeignOrder, ForeignDispense>(.post, path)
+    static let list = Route<NoBody, ForeignDispenses>(.get, path)
+    static let show = Route<NoBody, ForeignDispense>(.get, path + "/{id}")
+    static let undo = Route<NoBody, ForeignDispense>(.post, path + "/{id}/undo")
+    static let claim = Route<ForwardedBill, ForeignDispense>(.post, path + "/{id}/claim")
+    static let confirm = Route<NoBody, ForeignDispense>(.post, path + "/{id}/confirm")
+}
+
+struct ForeignLookup: Codable, Sendable {
+    let token: String
+    /// Needed only if several are open.
+    let bridge: String?
+}
+
+struct ForeignOrder: Codable, Sendable {
+    /// Within a client's patience.
+    static let waitSeconds = (usual: 20, max: 25)
+
+    let token, quantity, product: String
+    let bridge, substitution, override, alerts: String?
+    /// Seconds.
+    var wait: Int?
+}
+
+struct ForeignDispenses: Codable, Sendable { let dispenses: [ForeignDispense] }
+
+struct ForeignDispense: Codable, Sendable {
+    enum State: String, Codable, CaseIterable, Sendable {
+        case requested, dispensed, released, undoing, undone
+        /// The bridge ended before the undo was acknowledged.
+        case undoUnconfirmed = "undo-unconfirmed"
+    }
+
+    let id: Identifier
+    let state: State
+    let issuer, time: String
+    /// Whether an earlier request had dispensed it.
+    var replay: Bool?
+    var details: DispenseDetails?
+    /// The safety check of a new dispense, and why details are missing.
+    var notes: [String] = []
+
+    var facts: [(String, String?)] {
+        let claim = details?.claim
+        let reasons = claim?.reasons.joined(separator: " ")
+        return [
+            ("Issuer", issuer), ("Time", time), ("Product", details?.product),
+            ("Quantity", details?.quantity), ("Claim", claim?.status), ("Insurer", claim?.insurer),
+            ("Billed", claim?.billed), ("Insurer pays", claim?.benefit),
+            ("Patient pays", claim?.patientShare), ("Reasons", reasons == "" ? nil : reasons),
+        ]
+    }
+
+    var warnings: [String] { (details?.notes ?? []) + notes }
+
+    var lines: [String] {
+        [(replay == true ? "already " : "") + "\(state.rawValue): \(id)"]
+            + facts.compactMap { name, value in value.map { "\(name.lowercased()): \($0)" } }
+            + warnings
+    }
+}

@@ -1,0 +1,127 @@
+package import ConsoleKit
+import Formulary
+package import HTTPKit
+package import LedgerCore
+import NodeSupport
+import PrescriptionsContract
+
+/// A pharmacist's checks of a prescription from another network.
+package struct ForeignCounter: Sendable {
+    /// The prescription with its safety check.
+    package struct Lookup: Codable, Sendable {
+        let prescription: PrescriptionAPI.Reply
+
+        /// For a terminal.
+        package var lines: [String] { PrescriptionCommand.describe(prescription) }
+    }
+
+    private let handler: PrescriptionHandler
+    private let token: PrescriptionToken
+    private let redeemed: Pharmacy.Redeemed
+    private let formulary: DrugKnowledge
+
+    package init(
+        _ shown: ForeignPrescription, _ token: ForeignToken, issuer: Identifier, named name: String,
+        _ context: RouteContext
+    ) throws {
+        // No id from there may select a record here.
+        var answer = shown.answer
+        (answer.patient, answer.overrides) = ("", nil)
+        (handler, self.token) = (try PrescriptionHandler(context), token.token)
+        redeemed = .init(view: try shown.view(issuer: issuer, named: name), answer: answer)
+        formulary = try SafetyHandler(context).formulary()
+    }
+
+    private var view: PrescriptionView { redeemed.view }
+
+    private func supply(_ product: String) -> Supply {
+        Supply(name: product, gtin: nil, for: view.medicine, formulary)
+    }
+
+    private func check(_ supply: Supply?) async throws -> DispenseCheck {
+        var check = try await handler.check(redeemed, token, supply)
+        check.report.notChecked.append(
+            "Whether it is a controlled drug here: only some are recognised.")
+        return check
+    }
+
+    /// - Throws: `NodeError.conflict` for a controlled drug.
+    package func lookup() async throws -> Lookup {
+        guard !view.isControlled(formulary) else { throw PrescriptionView.controlled }
+        let check = try await check(nil)
+        var reply = view.reply
+        reply.check = .init(check.report, withNotes: true)
+        reply.alerts = check.open.isEmpty ? nil : check.open.code
+        return Lookup(prescription: reply)
+    }
+
+    /// Compares a product with the prescription, and runs the safety check, whose lines it returns.
+    package func approve(
+        _ quantity: String, of product: String, substitution: String?, override: String?,
+        alerts: String?
+    ) async throws -> (ForeignSupply, check: [String]) {
+        guard let amount = Amount(text: quantity) else {
+            throw NodeError(.badRequest, "the quantity must be \(Amount.rule)")
+        }
+        try Reason.require(["product": product, "substitution": substitution, "override": override])
+        func offer(_ supply: Supply) -> ForeignSupply {
+            .init(quantity: amount.thousandths, version: redeemed.answer.version, supply: supply)
+        }
+        var supply = supply(product)
+        if supply.isSubstitute { supply.substitutionReason = substitution }
+        try offer(supply).require(fits: view, formulary)
+        guard
+            formulary.product(product).hasStrength || !formulary.product(view.medicine).hasStrength
+        else { throw NodeError(.badRequest, "the product must include the pack's strength") }
+        let check = try await check(supply)
+        let given = override.map { PrescriptionAPI.Override(reason: $0, alerts: alerts ?? "") }
+        return (offer(try handler.clearing(supply, check, by: given)), check.report.lines)
+    }
+
+    /// The quantity in a form, as `approve` takes it.
+    package static func quantity(in values: FormValues) throws -> String {
+        let typed = values["quantity"] ?? ""
+        if let amount = Amount(typed: typed) { return "\(amount)" }
+        throw NodeError(
+            .badRequest, DecimalText.ambiguity(typed) ?? "the quantity must be \(Amount.rule)")
+    }
+
+    /// The form whose fields are `approve`'s arguments. It has none if nothing can be dispensed.
+    package func form(action: String, _ values: FormValues) async throws -> Form {
+        let (view, isControlled) = (view, view.isControlled(formulary))
+        let supply = values["product"].map(supply)
+        let check = try await check(supply)
+        var fields = [
+            Field(
+                "quantity", "Quantity", isRequired: true,
+                hint: "At most \(view.shown(view.entry.available)) now.",
+                initial: values["quantity"]
+                    ?? DecimalText.editable(Amount(view.entry.available).description)),
+            Field(
+                "product", "Product", isRequired: true,
+                hint: "From the pack's label: ingredient, strength and form.",
+                initial: values["product"] ?? ""),
+        ]
+        if supply?.isSubstitute == true, view.order.allowsSubstitution {
+            let reason = values["substitution"] ?? ""
+            fields.append(Field("substitution", "Reason for the substitution", initial: reason))
+        }
+        return Form(
+            view.medicine, action: action,
+            fields: view.status.isDispensable && !isControlled ? fields + check.open.fields : [],
+            button: "Dispense", cancel: action
+        ) { html in
+            html.styleSheet("prescriptions.css")
+            html.alert(
+                isControlled
+                    ? PrescriptionView.controlled.sentences
+                    : "Check an identity document, and ask about allergies and other medicines.",
+                style: isControlled ? "" : "incomplete")
+            if check.report.notChecked.contains(PrescriptionHandler.unreadOverride) {
+                html.alert(PrescriptionHandler.unreadOverride)
+            }
+            html.safetyReport(check.report, with: [])
+            html.prescription(view)
+        }
+    }
+}
