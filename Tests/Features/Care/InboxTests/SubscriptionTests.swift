@@ -384,10 +384,10 @@ struct SubscriptionTests {
         let source = Digest.sha256([1])
         let rule = AccessRule(.objection, source: source, .init(.people([nurse.person])))
         try access.rules.put([rule], from: source, about: subject)
-        line.isUp = true
         try await TwoNodes.eventually("nothing waits") {
             subscriptions.all(of: nurse.person).first?.kept.confirmed == 3
         }
+        line.isUp = true
         for signature in line.signatures {
             try RequestVerifier.check(signature, publicKey: subscriptions.key)
         }
