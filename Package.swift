@@ -196,8 +196,8 @@ let features = [
     Feature(
         .care, "Abroad",
         uses: [
-            "Bridges", "BridgesContract", "ChannelsContract", "Erasure", "FHIROperations",
-            "Sharing",
+            "Bridges", "BridgesContract", "Channels", "ChannelsContract", "Consent", "Erasure",
+            "FHIROperations", "Portal", "Sharing",
         ], [.assets, .tests], settings: unoptimised),
     Feature(
         .care, "PatientHome", uses: ["FHIROperations", "Inbox", "Portal", "Prescriptions"],

@@ -1,17 +1,30 @@
 import Bridges
 package import FeatureKit
-import NodeSupport
+package import FoundationEssentials
+import MemberCalls
+package import NodeSupport
 import Sharing
 
 /// Gives a provider in a bridged network a patient's summary, under a pass that the patient signs.
-package enum AbroadFeature: NodeFeature, StoreOwner {
+package enum AbroadFeature: NodeFeature, StoreOwner, NoticeKindProvider {
     package static let requiredServices: [any Sendable.Type] = [
-        BridgeCalls.self, ShareExchange.self,
+        BridgeCalls.self, MemberCalls.self, ShareExchange.self,
     ]
-    package static let stores = [RemoteCopy.declaration]
+    package static let stores = [RemoteCopy.declaration, CopyReceipt.declaration]
+    package static let noticeKinds: [Notice.Kind] = [.noteFromAbroad]
 
     package static func open(_ context: NodeContext) throws {
         context.services.add(try PassService(context))
         context.services.add(VisitorService(context))
+    }
+}
+
+extension AbroadFeature: BackupParticipant {
+    package static let backupFolders: [BackupFolder] = []
+
+    package static func didRestore(_ draft: DataDirectory, from backup: String, of node: Data)
+        throws
+    {
+        try PassService.noteRestore(of: draft)
     }
 }

@@ -2,7 +2,7 @@ extension FeatureRoutes {
     static let abroad = FeatureRoutes(
         permissions: [
             ("GET /api/v1/travel-passes", "Go"), ("POST /api/v1/travel-passes/{id}", "Gk"),
-            ("DELETE /api/v1/travel-passes/{id}", "G"),
+            ("DELETE /api/v1/travel-passes/{id}", "Go"),
             ("GET /api/v1/travel-passes/{id}/receipt", "Go"), ("GET /travel", "G"),
             ("POST /travel", "G"), ("POST /api/v1/visitors", "DN"),
             ("GET /api/v1/visitors/{id}", "DN"), ("POST /api/v1/visitors/{id}/notes", "DN"),

@@ -91,6 +91,12 @@ struct Participant: Sendable {
         (self.feature, self.stores) = (feature, stores)
     }
 
+    /// For a feature whose patient data needs a second network. AbroadTests takes it through
+    /// labels, a move, objections, erasure and a restore. Its routes are asked here too.
+    init(acrossBridge feature: any Feature.Type, stores: [String]) {
+        (self.feature, self.stores) = (feature, stores)
+    }
+
     /// The GET routes that must answer somebody; otherwise they were read in vain.
     var filledRoutes: Set<String> {
         guard give != nil, let provider = feature as? any EndpointProvider.Type else { return [] }
@@ -234,8 +240,7 @@ struct Participant: Sendable {
         .init(withoutPatientData: SignInEndpoints.self),
         .init(withoutPatientData: SampleLoginFeature.self),
         .init(withoutPatientData: DirectoryFeature.self),
-        // It has none without a second network: see AbroadTests.
-        .init(withoutPatientData: AbroadFeature.self, stores: ["copies-abroad"]),
+        .init(acrossBridge: AbroadFeature.self, stores: ["copies-abroad", "receipts-abroad"]),
         .init(withoutPatientData: BridgesFeature.self),
         // It writes only FHIR records, and needs a second network: see CrossBorderTests.
         .init(withoutPatientData: CrossBorderFeature.self),

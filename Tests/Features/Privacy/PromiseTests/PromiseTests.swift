@@ -80,7 +80,8 @@ struct PromiseTests {
             kinds += text.matches(of: /static let kind = "(.+)"/).map { String($0.1) }
         }
         #expect(!kinds.isEmpty)
-        for kind in kinds {
+        // These two need a second network: see `Participant.init(acrossBridge:stores:)`.
+        for kind in kinds where !["travel-pass", "visitor"].contains(kind) {
             let stored = try story.network.members.flatMap {
                 try $0.node.records.index.privateRecords(withKeys: [kind])
             }

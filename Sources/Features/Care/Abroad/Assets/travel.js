@@ -9,9 +9,10 @@ async function issue() {
   const nonce = hex(crypto.getRandomValues(new Uint8Array(16)));
   const [provider, days] = [form.elements.provider.value, Number(form.elements.days.value) || 0];
   const sensitivity = form.elements.sensitive.checked ? document.getElementById("state").dataset.classes.split(" ") : [];
-  const digest = await sha256(utf8([nonce, provider, days, "", ...sensitivity].join("\n")));
+  const patient = form.elements.patient.value;
+  const digest = await sha256(utf8([nonce, provider, days, patient, ...sensitivity].join("\n")));
   const path = `/api/v1/travel-passes/${hex(digest).slice(0, 32)}`;
-  await post(path, "application/json", JSON.stringify({ nonce, provider, days, sensitivity }), await byOwnKey("POST", path));
+  await post(path, "application/json", JSON.stringify({ nonce, provider, days, patient, sensitivity }), await byOwnKey("POST", path));
   location.reload();
   return "";
 }

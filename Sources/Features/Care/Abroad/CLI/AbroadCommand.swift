@@ -21,7 +21,6 @@ struct AbroadCommand: ParsableCommand {
     private static func line(_ pass: PassReport) -> String {
         "\(pass.id)  \(pass.provider)  copy: \(pass.copy)"
             + (pass.code.map { "  code: \($0)" } ?? "")
-            + (pass.erasure.map { "  erasure: \($0)" } ?? "")
     }
 
     private static func admit(_ code: String, _ server: ServerOptions) async throws -> String {
@@ -105,9 +104,12 @@ struct AbroadCommand: ParsableCommand {
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            let file = try await fetch(AbroadRoutes.receipt.call(pass), server, output)
-            try FileWriting.write([UInt8](Data(base64Encoded: file.base64) ?? Data()), to: out)
-            if !output.json { Output.line("wrote \(out)") }
+            let receipts = try await fetch(AbroadRoutes.receipt.call(pass), server, output)
+            for (place, file) in receipts.certificates.enumerated() {
+                let path = place == 0 ? out : "\(out).\(place)"
+                try FileWriting.write([UInt8](Data(base64Encoded: file.base64) ?? Data()), to: path)
+                if !output.json { Output.line("wrote \(path)") }
+            }
         }
     }
 
@@ -128,13 +130,18 @@ struct AbroadCommand: ParsableCommand {
                 try FileWriting.write(Array(summary.document.utf8), to: out, isPrivate: true)
             }
             if !output.json {
-                var lines = ["From \(summary.home)"] + summary.warnings
+                var lines = ["From \(summary.home)"] + summary.warnings.map { "warning: " + $0 }
                 for section in summary.sections {
                     let items = section.items.map {
-                        "  \($0.name)  \($0.detail)\($0.proven ? "" : "  (not proven)")"
+                        "  \($0.name)  \($0.detail)  [\($0.source)]"
+                            + ($0.proven == false ? "  (not proven)" : "")
                     }
                     lines += ["", section.title]
                     lines += items.isEmpty ? ["  \(VisitorSummary.empty)"] : items
+                }
+                for note in summary.notes {
+                    lines += ["", note.heading]
+                    lines += note.text.split(whereSeparator: \.isNewline).map { "  " + $0 }
                 }
                 lines.forEach(Output.line)
             }
@@ -149,13 +156,19 @@ struct AbroadCommand: ParsableCommand {
         @Argument(help: "The code of the patient's pass.") var code: String
         @Argument(help: "The note.") var text: String
         @Flag(help: "Label the note as restricted.") var restricted = false
+        @Option(help: "The number of the note that this one corrects.") var replaces: Int?
+        @Flag(help: "Mark that note as entered in error; the text says why.") var retract = false
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
             let call = try await AbroadRoutes.note.call(
-                admit(code, server), body: VisitNoteDraft(text: text, restricted: restricted))
-            try await server.show(call, output) { _ in ["filed the note at the patient's home"] }
+                admit(code, server),
+                body: VisitNoteDraft(
+                    text: text, restricted: restricted, replaces: replaces, retracts: retract))
+            try await server.show(call, output) {
+                ["filed note \($0.number) at the patient's home"]
+            }
         }
     }
 }

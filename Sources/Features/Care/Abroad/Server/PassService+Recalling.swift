@@ -1,39 +1,62 @@
 import AccessPolicy
 import Bridges
+import BridgesContract
 import CairnClient
 import Contracts
 import Erasure
 import FeatureKit
 import FoundationEssentials
+import HTTPKit
 import LedgerCore
 import LedgerRuntime
+import MemberCalls
 import NodeSupport
 import RecordStore
+import Synchronization
 
-/// A copy is recalled, and its pass ends, once it has anything that could not be sent again.
+/// A copy is recalled once it has anything that could not be sent again.
 extension PassService: PrimaryWorker {
-    /// How soon an expiry or a new label recalls a copy. Reads do not wait for that.
+    /// How soon an expiry recalls a copy. Reads do not wait for that.
     private static let reviewInterval = Duration.seconds(300)
 
     func run(_ environment: WorkerEnvironment) async {
         await queue.run(startingWith: [nil]) { pass in
-            if let pass { return try await review(pass) }
-            for pass in try copies.names() { queue.add(pass) }
+            guard environment.servesRecords() else { return queue.add(pass, after: .seconds(1)) }
+            guard let pass else {
+                watched.withLock { $0 = [] }
+                for pass in try copies.names() { queue.add(pass) }
+                return try await endRestoredPasses()
+            }
+            for copy in try copies.read(pass) ?? [] {
+                watched.withLock { $0.formUnion(copy.sources.map { StateKey.record($0).bytes }) }
+                if !copy.isRecalled, try await isCovered(copy, by: pass) {
+                    queue.add(pass, after: Self.reviewInterval)
+                } else {
+                    try await recall(copy, of: pass)
+                }
+            }
         }
     }
 
-    private func review(_ pass: Identifier) async throws {
-        guard let copy = try copies.read(pass), copy.certificate == nil else { return }
-        if !copy.isRecalled {
-            let erasure = try copy.sources.compactMap(access.state.erasure(of:)).first
-            if erasure == nil, try await isCovered(copy, by: pass) {
-                return queue.add(pass, after: Self.reviewInterval)
-            }
-            try copies.update(pass) {
-                $0?.isRecalled = true
-                $0?.erasure = erasure
-            }
+    private func isCovered(_ copy: RemoteCopy, by id: Identifier) async throws -> Bool {
+        var current: PassGrant?
+        if let delegation = copy.delegation {
+            current = try await grant(delegation)
+        } else if let pass = try await passes.get("\(id)")?.value {
+            current = try await grant(pass)
         }
+        return try copy.sources.allSatisfy { try current?.covered($0) != nil }
+    }
+
+    func markRecalled(_ record: Identifier, of pass: Identifier) throws {
+        try copies.update(pass) { all in
+            guard let place = all?.firstIndex(where: { $0.record == record }) else { return }
+            all?[place].isRecalled = true
+        }
+    }
+
+    private func recall(_ copy: RemoteCopy, of pass: Identifier) async throws {
+        if !copy.isRecalled { try markRecalled(copy.record, of: pass) }
         let provider = copy.provider
         let certificate: Data = try await access.services[BridgeCalls.self].ask(
             provider.id, in: provider.network, RecallCall.name,
@@ -44,19 +67,45 @@ extension PassService: PrimaryWorker {
             Identifier(proven.state.member) == provider.id,
             proven.state.records.contains(copy.record.bytes.field)
         else { throw NodeError(.unavailable, "the other network certified another erasure") }
-        try copies.update(pass) {
-            $0?.certificate = certificate
-            $0?.sources = []
+        let receipt = CopyReceipt(
+            provider: provider, record: copy.record,
+            erasures: Set(try copy.sources.compactMap(access.state.erasure(of:))),
+            certificate: certificate)
+        try receipts.update(pass) { all in
+            all = (all ?? []).filter { $0.record != copy.record } + [receipt]
+        }
+        try copies.update(pass) { all in
+            all?.removeAll { $0.record == copy.record }
+            if all?.isEmpty == true { all = nil }
+        }
+        // A member that misses this fetches its receipt when the pass expires.
+        for member in copy.members {
+            do {
+                let _: Bool = try await access.services[MemberCalls.self]
+                    .ask(member, PartCall.erased, copy.record)
+            } catch { FailureLog.note("telling a member of an erased copy", error) }
         }
     }
+}
 
-    private func isCovered(_ copy: RemoteCopy, by id: Identifier) async throws -> Bool {
-        guard let pass = try await passes.get("\(id)")?.value, let grant = try await grant(pass)
-        else { return false }
-        return try copy.sources.allSatisfy { record in
-            guard let found = try access.records.index.found(record: record) else { return false }
-            return try grant.covers(found) && isStillOfPatient(found, grant)
+/// A backup does not know which passes were withdrawn after it, so a restore ends them all.
+extension PassService {
+    private static func marker(_ directory: DataDirectory) -> String {
+        directory.path + "/restored-passes"
+    }
+
+    static func noteRestore(of directory: DataDirectory) throws {
+        try FileSystem.write([], to: marker(directory), mode: 0o600)
+    }
+
+    var isRestored: Bool { FileSystem.exists(Self.marker(access.directory)) }
+
+    private func endRestoredPasses() async throws {
+        guard isRestored else { return }
+        for pass in try await passes.all().map(\.value) where pass.isInForce(atMs: access.clock()) {
+            try await change(pass.id) { $0.isWithdrawn = true }
         }
+        try FileManager.default.removeItem(atPath: Self.marker(access.directory))
     }
 }
 
@@ -64,15 +113,52 @@ extension PassService: BlockObserver {
     var stage: BlockStage { .workers }
 
     func note(_ blocks: [ExecutedBlock]) {
-        if blocks.contains(where: { $0.accepts(anyOf: [.basis, .erasure]) }) { queue.add(nil) }
+        let isAffected = watched.withLock { keys in
+            !keys.isEmpty
+                && blocks.contains { block in
+                    block.accepts(anyOf: [.basis, .erasure])
+                        || block.writes.contains { keys.contains($0.key) }
+                }
+        }
+        if isAffected { queue.add(nil) }
     }
 }
 
-/// An erasure's own certificate does not wait for another network, which could delay it for ever.
-extension PassService: RemainderSource {
+extension PassService: ForeignCopySource, RemainderSource {
+    /// As with a share, an erasure waits for the holder until that is removed.
+    private func holdings(of records: Set<Identifier>) throws -> [(what: String, isAwaited: Bool)] {
+        try copies.all().flatMap { pass, all in
+            try all.filter { !$0.sources.isDisjoint(with: records) }.map(\.provider).map { holder in
+                let bridge = try access.state.overlay.bridge(holder.network)
+                let members = bridge?.isActive == true ? bridge?.members.map(\.id) : nil
+                return (
+                    "the summary at \(holder.name) (travel pass \(pass))",
+                    members?.contains(holder.id) == true
+                )
+            }
+        }
+    }
+
+    func awaitsReceipt(for records: Set<Identifier>) throws -> Bool {
+        try holdings(of: records).contains(where: \.isAwaited)
+    }
+
+    func receipts(for erasure: Digest) throws -> [ForeignReceipt] {
+        try receipts.names().flatMap { pass in
+            try (receipts.read(pass) ?? []).filter { $0.erasures.contains(erasure) }.map {
+                (
+                    $0.provider.id, $0.provider.name, "the summary (travel pass \(pass))",
+                    Digest.sha256([UInt8]($0.certificate))
+                )
+            }
+        }
+    }
+
     func remainders(after erased: ErasedSet) throws -> [Remainder] {
-        try copies.all().filter { !$1.sources.isDisjoint(with: erased.records) }.map {
-            Remainder("the summary at \($1.provider.name) (travel pass \($0))", isHeld: false)
+        try holdings(of: erased.records).map { what, isAwaited in
+            isAwaited
+                ? Remainder(what, isHeld: false)
+                : Remainder(what, because: "it has sent no receipt, and is no longer bridged")
         }
     }
 }

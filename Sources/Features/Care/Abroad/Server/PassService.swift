@@ -1,174 +1,181 @@
 import AccessAudit
 import AccessPolicy
 import Bridges
+import BridgesContract
+import Consent
 import Contracts
-import FHIROperations
 import FeatureKit
-import FoundationEssentials
+import HTTPKit
 import Identity
 import LedgerCore
 import LedgerRuntime
+import MemberCalls
 import NodeSupport
-import Proofs
+import Ordering
+import Portal
 import RecordStore
-import Sharing
 import Synchronization
 
-/// At home: decides and audits each read from abroad, and files visit notes.
+/// At home: answers a provider abroad, and passes its questions on to the patient's other members.
 final class PassService: BridgeCallHandler {
     let access: AccessControl
     let passes: PatientRecordStore<TravelPass>
-    let notes: PatientRecordStore<VisitNote>
-    let copies: FeatureStore<RemoteCopy>
+    let copies: FeatureStore<[RemoteCopy]>
+    let receipts: FeatureStore<[CopyReceipt]>
     /// Passes whose copies may have to be recalled; `nil` stands for all.
     let queue: RetryQueue<Identifier?>
+    /// The state keys of the records that have copies.
+    let watched = Mutex<Set<[UInt8]>>([])
     let owner = Mutex(Owner())
 
     /// In every summary, so that it does not reveal whether anything was withheld.
     static let caveat =
-        "This summary may be incomplete: it has one provider's records, without any that the "
-        + "patient withholds. Ask the patient about allergies, medicines and conditions."
+        "This summary may be incomplete: patients can withhold records. Ask the patient about "
+        + "allergies, medicines and conditions."
     /// One answer for every cause, so that it reveals no objection.
-    private static let refusal = NodeError(
+    static let refusal = NodeError(
         .gone, "this travel pass is unknown, has ended or is for another provider",
         hint: "check the code, or ask the patient for a new pass")
-    /// In base64, they fit one call and its time.
-    private static let proofsMax = (count: 16, bytes: 1_400_000)
-    private static let authorScalarsMax = 100
+    /// Less than the member call lasts that may have brought the question.
+    private static let relayTime = Duration.milliseconds(4_500)
 
     init(_ context: NodeContext) throws {
-        access = context.access
-        (passes, notes) = (PatientRecordStore(context), PatientRecordStore(context))
+        (access, passes) = (context.access, PatientRecordStore(context))
         copies = try FeatureStore(RemoteCopy.declaration, context)
+        receipts = try FeatureStore(CopyReceipt.declaration, context)
         queue = RetryQueue("recall-copies-abroad", context.services)
-    }
-
-    /// The records as a pass in force shows them.
-    struct Grant {
-        let pass: TravelPass
-        let patient: FoundRecord
-        let reader: RecordReader
-        /// Classes that a guardian who signed does not decide on.
-        let except: Choice<Sensitivity>
-
-        /// Other members' records are not passed on, and no other consent widens a pass.
-        func covers(_ found: FoundRecord) throws -> Bool {
-            let classes = found.data.sensitivity
-            return try found.data.share == nil && !classes.isForbidden(by: except)
-                && classes.isPermitted(by: Choice(bits: pass.classes))
-                && [.read, .export].allSatisfy { try reader.judge(found, $0).decision.isPermitted }
+        // A stale replica that takes over is marked as restored, too.
+        if access.records.index.lost.mayGrow, try hasBridges {
+            try Self.noteRestore(of: access.directory)
         }
     }
 
-    /// `nil` if the pass has ended, or does not even cover the Patient.
-    func grant(_ pass: TravelPass, to call: PassCall? = nil) async throws -> Grant? {
-        guard !pass.isWithdrawn, access.clock() < pass.untilMs,
-            try copies.read(pass.id)?.isRecalled != true,
-            let patient = try access.records.index.found(record: pass.patient),
-            !patient.row.deleted, let subject = patient.data.subject,
-            let signer = try await access.records.speaker(pass.signer, for: subject),
-            signer.capacity != .witnessed
-        else { return nil }
-        let provider = pass.provider
-        let caller = Caller(
-            person: provider.local(call?.person ?? provider.id),
-            member: provider.local(provider.id),
-            roles: [call?.isNurse == true ? .nurse : .practitioner], tier: .bearer, key: nil,
-            evidence: pass.evidence)
-        var reader = try access.reader(
-            AccessRequest(caller, purpose: .treat, workstation: provider.name), access.trail(),
-            access.records)
-        var provision = AccessRule.Provision(.staff(of: caller.member))
-        provision.sensitivity = Choice(bits: pass.classes)
-        reader.granted = [AccessRule(.consent, source: pass.evidence, provision)]
-        let grant = Grant(pass: pass, patient: patient, reader: reader, except: signer.except)
-        return try grant.covers(patient) ? grant : nil
+    var node: CairnNode { get throws { try owner.withLock { $0 }.require() } }
+    var hasBridges: Bool { get throws { try !access.state.overlay.bridges().isEmpty } }
+
+    func grant(_ pass: TravelPass, to clinician: Clinician? = nil) async throws -> PassGrant? {
+        guard !pass.isWithdrawn, !isRestored else { return nil }
+        return try await PassGrant(pass.scope, of: pass.patient, by: pass.signer, clinician, access)
+    }
+
+    func grant(_ delegation: Delegation, to clinician: Clinician? = nil) async throws -> PassGrant?
+    {
+        let account = try Accounts(node: node)
+            .account(connectedBy: delegation.connection, to: delegation.home)
+        guard let account else { return nil }
+        var grant = try await PassGrant(
+            delegation.scope, of: account.row.record, by: account.person, clinician, access)
+        grant?.delegation = delegation
+        return grant
     }
 
     func answer(_ call: BridgeCall) async throws -> (any Encodable)? {
         guard call.name == PassCall.name else { return nil }
         let question = try call.question(as: PassCall.self)
         guard let pass = try await passes.all(withKey: question.code).first?.value,
-            pass.provider.made(call), let grant = try await grant(pass, to: question)
+            pass.scope.provider.made(call),
+            let grant = try await grant(pass, to: question.clinician)
         else { throw Self.refusal }
-        try access.services[ShareExchange.self].disclosures.requireAllObjections()
-        let answer: any Encodable & Sendable
+        let connections = try Accounts(node: node).connections(of: grant.account)
+        // The provider knows neither the pass's id nor the connections'.
+        let parts = ([Digest.zero] + connections.map(\.id))
+            .map { Identifier(hashing: "\(pass.id)\($0)") }
         switch question.request {
-        case .check: answer = pass.untilMs
-        case .summary(let copy, let known):
-            let summary = try await summary(grant, into: copy)
-            answer = PassCall.Summary(changed: summary.fingerprint == known ? nil : summary)
-        case .proofs(let records): answer = try await proofs(of: records, grant)
-        case .note(let text, let author, let isRestricted):
-            try await file(text, by: author, isRestricted: isRestricted, grant)
-            answer = NoBody()
+        case .check:
+            return PassCall.Admission(
+                untilMs: pass.scope.untilMs, parts: parts,
+                unconnected: pass.holders.subtracting(connections.map(\.member)).count,
+                notes: try await sentNotes(of: pass))
+        case .note(let draft): return try await file(draft, grant)
+        case .part(let part, let copy, let request):
+            guard let place = parts.firstIndex(of: part) else { throw Self.refusal }
+            let answer =
+                place == 0
+                ? try await answer(request, for: copy, grant)
+                : try await relay(request, for: copy, grant, to: connections[place - 1])
+            if answer.classes & ~pass.shown != 0 {
+                try await change(pass.id) { $0.shown |= answer.classes }
+            }
+            return answer
         }
-        try await grant.reader.trail.settle(grant.reader.request)
-        return answer
     }
 
-    private func summary(_ grant: Grant, into record: Identifier) async throws -> SummaryExtract {
-        let (pass, reader) = (grant.pass, grant.reader)
-        let summary = try await SummaryExtract(
-            of: reader.read(type: "Patient", id: grant.patient.row.fhirID), reader,
-            base: "https://\(access.member).invalid/fhir", gap: Self.caveat, includes: grant.covers)
-        // Durable before the summary leaves, or an erasure could miss it.
-        try copies.update(pass.id) { copy in
-            let visitor = Identifier(hashing: pass.code)
-            copy = copy ?? RemoteCopy(provider: pass.provider, visitor: visitor, record: record)
-            guard copy?.record == record, copy?.isRecalled == false else { throw Self.refusal }
-            copy?.sources.formUnion(summary.entries.map(\.record))
+    func change(_ id: Identifier, _ body: (inout TravelPass) async throws -> Void) async throws {
+        try await passes.update("\(id)") { stored in
+            guard var pass = stored else { throw Self.refusal }
+            try await body(&pass)
+            return pass
         }
-        queue.add(pass.id)
-        return summary
     }
 
-    private func proofs(of records: [Identifier], _ grant: Grant) async throws -> [Data] {
-        let maker = try owner.withLock { $0 }.require().proofs
-        let sent = try copies.read(grant.pass.id)?.sources ?? []
-        var (proofs, room) = ([Data](), Self.proofsMax.bytes)
-        for record in records.prefix(Self.proofsMax.count) {
-            guard sent.contains(record), let found = try access.records.index.found(record: record),
-                try grant.covers(found), try isStillOfPatient(found, grant),
-                try grant.reader.note(.export, found, .export)
-            else { throw NodeError(.notFound, "the summary has no such record") }
-            let proof = try await maker.proof(of: record, version: found.row.version, opening: true)
-            room -= proof.count
-            guard room >= 0 else { return proofs.isEmpty ? [Data()] : proofs }
-            proofs.append(Data(proof))
+    private func relay(
+        _ request: PartRequest, for copy: Identifier, _ grant: PassGrant, to connection: Connection
+    ) async throws -> PartAnswer {
+        if case .summary = request {
+            try track(copy, grant) { $0.members.insert(connection.member) }
         }
-        return proofs
+        let call = PartCall(
+            delegation: Delegation(
+                scope: grant.scope, home: access.member, connection: connection.id),
+            clinician: grant.clinician, copy: copy, request: request)
+        let calls = access.services[MemberCalls.self]
+        do {
+            return try await withTimeout(Self.relayTime) {
+                try await calls.ask(connection.member, PartCall.name, call)
+            }
+        } catch let error as NodeError where error.code == .gone {
+            throw Self.refusal
+        } catch {
+            FailureLog.note("asking a member for a travel pass", error)
+            return PartAnswer(member: connection.member, isSilent: true)
+        }
+    }
+}
+
+/// The home member vouches for the pass. It gains nothing by that: while the patient's connection
+/// lasts, it has these records itself.
+extension PassService: MemberCallHandler {
+    func answer(_ call: MemberCall) async throws -> (any Encodable)? {
+        if call.name == PartCall.erased {
+            let record: Identifier = try call.question()
+            for (pass, held) in try copies.all()
+            where held.contains(where: { $0.record == record && $0.delegation?.home == call.member }
+            ) {
+                try markRecalled(record, of: pass)
+                queue.add(pass)
+            }
+            return true
+        }
+        guard call.name == PartCall.name else { return nil }
+        let question: PartCall = try call.question()
+        var delegation = question.delegation
+        // Another member must not choose the id of a pass here.
+        delegation.scope.id = Identifier(hashing: "\(delegation.connection)\(delegation.scope.id)")
+        guard delegation.home == call.member,
+            let grant = try await grant(delegation, to: question.clinician)
+        else { throw Self.refusal }
+        return try await answer(question.request, for: question.copy, grant)
+    }
+}
+
+extension PassService: ForeignConsentSource {
+    /// The patient and privacy officers know of all passes, and a guardian of those they signed.
+    func passes(of subject: Identifier, for caller: Caller) async throws -> [TravelPass] {
+        let capacity = try await access.records.speaker(caller.person, for: subject)?.capacity
+        return try await passes.all(ofSubject: subject).map(\.value).filter {
+            capacity == .patient || $0.signer == caller.person || caller.holds(.privacyOfficer)
+        }
     }
 
-    /// False once a correction has moved a record to somebody else.
-    func isStillOfPatient(_ found: FoundRecord, _ grant: Grant) throws -> Bool {
-        try found.data.subject.map(grant.reader.combined(grant.pass.patient).subjects.contains)
-            ?? true
-    }
-
-    private func file(_ text: String, by name: String?, isRestricted: Bool, _ grant: Grant)
-        async throws
+    func consents(of patient: VersionRow, for reader: RecordReader) async throws -> [ForeignConsent]
     {
-        let pass = grant.pass
-        guard try grant.reader.judge(grant.patient, .write).decision.isPermitted else {
-            throw NodeError(.forbidden, "this travel pass does not allow notes")
-        }
-        guard !text.allSatisfy(\.isWhitespace), text.utf8.count <= VisitNote.bytesMax,
-            try notes.rows(withKey: "\(pass.id)").count < VisitNote.perPassMax
-        else {
-            throw NodeError(
-                .unprocessable,
-                "a pass takes \(VisitNote.perPassMax) notes of 1 to \(VisitNote.bytesMax) bytes")
-        }
-        // A note may repeat whatever its author was shown.
-        var classes = isRestricted ? Sensitivity.restricted.bit : 0
-        for record in try copies.read(pass.id)?.sources ?? [] {
-            classes |= try access.records.index.found(record: record)?.data.sensitivity.bits ?? 0
-        }
-        let person = name.map { String($0.unicodeScalars.prefix(Self.authorScalarsMax)) + ", " }
-        let note = VisitNote(
-            pass: pass.id, patient: pass.patient, author: (person ?? "") + pass.provider.name,
-            text: text, classes: classes, atMs: access.clock())
-        try await notes.update(note.filing.name) { $0 == nil ? note : nil }
+        guard try hasBridges, let subject = try access.records.index.subject(of: patient.record)
+        else { return [] }
+        return try await passes(of: subject, for: reader.request.caller)
+            .filter { $0.isInForce(atMs: access.clock()) }.map(\.scope).map {
+                ForeignConsent(
+                    id: $0.id, grantee: $0.provider.name, classes: Choice(bits: $0.classes),
+                    untilMs: $0.untilMs)
+            }
     }
 }

@@ -27,65 +27,80 @@ struct ForeignMember: Codable, Sendable {
     func local(_ other: Identifier) -> Identifier { Identifier(hashing: "\(network)\(id)\(other)") }
 }
 
+/// What a pass allows, at each member that it covers.
+struct PassScope: Codable, Sendable {
+    var id: Identifier
+    /// The `Visitor`'s id abroad.
+    let visitor: Identifier
+    /// The digest of the signed request.
+    let evidence: Digest
+    let provider: ForeignMember
+    var classes: UInt32
+    let untilMs: UInt64
+}
+
 /// A patient's consent that one foreign member reads their summary and sends notes.
 struct TravelPass: PatientRecordValue {
     static let kind = "travel-pass"
     /// A long stay; after it, the patient signs again.
     static let daysMax = 90
 
-    let id, patient, signer: Identifier
-    /// The digest of the signed request.
-    let evidence: Digest
-    let provider: ForeignMember
-    /// What the patient shows abroad: `codePrefix` and 128 random bits.
+    /// A visit note's record, and its last version from abroad.
+    struct Note: Codable {
+        let record: Identifier
+        let version: UInt32
+    }
+
+    let scope: PassScope
+    let patient, signer: Identifier
     let code: String
-    let classes: UInt32
-    let untilMs: UInt64
+    /// The other members that were known to have records of the patient.
+    let holders: Set<Identifier>
+    /// The classes of all that it has shown.
+    var shown: UInt32 = 0
+    var notes: [Note] = []
     var isWithdrawn = false
 
+    var id: Identifier { scope.id }
     var filing: PatientFiling { PatientFiling(name: "\(id)", patient: patient, keys: [code]) }
 
-    /// Tells the provider whom to ask.
-    static func codePrefix(_ network: Digest, _ member: Identifier) -> String {
-        "\(network.description.prefix(8))-\(member.description.prefix(8))-"
-    }
+    func isInForce(atMs now: UInt64) -> Bool { !isWithdrawn && now < scope.untilMs }
 }
 
-/// What a provider received under a pass, named by the pass's id. It has random ids only, and
-/// outlives the patient's erasure, which it has to deliver.
+/// A pass as its home member presents it to a member that the patient has connected.
+struct Delegation: Codable, Sendable {
+    var scope: PassScope
+    let home: Identifier
+    let connection: Digest
+}
+
+/// What a provider has of this member's records, filed under the pass's id until its receipt comes.
+/// It names no patient, and outlives the patient's erasure, which it has to deliver.
 struct RemoteCopy: Codable, Sendable {
     static let declaration = StoreDeclaration("copies-abroad")
+    /// Each recall leads to a new copy. This keeps another network from filling the stores.
+    static let perPassMax = 32
 
     let provider: ForeignMember
     /// The `Visitor`'s id and record there.
     let visitor, record: Identifier
+    /// `nil` at the pass's home.
+    let delegation: Delegation?
     var sources: Set<Identifier> = []
+    /// The connected members that were asked to add to it.
+    var members: Set<Identifier> = []
     var isRecalled = false
-    /// The erasure here that recalled it.
-    var erasure: Digest?
-    /// The other network's erasure certificate, once verified.
-    var certificate: Data?
 }
 
-/// A note from a provider abroad.
-struct VisitNote: PatientRecordValue {
-    static let kind = "visit-note"
-    /// Several pages.
-    static let bytesMax = 16 << 10
-    /// Keeps another network from flooding a chart.
-    static let perPassMax = 100
+/// The other network's verified certificate for an erased copy, filed under the pass's id.
+struct CopyReceipt: Codable, Sendable {
+    static let declaration = StoreDeclaration("receipts-abroad")
 
-    let pass, patient: Identifier
-    let author, text: String
-    let classes: UInt32
-    let atMs: UInt64
-
-    /// Named by its text, since a call may arrive twice.
-    var filing: PatientFiling {
-        PatientFiling(
-            name: "\(pass)\(author)\(text)", patient: patient, keys: ["\(pass)"],
-            sensitivity: Choice(bits: classes))
-    }
+    let provider: ForeignMember
+    let record: Identifier
+    /// The erasures here that it answers.
+    let erasures: Set<Digest>
+    let certificate: Data
 }
 
 extension Identifier {

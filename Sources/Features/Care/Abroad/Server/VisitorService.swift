@@ -4,7 +4,6 @@ import CairnClient
 import CivilTime
 import Contracts
 import Erasure
-import FHIR
 import FHIROperations
 import FeatureKit
 import FoundationEssentials
@@ -20,12 +19,19 @@ import Synchronization
 struct Visitor: PatientRecordValue {
     static let kind = "visitor"
 
+    /// One member's records.
+    struct Part: Codable, Sendable {
+        let member: Identifier
+        let summary: SummaryExtract
+        /// `Type/id` of the entries that match a valid proof.
+        var proven: Set<String> = []
+    }
+
     let code: String
     let home: ForeignMember
-    let untilMs: UInt64
-    var summary: SummaryExtract?
-    /// `Type/id` of the entries that match a valid proof.
-    var proven: Set<String> = []
+    var untilMs: UInt64 = 0
+    /// All that have come. Only those that their member has just confirmed are shown.
+    var parts: [Identifier: Part] = [:]
 
     var id: Identifier { Identifier(hashing: code) }
     var filing: PatientFiling { PatientFiling(name: "\(id)", patient: nil) }
@@ -33,135 +39,106 @@ struct Visitor: PatientRecordValue {
 
 /// Abroad: keeps verified copies of summaries, and shows one only when its home has just agreed.
 final class VisitorService: Sendable {
+    typealias Entry = PatientRecordStore<Visitor>.Entry
+
     let visitors: PatientRecordStore<Visitor>
     let owner = Mutex(Owner())
-    private let access: AccessControl
-    private let queue: RetryQueue<Int>
+    let access: AccessControl
+    let queue: RetryQueue<Int>
 
-    private static let expiryInterval = Duration.hours(1)
-    private static let unknown = NodeError(
-        .notFound, "no travel pass with this id is open here", hint: "enter the patient's code")
+    private static let reviewInterval = Duration.hours(1)
+    static let unknown = NodeError(
+        .notFound, "this summary is not open here, or was recalled",
+        hint: "enter the patient's code again")
 
     init(_ context: NodeContext) {
         (access, visitors) = (context.access, PatientRecordStore(context))
         queue = RetryQueue("expire-visitors", context.services)
     }
 
-    func ask<Answer: Decodable>(_ request: PassCall.Request, _ visitor: Visitor, as caller: Caller)
-        async throws -> Answer
-    {
-        let call = PassCall(
-            code: visitor.code, person: caller.person, isNurse: !caller.holds(.practitioner),
-            request: request)
+    func ask<Answer: Decodable>(
+        _ request: PassCall.Request, _ visitor: Visitor, as clinician: Clinician?
+    ) async throws -> Answer {
+        let call = PassCall(code: visitor.code, clinician: clinician, request: request)
         return try await access.services[BridgeCalls.self]
             .ask(visitor.home.id, in: visitor.home.network, PassCall.name, call)
     }
 
+    func ask(_ request: PartRequest, of part: Identifier, _ entry: Entry, as clinician: Clinician?)
+        async throws -> PartAnswer
+    {
+        try await ask(.part(part, copy: entry.row.record, request), entry.value, as: clinician)
+    }
+
     /// Checks a code, and makes the empty record that its home can recall.
-    func admit(_ typed: String, as caller: Caller) async throws -> Identifier {
-        let code = typed.lowercased().filter { !$0.isWhitespace }
+    func admit(_ typed: String, as clinician: Clinician) async throws -> Identifier {
+        guard let code = TravelCode.normalized(typed) else {
+            throw NodeError(.unprocessable, "a code has five groups of five letters or digits")
+        }
         let homes = try ForeignMember.all(access.state)
-            .filter { code.hasPrefix(TravelPass.codePrefix($0.network, $0.id)) }
+            .filter { code.hasPrefix(TravelCode.prefix($0.network, $0.id)) }
         guard homes.count == 1, let home = homes.first else {
             throw NodeError(
                 .notFound, "this code is not from a member of a bridged network",
-                hint: "check the code, and that the bridge is open")
+                hint: "check its first group, and that the bridge is open")
         }
-        let untilMs: UInt64 = try await ask(
-            .check, Visitor(code: code, home: home, untilMs: 0), as: caller)
-        let visitor = Visitor(code: code, home: home, untilMs: untilMs)
+        var visitor = Visitor(code: code, home: home)
+        let admission: PassCall.Admission = try await ask(.check, visitor, as: clinician)
+        visitor.untilMs = admission.untilMs
         try await visitors.update(visitor.filing.name) { $0 == nil ? visitor : nil }
-        queue.add(0, after: Self.expiryInterval)
+        queue.add(0, after: Self.reviewInterval)
         return visitor.id
     }
 
-    func entry(_ id: String) async throws -> PatientRecordStore<Visitor>.Entry {
+    func entry(_ id: String) async throws -> Entry {
         guard let entry = try await visitors.get(id) else { throw Self.unknown }
         return entry
-    }
-
-    /// The visitor with their current summary. Their home has audited the read.
-    func read(_ entry: PatientRecordStore<Visitor>.Entry, as caller: Caller) async throws
-        -> (Visitor, SummaryExtract)
-    {
-        var visitor = entry.value
-        let answer: PassCall.Summary = try await ask(
-            .summary(copy: entry.row.record, fingerprint: visitor.summary?.fingerprint), visitor,
-            as: caller)
-        if let changed = answer.changed { (visitor.summary, visitor.proven) = (changed, []) }
-        guard let summary = visitor.summary else { throw Self.unknown }
-        let resources = try summary.resources()
-        var open = summary.entries.filter { !visitor.proven.contains($0.reference) }[...]
-        while !open.isEmpty {
-            let proofs: [Data]
-            do {
-                proofs = try await ask(.proofs(open.map(\.record)), visitor, as: caller)
-            } catch let error as NodeError where error.code == .unavailable {
-                // Care does not wait for a final checkpoint. The rest is shown as unproven.
-                break
-            }
-            for (item, proof) in zip(open, proofs) where !proof.isEmpty {
-                let content = try content(of: proof, item.record, from: visitor.home)
-                if let resource = resources[item.reference],
-                    try SummaryExtract.entry(resource, matches: content)
-                {
-                    visitor.proven.insert(item.reference)
-                }
-            }
-            open = open.dropFirst(max(proofs.count, 1))
-        }
-        if answer.changed != nil || visitor.proven != entry.value.proven {
-            try await visitors.update(visitor.filing.name) { _ in
-                // A recall may have overtaken the answer.
-                guard try await self.entry(visitor.filing.name).row.record == entry.row.record
-                else { throw Self.unknown }
-                return visitor
-            }
-        }
-        return (visitor, summary)
-    }
-
-    /// What a valid proof shows of a record.
-    func content(of proof: Data, _ record: Identifier, from home: ForeignMember) throws -> [UInt8] {
-        let verifier = ProofVerifier(trust: try home.trust(access.state))
-        guard let report = try? verifier.verify([UInt8](proof)), let content = report.content,
-            report.network == "\(home.network)", report.record == "\(record)"
-        else {
-            throw NodeError(
-                .conflict, "\(home.name) sent no proof that the bridge's keys confirm",
-                hint: "try again; if it fails again, tell your administrator")
-        }
-        return content
     }
 }
 
 extension VisitorService: BridgeCallHandler {
     func outlastsBridge(_ name: String) -> Bool { name == RecallCall.name }
 
+    /// Only the members that added to a copy know both of its ids.
     func answer(_ call: BridgeCall) async throws -> (any Encodable)? {
         guard call.name == RecallCall.name else { return nil }
         let recall = try call.question(as: RecallCall.self)
-        if try await visitors.get("\(recall.visitor)")?.value.home.made(call) == true {
+        if let entry = try await visitors.get("\(recall.visitor)"),
+            entry.row.record == recall.record, entry.value.home.network == call.network
+        {
             try await visitors.remove("\(recall.visitor)")
         }
-        guard NodeRecords.id(from: recall.record) == recall.record,
+        guard NodeRecords.contains(recall.record),
             let erasure = try access.state.erasure(of: recall.record)
         else { throw NodeError(.unavailable, "the copy abroad is not erased yet") }
-        return Data(try await owner.withLock { $0 }.require().certificates.certificate(erasure))
+        let node = try owner.withLock { $0 }.require()
+        var certificate = try await CertificateFile.read(node.certificates.certificate(erasure))
+        certificate.proof = try node.trimmed(proof: [UInt8](certificate.proof)).field
+        return Data(CertificateFile.bytes(certificate))
     }
 }
 
-/// A copy ends with its pass, even if its home is never heard from again.
+/// A copy ends with its pass, even if its home is never heard from again or has forgotten it.
 extension VisitorService: PrimaryWorker {
     func run(_ environment: WorkerEnvironment) async {
         await queue.run(startingWith: [0]) { _ in
             for row in try visitors.rows(withKey: nil) {
-                queue.add(0, after: Self.expiryInterval)
-                for entry in try await visitors.open([row])
-                where entry.value.untilMs <= access.clock() {
+                queue.add(0, after: Self.reviewInterval)
+                for entry in try await visitors.open([row]) where await hasEnded(entry) {
                     try await visitors.remove(entry.value.filing.name)
                 }
             }
         }
+    }
+
+    private func hasEnded(_ entry: Entry) async -> Bool {
+        guard access.clock() < entry.value.untilMs else { return true }
+        do {
+            let _: PassCall.Admission = try await ask(.check, entry.value, as: nil)
+            for part in entry.value.parts.keys {
+                _ = try await ask(.confirm, of: part, entry, as: nil)
+            }
+            return false
+        } catch { return (error as? NodeError)?.code == .gone }
     }
 }

@@ -115,7 +115,16 @@ struct AccessTrace {
         }
         // A member of another network is not on this ledger, so the event has its name.
         return try node.engine.state.member(member)?.description_p.name
-            ?? (receipt.workstation.isEmpty ? nil : receipt.workstation)
+            ?? receipt.workstation.split(separator: " | ").first.map(String.init)
+    }
+
+    /// The name that another network gave for its reader. Its workstation is `MEMBER | NAME`.
+    func foreignName(of receipt: WireAccessReceipt) throws -> String? {
+        guard readers == .name, let member = Identifier(receipt.member),
+            member != node.identity.member, try node.engine.state.member(member) == nil
+        else { return nil }
+        let parts = receipt.workstation.split(separator: " | ", maxSplits: 1)
+        return parts.dropFirst().first.map(String.init)
     }
 }
 

@@ -117,6 +117,10 @@ struct ConsentEndCommand: AsyncParsableCommand {
     @OptionGroup var signing: SigningOptions
 
     func validate() throws {
+        guard Identifier(hex: id) == nil else {
+            throw ValidationError(
+                "this id is too short; end a travel pass with `cairn abroad withdraw`")
+        }
         _ = try LedgerArgument.id(id)
         try LedgerArgument.checkReason(reason)
     }

@@ -72,6 +72,7 @@ struct ErasureOutcomes: Sendable {
             try addReceipts(of: erased, followUps, id, to: &outcome)
             guard outcome.isPending, ContinuousClock.now < end else {
                 try add(silent + (isOwn ? traces(of: patients, erasure) : []), to: &outcome)
+                outcome.receipts += try foreignReceipts(for: id)
                 return outcome
             }
             try await Task.sleep(for: Self.poll)
@@ -147,6 +148,15 @@ struct ErasureOutcomes: Sendable {
                         member: "\(member)", memberName: try name(of: member), what: what,
                         erasure: "\(id)", receipt: "\(receipt)"))
             }
+        }
+    }
+
+    private func foreignReceipts(for id: Digest) throws -> [ErasureOutcome.Receipt] {
+        let sources = eraser.services.all((any ForeignCopySource).self)
+        return try sources.flatMap { try $0.receipts(for: id) }.map {
+            .init(
+                member: "\($0.member)", memberName: $0.name, what: $0.what, erasure: "\(id)",
+                receipt: "\($0.digest)")
         }
     }
 

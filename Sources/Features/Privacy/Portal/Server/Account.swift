@@ -23,15 +23,19 @@ package struct Account: Sendable {
     package let person: Identifier
     package let isWard: Bool
 
+    package init(row: VersionRow, subject: Identifier, person: Identifier, isWard: Bool) {
+        (self.row, self.subject, self.person, self.isWard) = (row, subject, person, isWard)
+    }
+
     /// Of the chart.
     package var path: String { "/patients/\(row.fhirID)" }
 }
 
 /// Another member's `PortalConsent` for an account.
-struct Connection: Sendable {
-    let id: Digest
-    let member: Identifier
-    let memberName: String
+package struct Connection: Sendable {
+    package let id: Digest
+    package let member: Identifier
+    package let memberName: String
     /// The caller's person at that member.
     let person: Identifier
 }
@@ -67,7 +71,7 @@ package struct Accounts {
     }
 
     /// An account's connections that are in force, by the name of their member.
-    func connections(of account: Account) throws -> [Connection] {
+    package func connections(of account: Account) throws -> [Connection] {
         let (shares, keystore) = (node.access.shares, records.vault.keystore)
         let named = try shares.named.shares(naming: account.person) { id in
             guard let terms = shares.share(id).flatMap({ Digest($0.terms) }) else { return nil }

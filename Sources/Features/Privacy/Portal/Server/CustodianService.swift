@@ -9,7 +9,7 @@ import FeatureKit
 import FoundationEssentials
 import HTTPKit
 import Identity
-import LedgerCore
+package import LedgerCore
 import LedgerRuntime
 import MemberCalls
 import NodeSupport
@@ -47,6 +47,17 @@ final class CustodianService: MemberCallHandler, ClosableService {
     }
 }
 
+extension Accounts {
+    /// The account here that a connection opens to its home member; `nil` once it has ended.
+    package func account(connectedBy connection: Digest, to home: Identifier) throws -> Account? {
+        do {
+            return try Custodian(node: node, home: home).grant("\(connection)").account
+        } catch let error as NodeError where error.code == .forbidden {
+            return nil
+        }
+    }
+}
+
 /// This member, answering one call.
 private struct Custodian {
     let node: CairnNode
@@ -57,7 +68,7 @@ private struct Custodian {
     private var access: AccessControl { node.access }
 
     /// What a connection opens.
-    private struct Grant {
+    struct Grant {
         let id: Digest
         let account: Account
         /// The same human at the home member.
@@ -65,7 +76,7 @@ private struct Custodian {
         let reader: RecordReader
     }
 
-    private func grant(_ connection: String) throws -> Grant {
+    func grant(_ connection: String) throws -> Grant {
         guard let id = Digest(hex: connection), let basis = try access.state.basis(id),
             !basis.isOver(atMs: access.clock()), basis.opened.fromMs <= access.clock(),
             Identifier(basis.custodian) == access.member, Identifier(basis.opened.grantee) == home,

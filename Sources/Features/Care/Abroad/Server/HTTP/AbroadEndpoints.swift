@@ -34,12 +34,12 @@ extension AbroadFeature: EndpointProvider {
             problems: problems
         ) { try await PassHandler($0).issue($1) },
         .json(
-            AbroadRoutes.withdraw, name: "withdrawTravelPass", permission: patients,
+            AbroadRoutes.withdraw, name: "withdrawTravelPass", permission: overseers,
             traits: [.onRecords], summary: "Ends a pass and recalls its copy.", problems: problems
         ) { try await PassHandler($0).withdraw($0.call.argument(0)) },
         .json(
             AbroadRoutes.receipt, name: "travelPassReceipt", permission: overseers,
-            traits: [.onRecords], summary: "The erasure certificate of the copy abroad.",
+            traits: [.onRecords], summary: "The erasure certificates of the copies abroad.",
             problems: problems
         ) { try await PassHandler($0).receipt() },
         .json(
@@ -57,7 +57,7 @@ extension AbroadFeature: EndpointProvider {
         ) { try await VisitorHandler($0).proof() },
         .json(
             AbroadRoutes.note, name: "sendVisitNote", permission: clinicians, traits: [.onRecords],
-            summary: "Files a note at a visitor's home.", problems: problems,
+            summary: "Files or corrects a note at a visitor's home.", problems: problems,
             bodyBytesMax: 8 * VisitNote.bytesMax
         ) { try await VisitorHandler($0).send($1) },
     ]

@@ -6,11 +6,11 @@ enum AbroadRoutes {
     static let list = Route<NoBody, PassList>(.get, "/api/v1/travel-passes")
     static let issue = Route<PassTerms, PassReport>(.post, "/api/v1/travel-passes/{id}")
     static let withdraw = Route<NoBody, PassReport>(.delete, "/api/v1/travel-passes/{id}")
-    static let receipt = Route<NoBody, EvidenceFile>(.get, "/api/v1/travel-passes/{id}/receipt")
+    static let receipt = Route<NoBody, CopyReceipts>(.get, "/api/v1/travel-passes/{id}/receipt")
     static let admit = Route<PassCode, VisitorID>(.post, "/api/v1/visitors")
     static let read = Route<NoBody, VisitorSummary>(.get, "/api/v1/visitors/{id}")
     static let proof = Route<NoBody, EvidenceFile>(.get, "/api/v1/visitors/{id}/proofs/{record}")
-    static let note = Route<VisitNoteDraft, VisitorID>(.post, "/api/v1/visitors/{id}/notes")
+    static let note = Route<VisitNoteDraft, NoteNumber>(.post, "/api/v1/visitors/{id}/notes")
 }
 
 struct PassTerms: Codable, Sendable {
@@ -35,18 +35,9 @@ struct PassReport: Codable, Sendable {
     let provider: String
     /// `none`, `held`, `recalled` or `erased`.
     let copy: String
-    /// The erasure here that recalled the copy.
-    let erasure: Digest?
     /// While it is in force, and not for officers.
     var code: String?
     var untilMs: UInt64?
-
-    init(_ id: Identifier, _ provider: ForeignMember, _ remote: RemoteCopy?) {
-        (self.id, self.provider, erasure) = (id, provider.name, remote?.erasure)
-        copy =
-            remote.map { $0.certificate != nil ? "erased" : $0.isRecalled ? "recalled" : "held" }
-            ?? "none"
-    }
 }
 
 struct PassList: Codable, Sendable {
@@ -59,29 +50,35 @@ struct EvidenceFile: Codable, Sendable { let base64: String }
 struct PassCode: Codable, Sendable { let code: String }
 struct VisitorID: Codable, Sendable { let id: Identifier }
 
-struct VisitNoteDraft: Codable, Sendable {
-    let text: String
-    let restricted: Bool?
+struct NoteNumber: Codable, Sendable { let number: Int }
+
+struct CopyReceipts: Codable, Sendable {
+    /// One for each erased copy, the latest first.
+    let certificates: [EvidenceFile]
 }
 
-struct VisitorSummary: Codable, Sendable {
-    struct SummaryPart: Codable, Sendable {
-        let title: String
-        let items: [SummaryItem]
+struct VisitNoteDraft: Codable, Sendable {
+    /// The whole note, or the reason for a retraction.
+    let text: String
+    let restricted: Bool?
+    /// The number of the note that it corrects or retracts.
+    let replaces: Int?
+    let retracts: Bool?
+
+    func validate() throws {
+        guard !text.allSatisfy(\.isWhitespace), text.utf8.count <= VisitNote.bytesMax else {
+            throw NodeError(.unprocessable, "a note has 1 to \(VisitNote.bytesMax) bytes")
+        }
+        guard retracts != true || replaces != nil else {
+            throw NodeError(.unprocessable, "a retraction must name the note that it replaces")
+        }
     }
+}
 
-    struct SummaryItem: Codable, Sendable {
-        let name, detail: String
-        let record: Identifier?
-        let proven: Bool
-    }
+struct SentNote: Codable, Sendable {
+    let number: Int
+    let author, text: String
+    let retracted: Bool
 
-    static let empty = "No information. That does not mean that there are none."
-
-    let home: String
-    let warnings: [String]
-    /// The first is the patient.
-    let sections: [SummaryPart]
-    /// The International Patient Summary, as FHIR JSON.
-    let document: String
+    var heading: String { "Note \(number), by \(author)" + (retracted ? " (retracted)" : "") }
 }

@@ -3,6 +3,7 @@ import AccessPolicy
 import CairnClient
 import CivilTime
 import Contracts
+import FHIR
 import FeatureKit
 import FoundationEssentials
 import HTTPKit
@@ -10,7 +11,9 @@ import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import Portal
 import RecordStore
+import SearchIndex
 
 /// Requests at a patient's home.
 struct PassHandler: RouteHandler {
@@ -18,6 +21,10 @@ struct PassHandler: RouteHandler {
 
     private var service: PassService { services[PassService.self] }
     private static let unknown = NodeError(.notFound, "you have no travel pass with this id")
+    private static let empty = NodeError(
+        .conflict, "this pass would show nothing",
+        hint: "you must be the patient or their guardian, and no objection or "
+            + "sensitivity label may hide the patient's personal details")
 
     func issue(_ terms: PassTerms) async throws -> PassReport {
         guard call.argument(0) == "\(terms.id)" else {
@@ -39,98 +46,113 @@ struct PassHandler: RouteHandler {
         }
         let caller = try caller
         try node.access.requireRoom(forQuestionOf: caller)
-        let patient =
-            try terms.patient.map { try records.index.current(type: "Patient", fhirID: $0) }
-            ?? records.patients(ofPerson: caller.person).first
-        let prefix = TravelPass.codePrefix(node.engine.network, node.identity.member)
-        let pass = patient.map {
-            TravelPass(
-                id: terms.id, patient: $0.record, signer: caller.person, evidence: caller.evidence,
-                provider: provider, code: prefix + "\(Fresh.identifier())", classes: classes.bits,
-                untilMs: clock() + Duration.days(terms.days).ms)
+        guard !service.isRestored else {
+            throw NodeError(.unavailable, "this node was just restored", hint: "try again")
         }
-        guard let pass, try await service.grant(pass) != nil else {
-            throw NodeError(
-                .conflict, "this pass would show nothing",
-                hint: "you must be the patient or their guardian, and no objection or "
-                    + "sensitivity label may hide the patient's personal details")
+        let account = try Accounts(node: node).all(of: caller).first { account in
+            terms.patient.map { $0 == account.row.fhirID } ?? !account.isWard
         }
+        guard let account else { throw Self.empty }
+        let code = TravelCode.random(node.engine.network, node.identity.member)
+        let pass = TravelPass(
+            scope: PassScope(
+                id: terms.id, visitor: Identifier(hashing: code), evidence: caller.evidence,
+                provider: provider, classes: classes.bits,
+                untilMs: clock() + Duration.days(terms.days).ms),
+            patient: account.row.record, signer: caller.person, code: code,
+            holders: Set(try await holders(of: account).map(\.member)))
+        guard try await service.grant(pass) != nil else { throw Self.empty }
         try await service.passes.update("\(pass.id)") {
-            guard $0 == nil else { throw NodeError(.conflict, "this pass exists already") }
+            guard $0 == nil, try service.copies.read(pass.id) == nil else {
+                throw NodeError(.conflict, "this pass exists already")
+            }
             return pass
         }
         return try report(pass)
     }
 
-    /// A patient has all passes about them, and a guardian those that they signed.
-    private func own() async throws -> [TravelPass] {
-        let person = try caller.person
-        var passes: [TravelPass] = []
-        for subject in try reader.request.own.sorted() {
-            let isPatient = try await records.speaker(person, for: subject)?.capacity == .patient
-            passes += try await service.passes.all(ofSubject: subject).map(\.value)
-                .filter { isPatient || $0.signer == person }
-        }
-        return passes
+    /// The members with records that an account lacks.
+    func holders(of account: Account) async throws -> [MissingMember] {
+        try await reader.missingMembers(asking: account.row.record).filter { $0.patient != nil }
     }
 
-    private func report(_ pass: TravelPass) throws -> PassReport {
-        let copy = try service.copies.read(pass.id)
-        var report = PassReport(pass.id, pass.provider, copy)
-        // An unused pass that an objection blocks would work again, so it can still be withdrawn.
-        if !pass.isWithdrawn, clock() < pass.untilMs, copy?.isRecalled != true {
-            (report.code, report.untilMs) = (pass.code, pass.untilMs)
+    /// The newest first.
+    func own() async throws -> [TravelPass] {
+        var passes: [TravelPass] = []
+        for subject in try reader.request.own.sorted() {
+            passes += try await service.passes(of: subject, for: caller)
+        }
+        return passes.reversed()
+    }
+
+    /// `nil` if nothing was sent.
+    private func report(ofCopies id: Identifier) throws -> PassReport? {
+        if let copy = try service.copies.read(id)?.last {
+            return PassReport(
+                id: id, provider: copy.provider.name, copy: copy.isRecalled ? "recalled" : "held")
+        }
+        return try service.receipts.read(id)?.last.map {
+            PassReport(id: id, provider: $0.provider.name, copy: "erased")
+        }
+    }
+
+    func report(_ pass: TravelPass) throws -> PassReport {
+        var report =
+            try report(ofCopies: pass.id)
+            ?? PassReport(id: pass.id, provider: pass.scope.provider.name, copy: "none")
+        // A pass that an objection blocks would work again, so it can still be withdrawn.
+        if pass.isInForce(atMs: clock()) {
+            (report.code, report.untilMs) = (pass.code, pass.scope.untilMs)
         }
         return report
     }
 
-    func list(asOfficer: Bool = true) async throws -> PassList {
-        var passes: [PassReport] = []
-        for pass in try await own().reversed() { passes.append(try report(pass)) }
-        if asOfficer, try caller.holds(.privacyOfficer) {
-            let listed = Set(passes.map(\.id))
-            passes += try service.copies.all().filter { !listed.contains($0.key) }
-                .map { PassReport($0, $1.provider, $1) }.sorted { $0.id < $1.id }
+    func list() async throws -> PassList {
+        var passes = try await own().map { try report($0) }
+        if try caller.holds(.privacyOfficer) {
+            passes += try Set(service.copies.names() + service.receipts.names())
+                .subtracting(passes.map(\.id)).sorted().compactMap { try report(ofCopies: $0) }
         }
         return PassList(passes: passes, providers: try ForeignMember.all(records.state).map(\.name))
     }
 
+    /// An officer can do it for a patient who has lost their wallet.
     func withdraw(_ id: String) async throws -> PassReport {
-        guard var pass = try await own().first(where: { "\($0.id)" == id }) else {
-            throw Self.unknown
-        }
-        if !pass.isWithdrawn {
-            pass.isWithdrawn = true
-            try await service.passes.put(pass)
+        let found =
+            try caller.holds(.privacyOfficer)
+            ? try await service.passes.get(id)?.value : try await own().first { "\($0.id)" == id }
+        guard var pass = found else { throw Self.unknown }
+        if !pass.isWithdrawn { try await service.change(pass.id) { $0.isWithdrawn = true } }
+        pass.isWithdrawn = true
+        for copy in try service.copies.read(pass.id) ?? [] {
+            try service.markRecalled(copy.record, of: pass.id)
         }
         service.queue.add(pass.id)
         return try report(pass)
     }
 
-    func receipt() async throws -> EvidenceFile {
+    func receipt() async throws -> CopyReceipts {
         guard let pass = try await list().passes.first(where: { "\($0.id)" == call.argument(0) })
         else { throw Self.unknown }
-        guard let certificate = try service.copies.read(pass.id)?.certificate else {
+        // An earlier copy's receipt must not be taken for that of one that is being recalled.
+        guard pass.copy != "recalled", let receipts = try service.receipts.read(pass.id) else {
             throw NodeError(.conflict, "there is no receipt: the copy's status is \(pass.copy)")
         }
-        return EvidenceFile(base64: certificate.base64EncodedString())
+        return CopyReceipts(
+            certificates: receipts.reversed().map {
+                EvidenceFile(base64: $0.certificate.base64EncodedString())
+            })
     }
 
-    /// The notes that the caller may read, the newest first. Each is decided like a document.
-    func notes(of patient: VersionRow) async throws -> [VisitNote] {
+    /// The notes that the caller may read, the newest first.
+    func notes(of patient: VersionRow) async throws -> [(note: VisitNote, atMs: Int64)] {
         let reader = try reader
-        var notes: [VisitNote] = []
-        for subject in try reader.combined(patient.record).subjects {
-            for entry in try await service.notes.all(ofSubject: subject) {
-                var data = AccessedData(
-                    record: entry.row.record, type: "DocumentReference", subject: subject,
-                    dataMs: Int64(clamping: entry.value.atMs))
-                (data.sensitivity, data.contexts) = (entry.found.data.sensitivity, [])
-                let decision = try reader.judge(FoundRecord(row: patient, data: data), .read).0
-                guard decision.isPermitted else { continue }
-                reader.trail.add(AccessNote(.opening, of: subject, decision), record: data.record)
-                notes.append(entry.value)
-            }
+        let subjects = try reader.combined(patient.record).subjects
+        guard !subjects.isEmpty else { return [] }
+        var notes: [(note: VisitNote, atMs: Int64)] = []
+        for row in try VisitNote.all([.subject(anyOf: subjects)], reader).map(\.row) {
+            let stored = try await reader.read(type: row.type, id: row.fhirID)
+            notes.append((VisitNote(resource: try stored.parsed()), row.lastUpdatedMs))
         }
         return notes.sorted { $0.atMs > $1.atMs }
     }

@@ -1,3 +1,4 @@
+import AccessPolicy
 import BridgesContract
 package import ConsoleAssets
 package import ConsoleKit
@@ -10,6 +11,8 @@ package import Identity
 import LedgerCore
 import LedgerRuntime
 import Localization
+import NodeSupport
+import Portal
 import RecordStore
 
 extension AbroadFeature: PageContributor {
@@ -41,25 +44,48 @@ extension PassHandler {
             _ = try await withdraw(FormValues(call)["pass"] ?? "")
             return .saved(next: "/travel")
         }
-        let list = try await list(asOfficer: false)
-        let stamping = try Stamping(handlers.ledgerPerson(call), node)
-        var notes: [VisitNote] = []
-        if let patient = try records.patients(ofPerson: caller.person).first {
-            notes = try await self.notes(of: patient)
+        let (accounts, reader) = (Accounts(node: node), try reader)
+        let (all, own) = (try accounts.all(of: caller), try await own())
+        var (sections, patients) = ([PageSection](), [Field.Option]())
+        for account in all {
+            let name = try await reader.nameOfPatient(account.row)
+            patients.append((account.row.fhirID, name))
+            let covered =
+                try [accounts.memberName(node.identity.member)]
+                + accounts.connections(of: account).map(\.memberName)
+            let missing = try await holders(of: account).map(\.name).filter {
+                !covered.contains($0)
+            }
+            let passes = try own.filter { $0.patient == account.row.record }.map { try report($0) }
+            let notes = all.count == 1 ? try await notes(of: account.row) : []
+            sections.append { html in
+                if all.count > 1 || account.isWard { html.element("h2", Local.isolated(name)) }
+                html.element("p", localized("It covers the records at \(Local.list(covered))."))
+                if !missing.isEmpty {
+                    let names = Local.list(missing)
+                    html.paragraph(
+                        localized("To include \(names), connect them under Sharing."),
+                        style: "alert")
+                }
+                for pass in passes { html.pass(pass) }
+                html.visitNotes(notes)
+            }
         }
+        let providers = try ForeignMember.all(records.state).map(\.name)
+        let stamping = try Stamping(handlers.ledgerPerson(call), node)
         return await page(title: localized("Travel"), kind: "form") { html in
             html.paragraph(
                 localized(
                     """
                     A travel pass lets doctors and nurses at one provider abroad read your health \
-                    summary and send notes home. Show them its code. Your objections still apply. \
-                    It leaves out your other providers' records: make a pass at each of them too.
+                    summary and send notes home. Show them its code. Your objections still apply.
                     """
                 ), style: "lead")
-            for pass in list.passes { html.pass(pass) }
-            html.visitNotes(notes)
-            guard !list.providers.isEmpty else { return }
-            html.section(localized("New travel pass"), id: "new") { $0.passForm(list.providers) }
+            for section in sections { section(&html) }
+            guard !providers.isEmpty, !patients.isEmpty else { return }
+            html.section(localized("New travel pass"), id: "new") {
+                $0.passForm(providers, patients)
+            }
             stamping.write(&html)
             html.script("travel.js")
         }
@@ -67,14 +93,25 @@ extension PassHandler {
 }
 
 extension HTML {
-    fileprivate mutating func visitNotes(_ notes: [VisitNote]) {
+    mutating func noteText(_ text: String) {
+        for line in text.split(whereSeparator: \.isNewline) {
+            element("p", [("dir", "auto")], String(line))
+        }
+    }
+
+    fileprivate mutating func visitNotes(_ notes: [(note: VisitNote, atMs: Int64)]) {
         guard !notes.isEmpty else { return }
         section(localized("Notes from abroad"), id: "notes-abroad") { html in
-            for note in notes {
+            for (note, atMs) in notes {
                 html.element("h3", Local.isolated(note.author))
-                html.time(ms: Int64(clamping: note.atMs))
-                for line in note.text.split(whereSeparator: \.isNewline) {
-                    html.element("p", [("dir", "auto")], String(line))
+                html.time(ms: atMs)
+                guard !note.isRetracted else {
+                    html.paragraph(localized("This note was entered in error."), style: "alert")
+                    continue
+                }
+                html.noteText(note.text)
+                if note.isAmended {
+                    html.paragraph(localized("This note was corrected."), style: "quiet")
                 }
             }
         }
@@ -98,9 +135,12 @@ extension HTML {
         }
     }
 
-    fileprivate mutating func passForm(_ providers: [String]) {
+    fileprivate mutating func passForm(_ providers: [String], _ patients: [Field.Option]) {
         let classes = Choice<Sensitivity>.all.codes.joined(separator: " ")
         let fields = [
+            Field(
+                "patient", localized("Patient"), .select(patients), isRequired: true,
+                initial: patients[0].value),
             Field(
                 "provider", localized("Provider"), .select(providers.map { ($0, $0) }),
                 isRequired: true),

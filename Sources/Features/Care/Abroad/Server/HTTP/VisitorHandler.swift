@@ -2,8 +2,6 @@ import AccessAudit
 import AccessPolicy
 import ConsoleKit
 import Contracts
-import FHIR
-import FHIROperations
 import FeatureKit
 import FoundationEssentials
 import HTTPKit
@@ -28,8 +26,15 @@ struct VisitorHandler: RouteHandler {
         }
     }
 
+    private func clinician() async throws -> Clinician {
+        let caller = try caller
+        return Clinician(
+            person: caller.person, name: await name(of: caller.person, isOwn: false),
+            isNurse: !caller.holds(.practitioner))
+    }
+
     func admit(_ code: String) async throws -> VisitorID {
-        VisitorID(id: try await service.admit(code, as: caller))
+        VisitorID(id: try await service.admit(code, as: clinician()))
     }
 
     private func audit(_ kind: AccessNote.Kind, _ copy: VersionRow) throws {
@@ -40,50 +45,36 @@ struct VisitorHandler: RouteHandler {
 
     func summary() async throws -> VisitorSummary {
         let entry = try await service.entry(call.argument(0))
-        let (visitor, summary) = try await service.read(entry, as: caller)
+        let reading = try await service.read(entry, as: clinician())
         try audit(.opening, entry.row)
-        func item(_ reference: String, _ cells: [String]) -> VisitorSummary.SummaryItem {
-            .init(
-                name: cells[0],
-                detail: cells.dropFirst().filter { !$0.isEmpty }.joined(separator: " · "),
-                record: summary.entries.first { $0.reference == reference }?.record,
-                proven: visitor.proven.contains(reference))
-        }
-        let subject = summary.entries.first?.reference ?? ""
-        let patient = try summary.resources()[subject]
-        let details = ["birthDate", "gender"].compactMap { patient?[$0]?.string }
-        let who = item(subject, [patient?.displayName ?? "No name"] + details)
-        var warnings = [PassService.caveat]
-        let unproven = summary.entries.count - visitor.proven.count
-        if unproven > 0 {
-            warnings.append("Not proven: \(unproven) of \(summary.entries.count) records.")
-        }
-        return VisitorSummary(
-            home: visitor.home.name, warnings: warnings,
-            sections: try [.init(title: "Patient", items: [who])]
-                + summary.tables().map { .init(title: $0.title, items: $0.rows.map(item)) },
-            document: summary.json)
+        return try VisitorSummary(reading, home: entry.value.home.name)
     }
 
     func proof() async throws -> EvidenceFile {
         let entry = try await service.entry(call.argument(0))
-        guard let record = Identifier(hex: call.argument(1)) else {
-            throw NodeError(.notFound, "the summary has no such record")
-        }
-        let proofs: [Data] = try await service.ask(.proofs([record]), entry.value, as: caller)
-        let proof = proofs.first ?? Data()
-        _ = try service.content(of: proof, record, from: entry.value.home)
+        let file = try await service.proofFile(
+            of: Identifier(hex: call.argument(1)), entry, as: clinician())
         try audit(.export, entry.row)
-        return EvidenceFile(base64: proof.base64EncodedString())
+        return EvidenceFile(base64: file.base64EncodedString())
     }
 
-    func send(_ note: VisitNoteDraft) async throws -> VisitorID {
+    func send(_ note: VisitNoteDraft) async throws -> NoteNumber {
         let visitor = try await service.entry(call.argument(0)).value
-        let author = await name(of: try caller.person, isOwn: false)
-        let _: NoBody = try await service.ask(
-            .note(text: note.text, author: author, isRestricted: note.restricted == true), visitor,
-            as: caller)
-        return VisitorID(id: visitor.id)
+        return NoteNumber(number: try await service.ask(.note(note), visitor, as: clinician()))
+    }
+
+    /// Keeps what was typed if the patient's home refuses it, or cannot be reached.
+    private func answer(_ form: Form, next: (FormValues) async throws -> String) async throws
+        -> Response
+    {
+        try await answer(form: form) { values in
+            do {
+                return .saved(next: try await next(values))
+            } catch let error as NodeError {
+                let words = [error.message, error.hint].compactMap { $0.map(ConsolePage.sentence) }
+                throw FormError(nil, words.joined(separator: " "))
+            }
+        }
     }
 
     func codePage() async throws -> Response {
@@ -92,43 +83,76 @@ struct VisitorHandler: RouteHandler {
             hint: "The patient makes it in their own provider's portal, under Travel.")
         let form = Form(
             "Patients from abroad", action: "/visitors", fields: [field], button: "Open")
-        return try await answer(form: form) {
-            .saved(next: "/visitors/\(try await admit($0["code"] ?? "").id)")
+        return try await answer(form) { "/visitors/\(try await admit($0["code"] ?? "").id)" }
+    }
+
+    /// With `?note=N`, its form corrects that note.
+    func summaryPage() async throws -> Response {
+        guard let id = Identifier(hex: call.argument(0)) else { throw VisitorService.unknown }
+        let (path, number) = ("/visitors/\(id)", try parameters.value("note").flatMap { Int($0) })
+        var form = Self.noteForm(at: path, correcting: number)
+        if call.head.method == .post {
+            return try await answer(form) {
+                let draft = VisitNoteDraft(
+                    text: $0["text"] ?? "", restricted: $0["restricted"] != nil, replaces: number,
+                    retracts: $0["retracts"] != nil)
+                return "\(path)?sent=\(try await send(draft).number)#notes"
+            }
+        }
+        let summary = try await summary()
+        let name = summary.sections.first?.items.first?.name ?? ""
+        form.fields[0].initial = summary.notes.first { $0.number == number }?.text ?? ""
+        return await page(title: "Patient summary") { html in
+            html.summary(summary)
+            html.sentNotes(summary.notes, at: path)
+            html.section("\(form.title) for \(name)", id: "note") { form.write(&$0) }
         }
     }
 
-    func summaryPage() async throws -> Response {
-        let path = "/visitors/\(try await service.entry(call.argument(0)).value.id)"
+    private static func noteForm(at path: String, correcting number: Int?) -> Form {
         let fields = [
             Field("text", "Note", .lines, isRequired: true),
             Field("restricted", "Label as restricted", .checkbox),
         ]
-        let form = Form("Visit note", action: path, fields: fields, button: "Send home")
-        if call.head.method == .post {
-            return try await answer(form: form) {
-                _ = try await send(
-                    VisitNoteDraft(text: $0["text"] ?? "", restricted: $0["restricted"] != nil))
-                return await page(title: "Note filed at the patient's home", kind: "form") {
-                    $0.buttonRow("Back to the summary", path)
-                }
-            }
+        guard let number else {
+            return Form("Visit note", action: path, fields: fields, button: "Send home")
         }
-        let summary = try await summary()
-        return await page(title: "Patient summary", kind: "form") { html in
-            html.paragraph(
-                "From \(summary.home). Compare the name and birth date with an identity document.",
-                style: "lead")
-            for warning in summary.warnings { html.paragraph(warning, style: "alert") }
-            for (place, section) in summary.sections.enumerated() {
-                let items = section.items.map {
-                    WorkItem(
-                        $0.name, path: nil, detail: $0.detail,
-                        badge: $0.proven ? "Proof checked" : "Not proven", isUrgent: !$0.proven)
-                }
-                html.section(
-                    section.title, id: "part-\(place)", listing: items, empty: VisitorSummary.empty)
+        let retracts = Field(
+            "retracts", "Retract it, as entered in error", .checkbox,
+            hint: "For a note about the wrong patient. Replace its text with the reason.")
+        return Form(
+            "Correct note \(number)", action: "\(path)?note=\(number)",
+            fields: fields + [retracts], button: "Send correction")
+    }
+}
+
+extension HTML {
+    fileprivate mutating func summary(_ summary: VisitorSummary) {
+        for warning in summary.warnings.dropLast() { paragraph(warning, style: "alert") }
+        paragraph(
+            "From \(summary.home). Compare the name and birth date with an identity document.",
+            style: "lead")
+        element("p", PassService.caveat)
+        for (place, part) in summary.sections.enumerated() {
+            let items = part.items.map {
+                WorkItem(
+                    $0.name, path: nil,
+                    detail: ($0.detail.isEmpty ? "" : $0.detail + " · ") + $0.source,
+                    badge: $0.proven.map { $0 ? "Proof checked" : "Not proven" }
+                        ?? "Provider's word", isUrgent: $0.proven == false)
             }
-            html.section(form.title, id: "note") { form.write(&$0) }
+            section(part.title, id: "part-\(place)", listing: items, empty: VisitorSummary.empty)
+        }
+    }
+
+    fileprivate mutating func sentNotes(_ notes: [SentNote], at path: String) {
+        guard !notes.isEmpty else { return }
+        section("Notes filed at the patient's home", id: "notes") { html in
+            for note in notes {
+                html.element("h3", note.heading)
+                html.noteText(note.text)
+                html.buttonRow("Correct note \(note.number)", "\(path)?note=\(note.number)#note")
+            }
         }
     }
 }

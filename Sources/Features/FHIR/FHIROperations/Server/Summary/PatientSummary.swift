@@ -79,6 +79,40 @@ extension OperationHandler {
         return document
     }
 
+    /// An extract has one member's records. So it also lists a stop of another member's medicine.
+    private static func stopsCopy(_ entry: MedicationEntry, _ records: Records) throws -> Bool {
+        guard entry.json.has("status", in: ["stopped"]) else { return false }
+        return try entry.json.references("derivedFrom").contains { source in
+            try MedicationList.types.contains { type in
+                guard let id = source.id(ofType: type) else { return false }
+                let found = try records.index.found(type: type, fhirID: id)
+                return found == nil || found?.data.share != nil
+            }
+        }
+    }
+
+    /// The dispenses by prescription, and those that may be shown. An extract leaves out other
+    /// members', but they still decide when a course ends.
+    private static func dispenses(
+        of person: CombinedPatient, _ reader: RecordReader, only: ((FoundRecord) throws -> Bool)?
+    ) async throws -> (all: [String?: [Dispense]], shown: [VersionRow]) {
+        let (type, index) = ("MedicationDispense", reader.records.index)
+        var all = [StoredVersion]()
+        try await reader.scan(reader.list(type, of: person).filter { try only?($0) != false }) {
+            all.append($0)
+            return true
+        }
+        let shown = all.map(\.row)
+        for subject in only == nil ? [] : person.subjects {
+            for row in try index.records(ofSubject: subject, type: type)
+            where try !row.deleted && index.found(record: row.record)?.data.share != nil {
+                // A copy whose share is not in force counts as absent.
+                if let copy = try? await reader.records.open(row) { all.append(copy) }
+            }
+        }
+        return (try Dispense.byPrescription(all), shown)
+    }
+
     /// "No known problems" in IPS and SNOMED CT.
     private static let noProblems: Set = ["no-known-problems", "160245001"]
 
@@ -100,12 +134,7 @@ extension OperationHandler {
         var used: Set<String?> = []
         var medicines: Set<String?> = []
         let nowMs = Int64(clamping: reader.records.clock())
-        var dispensed = [StoredVersion]()
-        try await reader.scan(try list("MedicationDispense")) {
-            dispensed.append($0)
-            return true
-        }
-        let dispenses = try Dispense.byPrescription(dispensed)
+        let (dispenses, shown) = try await dispenses(of: person, reader, only: only)
         for type in Set(sections.flatMap(\.types)).sorted() {
             try await reader.scan(try list(type)) { stored in
                 let record = try Record(stored)
@@ -117,8 +146,11 @@ extension OperationHandler {
                 if type.hasPrefix("Medication") {
                     let entry = try MedicationEntry(
                         stored, nowMs: nowMs, dispenses: dispenses[record.row.reference] ?? [])
-                    guard SummarySection.lists(entry, beside: medicines) else { return true }
-                    if let given = entry.substitute { substitute = [given.stored.row] }
+                    guard
+                        try SummarySection.lists(entry, beside: medicines)
+                            || only != nil && stopsCopy(entry, reader.records)
+                    else { return true }
+                    substitute = shown.filter { $0 == entry.substitute?.stored.row }
                     medicines.insert(record.row.reference)
                     if entry.state == .absence { denials.insert(record.row) }
                 }

@@ -11,7 +11,7 @@ package struct SummaryExtract: Codable, Sendable {
     package struct Entry: Codable, Sendable {
         package let reference: String
         package let record: Identifier
-        let version: UInt32
+        package let version: UInt32
         let isDisputed: Bool
     }
 

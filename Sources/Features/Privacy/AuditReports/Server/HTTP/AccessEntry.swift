@@ -89,7 +89,7 @@ extension AccessEntry {
             if entries[group] == nil, let person = group.person {
                 entry.name =
                     try await handlers.name(of: person, isOwn: false)
-                    ?? node.access.listings.name(of: person)
+                    ?? node.access.listings.name(of: person) ?? trace.foreignName(of: receipt)
             }
             entry.kinds.insert(receipt.use)
             for record in receipt.records where entry.types.count <= AccessEntry.typesMax {

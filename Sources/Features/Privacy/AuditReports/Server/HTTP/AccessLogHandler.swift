@@ -91,7 +91,8 @@ struct AccessLogHandler: RouteHandler {
                 address: call.origin,
                 member: try trace.place(of: receipt),
                 showsPerson: trace.readers == .name,
-                personName: Identifier(receipt.person).flatMap { names[$0] },
+                personName: try Identifier(receipt.person).flatMap { names[$0] }
+                    ?? trace.foreignName(of: receipt),
                 unit: try trace.unit(of: receipt),
                 references: try references(receipt))
             bundle.append(BundleWriter.Entry(resource: event.resource.bytes, searchMode: .match))

@@ -39,7 +39,10 @@ extension AccessLogHandler {
                 member: try trace.place(of: receipt),
                 lastMs: Int64(clamping: receipt.readMs))
             let place = lookers.firstIndex(where: looker.isSame) ?? lookers.count
-            if place == lookers.count { lookers.append(looker) }
+            if place == lookers.count {
+                lookers.append(looker)
+                if let name = try trace.foreignName(of: receipt) { lookers[place].name = name }
+            }
             let queries = StudyQueries(receipt)
             lookers[place].counts[receipt.use, default: 0] += Int(clamping: queries?.count ?? 1)
             if receipt.rule == AccessStep.emergency.rawValue {
@@ -48,7 +51,7 @@ extension AccessLogHandler {
         }
         let names = try await names(of: lookers.compactMap(\.person))
         for place in lookers.indices {
-            guard let person = lookers[place].person else { continue }
+            guard let person = lookers[place].person, lookers[place].name.isEmpty else { continue }
             lookers[place].name = names[person] ?? localized("Person \(person)")
         }
         return await page(title: localized("Access log"), kind: "access") { html in

@@ -88,11 +88,13 @@ struct ConsentHandler: RouteHandler {
             )
         }
         let reader = try reader
-        try reader.named(subject, type: "Patient")
+        let patient = try reader.named(subject, type: "Patient")
         let all = try await node.access.consents.all(of: subject, for: caller.person, as: reader)
-        let consents = all.map {
+        var consents = all.map {
             ConsentDocument.resource($0.draft, subject: $0.reference, stamped: ($0.id, $0.basis))
         }
+        consents += try await node.access.foreignConsents(of: patient, for: reader)
+            .map { try $0.resource(subject: patient.reference) }
         return .json(JSONObject(["consents": JSONValue.keeping(consents)]).bytes, isFHIR: false)
     }
 }

@@ -22,7 +22,8 @@ extension ConsentHandler {
         let patient = try call.resourceID(0)
         let person = try handlers.ledgerPerson(call)
         let reader = try reader
-        try reader.named(patient, type: "Patient")
+        let row = try reader.named(patient, type: "Patient")
+        let passes = try await node.access.foreignConsents(of: row, for: reader)
         let known = try await node.access.consents.all(of: patient, for: person.id, as: reader)
         let members = try node.peers.members()
         let choices = try await node.access.careDirectory.choices(atMost: Self.choicesMax)
@@ -44,6 +45,7 @@ extension ConsentHandler {
                         ),
                     style: "lead")
                 html.element("ul", [("id", "known")]) { html in
+                    for pass in passes { pass.write(&html, withButton: speaks) }
                     for consent in known {
                         html.element("li") { html in
                             html.text(
@@ -59,7 +61,9 @@ extension ConsentHandler {
                         }
                     }
                 }
-                if known.isEmpty { html.element("p", localized("There are no consent rules yet.")) }
+                if known.isEmpty, passes.isEmpty {
+                    html.element("p", localized("There are no consent rules yet."))
+                }
                 guard speaks else { return }
                 if !known.isEmpty { html.paragraph(ConsentWords.end, style: "quiet") }
                 ConsentForm.write(

@@ -29,6 +29,7 @@ extension PortalHandler {
         try requireNoQuery()
         let account = try Account(context)
         let holdings = try await holdings(account)
+        let passes = try await node.access.foreignConsents(of: account.row, for: reader)
         let members = try node.peers.members().filter { $0.until == nil }
         let people = try await node.access.careDirectory.choices(atMost: Accounts.choicesMax)
         let audiences =
@@ -50,6 +51,13 @@ extension PortalHandler {
                         """
                     ), style: "lead")
             html.signingTools(stamping)
+            if !passes.isEmpty {
+                html.section(localized("Travel"), id: "travel") { html in
+                    html.element("ul", [("class", "lines")]) { html in
+                        for pass in passes { pass.write(&html, withButton: true) }
+                    }
+                }
+            }
             for holding in holdings { holding.write(&html, audiences) }
             html.paragraph(ConsentWords.end, style: "quiet footnote")
             guard !others.isEmpty else { return }

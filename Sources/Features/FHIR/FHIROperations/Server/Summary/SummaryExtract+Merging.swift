@@ -1,0 +1,84 @@
+import FHIR
+import FHIRAPI
+
+extension SummaryExtract {
+    /// The titles of all sections that a summary can have, in order.
+    package static var sectionTitles: [String] { SummarySection.all.map(\.title) }
+
+    private struct MergedSection {
+        let first: JSONView
+        var entries: [JSONView] = []
+        var rows: [[String]] = []
+    }
+
+    /// One document from several members' extracts about one person, with the first one's Patient.
+    ///
+    /// - Parameter gaps: sentences on what is missing, for every narrative.
+    package static func document(
+        of parts: [(source: String, extract: SummaryExtract)], gaps: [String]
+    ) throws -> [UInt8] {
+        var (head, subject): (JSONView?, String?)
+        var (merged, entries) = ([String: MergedSection](), [JSONView]())
+        for (source, extract) in parts {
+            let bundle = try extract.bundle(about: subject)
+            let all = bundle.items("entry")
+            let composition = all.first?["resource"]
+            // The Composition and the Patient come first.
+            entries += all.dropFirst(head == nil ? 1 : 2)
+            if head == nil {
+                (head, subject) = (bundle, composition?.reference("subject")?.literal)
+            }
+            for (section, table) in zip(composition?.items("section") ?? [], try extract.tables()) {
+                var sum = merged[table.title] ?? MergedSection(first: section)
+                // An empty section's entry only says that there is no information.
+                if !table.rows.isEmpty { sum.entries += section.items("entry") }
+                sum.rows += table.rows.map { Array($0.cells.dropLast()) + [source] }
+                merged[table.title] = sum
+            }
+        }
+        guard let head, let first = head.items("entry").first, let composition = first["resource"]
+        else { return [] }
+        var links = composition.items("author")
+        let sections = sectionTitles.compactMap { merged[$0] }.map { sum -> JSONObject in
+            let listed = sum.rows.isEmpty ? sum.first.items("entry") : sum.entries
+            links += listed
+            let text =
+                sum.rows.isEmpty
+                ? SummaryNarrative.paragraph((["Unavailable."] + gaps).joined(separator: " "))
+                : SummaryNarrative.table(sum.rows, hasSources: true, notes: gaps)
+            return sum.first.setting(["entry": listed, "text": text])
+        }
+        let linked = Set(links.compactMap { $0["reference"]?.string })
+        var seen: Set<String> = []
+        let kept = entries.filter {
+            let url = $0["fullUrl"]?.string ?? ""
+            return url.hasPrefix("urn:") ? linked.contains(url) : seen.insert(url).inserted
+        }
+        let remarks = ["Generated from stored records, not reviewed by a clinician."] + gaps
+        let whole = composition.setting([
+            "section": sections, "text": SummaryNarrative.paragraph(remarks.joined(separator: " ")),
+        ])
+        return head.setting([
+            "identifier": JSONObject.identifier("urn:ietf:rfc:3986", RandomUUID.urn()),
+            "entry": [first.setting(["resource": whole])] + kept.map { JSONObject(copying: $0) },
+        ]).bytes
+    }
+
+    /// The Bundle, with the references to its Patient leading to `subject` instead.
+    private func bundle(about subject: String?) throws -> JSONView {
+        let bytes = Array(json.utf8)
+        let root = try JSONDocument(input: bytes).root
+        guard let subject, let own = entries.first?.reference else { return root }
+        let edits = root.items("entry").compactMap { $0["resource"] }
+            .flatMap { ReferenceFinder.references(in: $0) }
+            .filter { $0.kind == .reference && ("/" + $0.text).hasSuffix("/" + own) }
+            .map {
+                Edit(
+                    offset: $0.range.lowerBound, deleted: $0.range.count,
+                    inserted: $0.replacement(subject))
+            }
+        return try JSONDocument(
+            parsing: Edits.apply(edits.sorted { $0.offset < $1.offset }, to: bytes)
+        ).root
+    }
+}
