@@ -238,7 +238,7 @@ let features = [
     Feature(
         .research, "Studies", uses: ["AuditReports", "Consent", "Directory"],
         [.contract, .assets, .tests]),
-    Feature(.research, "Surveys", [.assets, .tests], settings: unoptimised),
+    Feature(.research, "Surveys", uses: ["CBlinding"], [.assets, .tests], settings: unoptimised),
     Feature(
         .research, "Trials", uses: ["Cohorts", "Studies"], [.assets, .tests], settings: unoptimised),
     Feature(.connectors, "ClinicalDocuments", [.parser, .assets, .tests]),
@@ -296,6 +296,7 @@ let features = [
 let system: [Target] = [
     .systemLibrary(name: "CRocksDB", path: "Sources/System/CRocksDB"),
     .systemLibrary(name: "CISAL", path: "Sources/System/CISAL"),
+    .systemLibrary(name: "CBlinding", path: "Sources/System/CBlinding"),
     .systemLibrary(name: "CEthereum", path: "Sources/System/CEthereum"),
     .systemLibrary(name: "CGFShare", path: "Sources/System/CGFShare"),
     .systemLibrary(name: "CQREncode", path: "Sources/System/CQREncode"),

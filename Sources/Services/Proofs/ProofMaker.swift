@@ -49,7 +49,17 @@ package struct ProofMaker: Sendable {
         guard let current = try records.index.current(record: record), !current.isPrivate else {
             throw try reader.state.missing("record", "\(record)")
         }
-        guard let row = try records.index.version(record: record, version ?? current.version),
+        return try await proof(
+            ofAny: record, version: version ?? current.version, opening: opening, state: state,
+            since: since)
+    }
+
+    /// The same, also for a private record, which only its feature may reveal.
+    package func proof(
+        ofAny record: Identifier, version: UInt32, opening: Bool, state: Bool = false,
+        since: UInt64? = nil
+    ) async throws -> [UInt8] {
+        guard let row = try records.index.version(record: record, version),
             let id = try records.index.transaction(of: row),
             let found = try reader.transaction(reader.state.requireNotPending(id))
         else { throw NodeError(.notFound, "there is no such version of the record") }

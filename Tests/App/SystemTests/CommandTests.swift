@@ -94,7 +94,7 @@ struct CommandTests {
         ["peer-support", "find"], ["peer-support", "send"], ["peer-support", "read"],
         ["peer-support", "block"], ["peer-support", "leave"],
         ["survey"], ["survey", "create"], ["survey", "list"], ["survey", "token"],
-        ["survey", "answer"],
+        ["survey", "answer"], ["survey", "close"],
         ["genome"], ["genome", "add"], ["genome", "variants"], ["genome", "count"],
         ["public-health"], ["public-health", "enable"], ["public-health", "disable"],
         ["public-health", "status"], ["public-health", "conditions"], ["public-health", "cases"],

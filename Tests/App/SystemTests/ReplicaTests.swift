@@ -55,10 +55,12 @@ struct ReplicaTests {
         // The primary dies.
         let doomed = try await create("Doomed", at: one)
         try await ReplicatedMember.rename("Adalind", to: "Berengar", at: two)
+        let answer = try await member.answerSurvey(two)
         try await first.kill()
         paths.append(try await create("After", at: two))
         try await member.expect(second, "role: primary; 0 of 1")
         try await ReplicatedMember.rename("Berengar", to: "Cunigunde", at: two)
+        #expect(try await member.output(answer, at: second).hasPrefix("already used"))
         for path in paths + [doomed, shared] { #expect(try await two.get(path).status == 200) }
 
         // An erasure is not certified while a node that is down still has the keys.

@@ -3,6 +3,8 @@ package import CLIKit
 import CairnClient
 import FHIR
 import FoundationEssentials
+import Identity
+import LedgerCore
 import NodeSupport
 
 extension SurveysFeature: CommandProvider {
@@ -16,7 +18,7 @@ struct SurveyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "survey", "Rate treatments and report side effects anonymously.",
         discussion: "See docs/guides/surveys.md.", examples: "list",
-        subcommands: [Create.self, List.self, GetToken.self, Answer.self])
+        subcommands: [Create.self, Close.self, List.self, GetToken.self, Answer.self])
 
     private static let warning = """
         Nobody can reply to an anonymous report. If you have a serious side effect, call your \
@@ -26,8 +28,10 @@ struct SurveyCommand: ParsableCommand {
     private static func lines(_ survey: Survey) -> [String] {
         let question = survey.question
         return [
-            "\(survey.id)  \(question.title)",
-            "  \(survey.answers) answers published, in batches of \(question.batch)",
+            "Survey \(survey.number): \(question.title) (\(survey.status.rawValue))",
+            "  for " + (question.medicine.map { "patients dispensed \($0)" } ?? "all patients"),
+            "  \(survey.answers) answers published; \(question.batch) are drawn at random "
+                + "whenever \(question.poolSize) wait",
         ]
             + zip(question.options, survey.counts).map {
                 "  \($0)" + (survey.answers > 0 ? ": \($1)" : "")
@@ -55,9 +59,27 @@ struct SurveyCommand: ParsableCommand {
         }
     }
 
+    struct Close: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            "survey close", "Close a survey for good, and delete its unpublished answers.",
+            discussion: "To correct a survey, close it and create another.", examples: "3")
+
+        @Argument(help: "The survey's number.") var number: Int
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            try await server.withClient { client, _ in
+                let id = try await client.answer(to: SurveyRoutes.list.call()).survey(number).id
+                try await client.show(
+                    SurveyRoutes.close.call(body: .init(survey: id)), output, lines)
+            }
+        }
+    }
+
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            "survey list", "Check the surveys' keys and show results, without a wallet.",
+            "survey list", "Show surveys and their results, without a wallet.",
             examples: "--server http://localhost:8080")
 
         @OptionGroup var server: ServerOptions
@@ -75,16 +97,20 @@ struct SurveyCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             "survey token", "Get your one token for a survey.",
             discussion: "If it fails, keep the file and run the same command again.",
-            examples: "5f3a9c1e --out stay.token")
+            examples: "3 --out stay.token")
 
-        @Argument(help: "The survey's id, or the start of it.") var id: String
+        @Argument(help: "The survey's number.") var number: Int
         @Option(help: "The file that keeps the token.") var out: String
+        @Option(help: "Members' checkpoint keys, to trust instead of your wallet's genesis.")
+        var trust: String?
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            try await server.withClient { client, _ in
-                let survey = try await SurveyList.fetch(from: client.server).survey(id)
+            let trust = try trust.map(SnapshotChecking.trust)
+            try await server.withClient { client, wallet in
+                let survey = try await SurveyList.fetch(from: client.server).survey(number)
+                try await survey.requireOnLedger(of: wallet.network, trust, client)
                 if !FileManager.default.fileExists(atPath: out) {
                     try Token(for: survey).write(to: out, replaces: false)
                 }
@@ -114,7 +140,8 @@ struct SurveyCommand: ParsableCommand {
             examples: "stay.token 4", "statin.token Headache Nausea")
 
         @Argument(help: "The token's file.") var file: String
-        @Argument(help: "A rating from 1 (very poor) to 5, or side effects.") var choices: [String]
+        @Argument(help: "A rating from 1 (very poor) to 5, side effects, or None.") var choices:
+            [String]
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
 
@@ -132,7 +159,7 @@ struct SurveyCommand: ParsableCommand {
                 survey: token.survey, nonce: token.nonce, signature: signature, choices: choices)
             try await CairnHTTPClient.with(server: address, credentials: .none) { client in
                 try await client.show(SurveyRoutes.answer.call(body: body), output) {
-                    [$0.repeated ? "already used; the first answer counts" : "counted", warning]
+                    [$0.repeated ? "already used; the first answer counts" : "received", warning]
                 }
             }
         }
@@ -159,14 +186,27 @@ extension SurveyList {
         return list
     }
 
-    fileprivate func survey(_ start: String) throws -> Survey {
-        let found = surveys.filter { $0.id.hasPrefix(start.lowercased()) }
-        guard found.count == 1 else {
+    fileprivate func survey(_ number: Int) throws -> Survey {
+        guard let found = surveys.first(where: { $0.number == number }) else {
             throw CommandFailure.usage(
-                "\(found.count) surveys have an id that starts with \(start)",
-                hint: "`cairn survey list` shows the ids")
+                "this member has no survey \(number)", hint: "`cairn survey list` shows the numbers"
+            )
         }
-        return found[0]
+        return found
+    }
+}
+
+extension Survey {
+    fileprivate func requireOnLedger(
+        of network: Digest, _ trust: ProofTrust?, _ client: CairnHTTPClient
+    ) async throws {
+        let proof = try await client.answer(to: SurveyRoutes.prove.call(body: .init(survey: id)))
+            .proof
+        var reason = "the proof is for something else"
+        do {
+            if try isProven(by: Hex.decode(proof) ?? [], in: network, trust: trust) { return }
+        } catch { reason = (error as? ProofRefusal)?.message ?? "the proof is malformed" }
+        throw CommandFailure.unconfirmedKey("the ledger does not confirm the key: \(reason)")
     }
 }
 

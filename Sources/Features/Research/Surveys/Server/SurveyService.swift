@@ -1,28 +1,25 @@
+import AccessPolicy
 import Contracts
 import Crypto
 import FeatureKit
 import FoundationEssentials
 import Identity
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
 import RecordStore
 import Synchronization
 
 /// Keeps a member's surveys, signs their tokens and counts their answers.
 final class SurveyService: Sendable {
-    /// One value, so that spending a token and counting its answer are one write. It holds sums,
-    /// and no answer is stored with its token.
-    private struct Stored: Codable, Sendable {
+    /// One value, so that spending a token and counting its answer are one write.
+    struct Stored: Codable, Sendable {
         var survey: Survey
-        let key: Data
-        /// By option, with the answers that are not published yet.
-        var counts: [Int]
-        /// The start of each spent nonce.
-        var spent = Data()
+        var ballots: Ballots?
     }
 
     /// That a patient got a token, which may reveal a medicine.
-    private struct Issuance: PatientRecordValue {
+    struct Issuance: PatientRecordValue {
         static let kind = "survey-token"
 
         let keys: [String]
@@ -38,26 +35,32 @@ final class SurveyService: Sendable {
     }
 
     static let declaration = StoreDeclaration("surveys")
-    /// Enough that random nonces do not collide.
-    private static let spentBytes = 16
+    private static let closed = NodeError(
+        .gone, "this survey is closed", hint: "`cairn survey list` shows the open ones")
     private static let unknown = NodeError(
         .notFound, "this member has no such survey", hint: "`cairn survey list` shows them")
 
+    let records: Records
+    let links: (any PatientLinkSource)?
     private let store: FeatureStore<Stored>
-    private let issuances: PatientRecordStore<Issuance>
+    let issuances: PatientRecordStore<Issuance>
     private let turns = KeyedMutex()
     private let cache = Mutex<(revision: UInt64, surveys: [Survey])?>(nil)
 
     init(_ context: NodeContext) throws {
         store = try FeatureStore(Self.declaration, context)
         issuances = PatientRecordStore(context)
+        records = context.records
+        links = context.services.all((any PatientLinkSource).self).first
     }
 
+    var isPrimary: Bool { issuances.isWritable }
+
+    /// The newest first.
     func all() throws -> [Survey] {
         let revision = store.revision
         if let known = cache.withLock({ $0 }), known.revision == revision { return known.surveys }
-        let surveys = try store.all().values.map(\.survey)
-            .sorted { ($0.question.title, $0.id) < ($1.question.title, $1.id) }
+        let surveys = try store.all().values.map(\.survey).sorted { $0.number > $1.number }
         cache.withLock { $0 = (revision, surveys) }
         return surveys
     }
@@ -67,21 +70,37 @@ final class SurveyService: Sendable {
         return survey
     }
 
-    /// The same question again returns the existing survey: a key is never replaced.
-    func create(_ question: SurveyQuestion) throws -> Survey {
+    /// Commits a new key to the ledger. The same question again returns the open survey.
+    func create(_ question: SurveyQuestion, by caller: Caller) async throws -> Survey {
         try question.validate()
-        let key = try BlindRSA.newKey()
-        var survey = Survey(question, modulus: key.modulus)
-        try store.update(name(of: survey)) { stored in
-            survey = stored?.survey ?? survey
-            stored = stored ?? Stored(survey: survey, key: key.der, counts: survey.counts)
-        }
-        guard survey.id == Survey(question, modulus: survey.modulus).id else {
+        let turn = await turns.take(["create"])
+        defer { turn.end() }
+        if let open = try all().first(where: {
+            $0.isOpen && $0.question.subject == question.subject
+        }) {
+            guard open.question != question else { return open }
             throw NodeError(
-                .conflict, "\"\(survey.question.title)\" already covers this subject",
-                hint: "a subject has one rating and one side-effect survey, which cannot change")
+                .conflict, "survey \(open.number) already covers this subject",
+                hint: "to replace it, first run `cairn survey close \(open.number)`")
         }
+        let key = try BlindRSA.newKey()
+        var number = 1
+        while try records.state.record(Survey.record(numbered: number)) != nil { number += 1 }
+        let survey = Survey(question, modulus: key.modulus, number: number)
+        let record = try Survey.record(numbered: number)
+        // A crash between these writes only leaves the number unused.
+        try await commit(survey.id, as: record, by: caller)
+        try store.write(Stored(survey: survey, ballots: Ballots(key: key.der)), as: record)
         return survey
+    }
+
+    /// Keeps only the published results: the other answers are too few to publish.
+    func close(_ id: String, as status: Survey.Status = .closed) throws -> Survey {
+        try update(survey(id)) { stored in
+            if stored.survey.isOpen { stored.survey.status = status }
+            stored.ballots = nil
+        }
+        return try survey(id)
     }
 
     /// Signs one blinded message for each person and survey, as often as it is sent.
@@ -96,12 +115,24 @@ final class SurveyService: Sendable {
         let keys = Set([person] + patients).map { "\(survey.id)/\($0)" }.sorted()
         let turn = await turns.take(keys)
         defer { turn.end() }
-        let signature = try sign(blinded, for: survey)
+        guard let ballots = try store.read(Survey.record(numbered: survey.number))?.ballots else {
+            throw Self.closed
+        }
+        let signature = try sign(blinded, key: ballots.key)
         if try await firstRequests(keys).isEmpty {
             guard let evidence, let patient = patients.first else {
                 throw NodeError(
                     .forbidden, "your record here does not qualify for this survey",
                     hint: "you need a patient record and, for a medicine, a completed dispense")
+            }
+            // An issuance has a row but no value while its erasure is under way.
+            guard !([person] + patients).contains(where: ballots.bars),
+                try keys.allSatisfy({ try issuances.rows(withKey: $0).isEmpty })
+            else {
+                throw NodeError(
+                    .forbidden,
+                    "records of yours were erased, so it is unknown whether you had a token",
+                    hint: "a token that you have still works, and you can answer later surveys")
             }
             try await issuances.put(
                 Issuance(
@@ -137,28 +168,17 @@ final class SurveyService: Sendable {
                 hint: "check that it was copied completely")
         }
         let positions = try survey.question.positions(of: answer.choices)
-        let mark = Data(nonce.prefix(Self.spentBytes))
         var repeated = false
         // A repetition is written too, so that its receipt waits for the replicas like the first.
-        try store.update(name(of: survey)) { value in
-            guard var stored = value else { throw Self.unknown }
-            repeated = stride(from: 0, to: stored.spent.count, by: mark.count).contains {
-                stored.spent[$0..<$0 + mark.count] == mark
-            }
-            guard !repeated else { return }
-            stored.spent += mark
-            for position in positions { stored.counts[position] += 1 }
-            let answers = stored.spent.count / mark.count
-            if answers.isMultiple(of: survey.question.batch) {
-                (stored.survey.answers, stored.survey.counts) = (answers, stored.counts)
-            }
-            value = stored
+        try update(survey) { stored in
+            guard var ballots = stored.ballots else { throw Self.closed }
+            repeated = !ballots.cast(positions, nonce: nonce, in: &stored.survey)
+            stored.ballots = ballots
         }
         return SurveyReceipt(repeated: repeated)
     }
 
-    private func sign(_ blinded: String, for survey: Survey) throws -> String {
-        guard let key = try store.read(name(of: survey))?.key else { throw Self.unknown }
+    private func sign(_ blinded: String, key: Data) throws -> String {
         do { return try BlindRSA.sign(blinded, key: key) } catch is CryptoKitError {
             throw NodeError(
                 .unprocessable, "the blinded message does not fit the survey's key",
@@ -166,8 +186,11 @@ final class SurveyService: Sendable {
         }
     }
 
-    private func name(of survey: Survey) throws -> Identifier {
-        let digest = SHA256.hash(data: Array(survey.question.subject.utf8))
-        return try Identifier(field: Data(digest.prefix(Identifier.size)), of: "survey")
+    func update(_ survey: Survey, _ change: (inout Stored) throws -> Void) throws {
+        try store.update(Survey.record(numbered: survey.number)) { value in
+            guard var stored = value else { throw Self.unknown }
+            try change(&stored)
+            value = stored
+        }
     }
 }

@@ -2,10 +2,12 @@ import LedgerCore
 import NodeSupport
 
 /// What a member asks, and whom.
-struct SurveyQuestion: Codable, Sendable {
-    /// A smaller batch too often agrees, which reveals each answer in it.
+struct SurveyQuestion: Codable, Equatable, Sendable {
+    /// A smaller batch says too much about each person who answered.
     static let batches = 5...1_000
     static let batchDefault = 10
+    /// Without this option, having answered would mean having a side effect.
+    static let noEffect = "None"
     /// What fits on a page.
     private static let effectsMax = 50
     private static let textBytesMax = 300
@@ -19,8 +21,10 @@ struct SurveyQuestion: Codable, Sendable {
     let batch: Int
 
     var isRating: Bool { effects.isEmpty }
-    var options: [String] { isRating ? ["1", "2", "3", "4", "5"] : effects }
-    /// A member has one survey, and so one key, for each subject.
+    var options: [String] { isRating ? ["1", "2", "3", "4", "5"] : effects + [Self.noEffect] }
+    /// A batch is drawn from this many unpublished answers.
+    var poolSize: Int { batch + batch / 2 }
+    /// A member has one open survey, and so one key, for each subject.
     var subject: String { "\(isRating) \(medicine ?? title.lowercased())" }
 
     func validate() throws {
@@ -36,8 +40,9 @@ struct SurveyQuestion: Codable, Sendable {
             medicine.map { $0.wholeMatch(of: /[^|\s]+\|[^|\s]+/) != nil } ?? true,
             "the medicine must be SYSTEM|CODE, such as http://www.whocc.no/atc|C10AA05")
         try require(
-            effects.count <= Self.effectsMax && Set(effects).count == effects.count,
-            "list at most \(Self.effectsMax) side effects, each once")
+            effects.count <= Self.effectsMax
+                && Set(options.map { $0.lowercased() }).count == options.count,
+            "list at most \(Self.effectsMax) side effects, each once, and not \"\(Self.noEffect)\"")
         try require(
             Self.batches.contains(batch),
             "a batch must have \(Self.batches.lowerBound) to \(Self.batches.upperBound) answers")
@@ -45,13 +50,16 @@ struct SurveyQuestion: Codable, Sendable {
 
     /// The positions of an answer's choices among the options.
     func positions(of choices: [String]) throws -> Set<Int> {
-        let positions = Set(choices.compactMap(options.firstIndex))
-        guard positions.count == choices.count, isRating ? choices.count == 1 : !choices.isEmpty
+        let known = options.map { $0.lowercased() }
+        let positions = Set(choices.compactMap { known.firstIndex(of: $0.lowercased()) })
+        let isSingle = isRating || positions.contains(effects.count)
+        guard positions.count == choices.count, isSingle ? choices.count == 1 : !choices.isEmpty
         else {
             throw NodeError(
                 .unprocessable, "the answer does not fit the survey",
-                hint: "choose \(isRating ? "one" : "one or more") of: "
-                    + options.joined(separator: ", "))
+                hint: isRating
+                    ? "choose one number from 1 to 5"
+                    : "choose \(Self.noEffect), or any of: " + effects.joined(separator: ", "))
         }
         return positions
     }
@@ -59,6 +67,14 @@ struct SurveyQuestion: Codable, Sendable {
 
 /// All that is public about a survey.
 struct Survey: Codable, Sendable {
+    enum Status: String, Codable, CaseIterable, Sendable {
+        case open, closed
+        case restored = "closed-by-restore"
+    }
+
+    /// Unique in the network, from 1.
+    let number: Int
+    var status = Status.open
     /// The fingerprint of the question and the key.
     let id: String
     let question: SurveyQuestion
@@ -69,12 +85,14 @@ struct Survey: Codable, Sendable {
     /// By option, how many of those chose it.
     var counts: [Int]
 
-    init(_ question: SurveyQuestion, modulus: String) {
+    var isOpen: Bool { status == .open }
+
+    init(_ question: SurveyQuestion, modulus: String, number: Int) {
         let lines =
             ["cairn/v1/survey", modulus, question.title, question.medicine ?? ""]
             + ["\(question.batch)"] + question.effects
         id = "\(Digest.sha256(Array(lines.joined(separator: "\n").utf8)))"
-        (self.question, self.modulus) = (question, modulus)
+        (self.question, self.modulus, self.number) = (question, modulus, number)
         counts = question.options.map { _ in 0 }
     }
 }
@@ -82,10 +100,13 @@ struct Survey: Codable, Sendable {
 struct SurveyList: Codable, Sendable {
     let surveys: [Survey]
 
-    /// Whether each id is its survey's fingerprint, and each subject has one key. A key that only
-    /// one patient gets would identify their answer.
+    /// Whether each id is its survey's fingerprint, and no two open surveys have one subject. A key
+    /// that only one patient gets would identify their answer.
     var isConsistent: Bool {
-        surveys.allSatisfy { $0.id == Survey($0.question, modulus: $0.modulus).id }
-            && Set(surveys.map(\.question.subject)).count == surveys.count
+        let subjects = surveys.filter(\.isOpen).map(\.question.subject)
+        return Set(subjects).count == subjects.count
+            && surveys.allSatisfy {
+                $0.id == Survey($0.question, modulus: $0.modulus, number: $0.number).id
+            }
     }
 }

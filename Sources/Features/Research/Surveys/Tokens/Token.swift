@@ -1,4 +1,3 @@
-import Identity
 import LedgerCore
 
 /// A patient's right to answer one survey. It exists only on their device.
@@ -13,14 +12,15 @@ struct Token: Codable, Sendable {
 
     init(for survey: Survey) throws {
         self.survey = survey.id
-        nonce = Hex.encode((0..<Self.nonceBytes).map { _ in UInt8.random(in: 0...255) })
-        let result = try BlindRSA.blind(survey.id + nonce, modulus: survey.modulus)
-        (blinded, inverse) = (result.blinded, result.inverse)
+        nonce = Hex.encode(Blinding.random(Self.nonceBytes))
+        let blinding = try Blinding(modulus: survey.modulus)
+        let secret = blinding.newInverse()
+        (blinded, inverse) = (try blinding.blind(survey.id + nonce, inverse: secret), secret)
     }
 
     mutating func finalize(_ blindSignature: String, modulus: String) throws {
-        signature = try BlindRSA.finalize(
-            blindSignature, of: survey + nonce, inverse: inverse ?? "", modulus: modulus)
+        signature = try Blinding(modulus: modulus)
+            .finalize(blindSignature, of: survey + nonce, inverse: inverse ?? "")
         (blinded, inverse) = (nil, nil)
     }
 }

@@ -5,11 +5,13 @@ import HTTPKit
 import HTTPTypes
 import Hummingbird
 import Identity
+import LedgerCore
 import NIOCore
 import NodeSupport
 import PeerAPI
 import Synchronization
 import Threads
+import Vault
 
 /// Passes a replica's writes to the primary over the peer port, and answers them there. Bodies are
 /// streamed both ways.
@@ -37,6 +39,8 @@ final class WriteForwarder: RequestForwarder, ClosableService {
     private static let primaryPaths = ["/api/v1/uploads", "/api/v1/erasures", "/api/v1/storage"]
     /// Break-glass access, which waits for no other node.
     private static let emergencyPath = "/api/v1/emergencies"
+    /// A write without credentials, forwarded without the client's address.
+    private static let anonymousPath = "/api/v1/surveys/answers"
     /// A write waits for a takeover.
     private static let takeover = Duration.seconds(10)
     /// A read waits for what the primary has already answered.
@@ -53,12 +57,14 @@ final class WriteForwarder: RequestForwarder, ClosableService {
 
     func forward(_ call: Call, from address: String) async throws -> Response? {
         let role = group.role
-        guard role != .alone, let caller = call.caller else { return nil }
+        guard role != .alone, let caller = call.caller ?? WriteForwarder.nobody(call) else {
+            return nil
+        }
         guard role == .replica else {
             await waitForLease()
             return nil
         }
-        let head = ForwardedHead(call.head, caller, address: address)
+        let head = ForwardedHead(call.head, caller, address: call.caller == nil ? "" : address)
         guard WriteForwarder.isWrite(call) else {
             let isElsewhere = await !isCurrent() || emergencies.contains(caller.person)
             guard isElsewhere, call.endpoint.traits.contains(.onRecords),
@@ -101,6 +107,14 @@ final class WriteForwarder: RequestForwarder, ClosableService {
             .unavailable,
             "neither a replica nor etcd has responded; the change is stored on this node only",
             hint: "check in a few seconds whether it took effect")
+    }
+
+    /// Fills the forwarded head of an anonymous write. The primary ignores it on an open route.
+    private static func nobody(_ call: Call) -> Caller? {
+        guard call.endpoint.pattern == anonymousPath else { return nil }
+        return Caller(
+            person: .random(), member: .random(), roles: [], tier: .bearer, key: nil,
+            evidence: .zero)
     }
 
     private static func isLocal(_ call: Call) -> Bool {

@@ -16,7 +16,18 @@ extension SurveysFeature: EndpointProvider {
         .json(
             SurveyRoutes.create, name: "createSurvey", permission: .roles([.administrator]),
             summary: "Opens a survey.", problems: [409, 422, 503, 507], bodyBytesMax: bodyBytesMax
-        ) { try SurveyHandler($0).service.create($1) },
+        ) { try await SurveyHandler($0).create($1) }.needingNetwork,
+        .json(
+            SurveyRoutes.close, name: "closeSurvey", permission: .roles([.administrator]),
+            summary: "Closes a survey, and deletes its unpublished answers.",
+            problems: [404, 422, 503, 507]
+        ) { try SurveyHandler($0).service.close($1.survey) },
+        // Not open, because a proof lists the network's people.
+        .json(
+            SurveyRoutes.prove, name: "proveSurvey", permission: patients,
+            summary: "A proof that the ledger has a survey's key under its number.",
+            problems: [404, 422, 503]
+        ) { try await SurveyHandler($0).proof(of: $1.survey) },
         .json(
             SurveyRoutes.issue, name: "issueSurveyToken", permission: patients,
             traits: [.onRecords], summary: "Signs your one blinded token. Safe to repeat.",
@@ -25,7 +36,7 @@ extension SurveysFeature: EndpointProvider {
         .json(
             SurveyRoutes.answer, name: "answerSurvey", permission: .open,
             summary: "Spends a token on an answer. Safe to repeat.",
-            problems: [404, 422, 503, 507], bodyBytesMax: bodyBytesMax
+            problems: [404, 410, 422, 503, 507], bodyBytesMax: bodyBytesMax
         ) { try SurveyHandler($0).service.count($1) },
         .page(
             "/surveys", name: "surveyTokensPage", permission: patients,

@@ -7,6 +7,7 @@ import HTTPKit
 import Identity
 import LedgerCore
 import NodeSupport
+import Proofs
 import RecordStore
 
 /// Decides from a patient's own records which surveys they may answer.
@@ -14,6 +15,17 @@ struct SurveyHandler: RouteHandler {
     let context: RouteContext
 
     var service: SurveyService { services[SurveyService.self] }
+
+    func create(_ question: SurveyQuestion) async throws -> Survey {
+        try await service.create(question, by: caller)
+    }
+
+    func proof(of id: String) async throws -> SurveyProof {
+        let record = try Survey.record(numbered: service.survey(id).number)
+        return SurveyProof(
+            proof: Hex.encode(try await node.proofs.proof(ofAny: record, version: 1, opening: true))
+        )
+    }
 
     func issue(_ request: SurveyTokenRequest) async throws -> SurveyTokenResponse {
         let survey = try service.survey(request.survey)

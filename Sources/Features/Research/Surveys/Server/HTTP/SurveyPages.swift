@@ -54,7 +54,8 @@ extension SurveyHandler {
     private func page(_ lead: String, _ surveys: [Survey], action: (Survey, inout HTML) -> Void)
         async -> Response
     {
-        await page(title: localized("Surveys"), kind: "form") { html in
+        let surveys = surveys.filter(\.isOpen) + surveys.filter { !$0.isOpen && $0.answers > 0 }
+        return await page(title: localized("Surveys"), kind: "form") { html in
             html.paragraph(lead, style: "lead")
             html.paragraph(
                 localized(
@@ -65,7 +66,14 @@ extension SurveyHandler {
             if surveys.isEmpty { html.element("p", localized("There are no surveys for you.")) }
             for survey in surveys {
                 html.section(Local.isolated(survey.question.title), id: survey.id) { html in
-                    action(survey, &html)
+                    html.paragraph(
+                        localized("Survey number \(survey.number), the same for everybody."),
+                        style: "quiet")
+                    if survey.isOpen {
+                        action(survey, &html)
+                    } else {
+                        html.element("p", localized("This survey is closed."))
+                    }
                     results(survey, &html)
                 }
             }
@@ -78,6 +86,10 @@ extension SurveyHandler {
             ? localized("Rating, from 1 (very poor) to 5 (very good)") : localized("Side effects")
     }
 
+    private func label(_ option: String) -> String {
+        option == SurveyQuestion.noEffect ? localized("None of these") : Local.isolated(option)
+    }
+
     private func form(_ question: SurveyQuestion, _ html: inout HTML) {
         html.element("form", [("class", "form"), ("autocomplete", "off")]) { html in
             html.element("fieldset", [("class", "field")]) { html in
@@ -86,7 +98,7 @@ extension SurveyHandler {
                 for option in question.options {
                     html.element("label", [("class", "option")]) { html in
                         html.void("input", [("type", type), ("name", "choice"), ("value", option)])
-                        html.text(Local.isolated(option))
+                        html.text(label(option))
                     }
                 }
             }
@@ -103,15 +115,7 @@ extension SurveyHandler {
             style: "quiet")
         if answers > 0 {
             html.element("h3", caption(survey.question))
-            html.facts(zip(survey.question.options, survey.counts).map { ($0, "\($1)") })
-        }
-        html.element("details") { html in
-            html.element("summary", localized("Survey code, the same for everybody"))
-            html.element("code", [("dir", "ltr")]) { html in
-                for start in stride(from: 0, to: survey.id.count, by: 32) {
-                    html.text(survey.id.dropFirst(start).prefix(32) + " ")
-                }
-            }
+            html.facts(zip(survey.question.options, survey.counts).map { (label($0), "\($1)") })
         }
     }
 }
