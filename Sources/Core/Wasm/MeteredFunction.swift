@@ -15,15 +15,25 @@ struct MeteredFunction {
     /// The globals that follow the module's own.
     enum Global: Int, CaseIterable { case fuel, fault, depth, scratch }
 
+    private struct Block {
+        var isRegion = false
+        /// The paths that meet at its label.
+        var edges = 1
+        /// The locals that are set within it.
+        var assigned: Set<Int> = []
+    }
+
     private(set) var body: [UInt8] = []
-    private(set) var weight = 0
+    private var weight = 0
+    /// At most so many operands have the phi nodes that the compiler makes of locals.
+    private var phiOperands = 0
     private var reader: WasmReader
     private let globals: Int
     private let pagesMax: Int
     /// With the parameters. One more is added, for the depth.
     private var locals: Int
-    /// For each open block, whether it is a region.
-    private var blocks: [Bool] = []
+    /// The open ones.
+    private var blocks: [Block] = []
     private var regions: [(placeholder: Int, weight: Int)] = []
 
     private static let entryWeight = 16
@@ -31,6 +41,9 @@ struct MeteredFunction {
     private static let heavy = 8
     /// A branch or a join may move every local.
     private var branchWeight: Int { 1 + locals / 16 }
+    /// Register allocation can take time quadratic in both measures. Up to a weight of 2,000, the
+    /// linear passes take longer.
+    var compileCost: Int { weight * (weight + 2_000) + phiOperands * phiOperands }
 
     init(_ code: ArraySlice<UInt8>, parameters: Int, globals: Int, pagesMax: Int) throws {
         reader = WasmReader(rest: code)
@@ -70,10 +83,14 @@ struct MeteredFunction {
         let weight = try operands(of: opcode)
         body += start[..<reader.rest.startIndex]
         switch opcode {
-        case Opcode.block, Opcode.if: blocks.append(false)
+        case Opcode.block: blocks.append(Block())
+        case Opcode.if: blocks.append(Block(edges: 2))
         case Opcode.loop: beginRegion()
         case Opcode.end:
-            guard blocks.removeLast() else { break }
+            let block = blocks.removeLast()
+            phiOperands += block.edges * block.assigned.count
+            blocks[blocks.count - 1].assigned.formUnion(block.assigned)
+            guard block.isRegion else { break }
             let region = regions.removeLast()
             fill(region.placeholder, region.weight)
         case Opcode.memoryGrow:
@@ -94,7 +111,10 @@ struct MeteredFunction {
             return branchWeight + (opcode == Opcode.loop ? Self.heavy : 0)
         case 0x0c, 0x0d, 0x0e:  // br, br_if, br_table
             let targets = opcode == 0x0e ? try reader.count(of: "branch targets") + 1 : 1
-            for _ in 0..<targets { try reader.index(below: blocks.count) }
+            for _ in 0..<targets {
+                let label = try blocks.count - 1 - reader.index(below: blocks.count)
+                blocks[label].edges += 1
+            }
             return targets * branchWeight
         case Opcode.call, Opcode.callIndirect:
             try reader.number()
@@ -105,7 +125,9 @@ struct MeteredFunction {
         case 0x1c:  // select with a type
             try reader.expect(1, else: InvalidModule.malformed.message)
             try reader.valueType()
-        case Opcode.localGet...Opcode.localTee: try reader.index(below: locals)
+        case Opcode.localGet...Opcode.localTee:
+            let local = try reader.index(below: locals)
+            if opcode != Opcode.localGet { blocks[blocks.count - 1].assigned.insert(local) }
         case Opcode.globalGet, Opcode.globalSet: try reader.index(below: globals)
         case 0x28...0x3e:  // loads and stores: alignment and offset
             try reader.index(below: 4)
@@ -159,7 +181,7 @@ struct MeteredFunction {
     // MARK: The added code
 
     private mutating func beginRegion() {
-        blocks.append(true)
+        blocks.append(Block(isRegion: true))
         get(.fuel)
         let place = placeholder(Opcode.i64Const)
         regions.append((place, 0))

@@ -6,7 +6,7 @@ package struct MeteredModule {
     /// The exported functions without parameters and results, sorted.
     package private(set) var methods: [String] = []
     /// Of all functions.
-    private var weight = 0
+    private var compileCost = 0
     private(set) var bytes = MeteredModule.header
     /// The price of a new instance: its memory, table, globals and segments.
     private(set) var instanceFuel = 0
@@ -200,9 +200,10 @@ package struct MeteredModule {
             let function = try MeteredFunction(
                 reader.sized(), parameters: type.parameters.count, globals: globals,
                 pagesMax: pagesMax)
-            weight += function.weight
-            guard weight <= WasmLimit.moduleWeight else {
-                throw InvalidModule("it has too much code to compile; optimise for size")
+            compileCost += function.compileCost
+            guard compileCost <= WasmLimit.compileCost else {
+                throw InvalidModule(
+                    "it has too much code to compile; optimise for size, or split large functions")
             }
             content += function.body.lengthPrefixed
         }

@@ -2,7 +2,7 @@
 /// new version of the `programs` contract.
 ///
 /// *Weight* measures code: about one unit for each instruction (`MeteredFunction`). It bounds the
-/// time to run and to compile a function, and the size of its native stack frame.
+/// time to run a function, and the size of its native stack frame.
 package enum WasmLimit {
     /// Fits into one intent.
     package static let codeBytes = 384 << 10
@@ -14,9 +14,9 @@ package enum WasmLimit {
     static let methods = 64
     static let parameters = 32
     static let locals = 1_024
-    /// Compiling can take time quadratic in the size of one function.
     static let functionWeight = 20_000
-    static let moduleWeight = 300_000
+    /// The sum of `MeteredFunction.compileCost`. A block may have to wait for the compiler.
+    static let compileCost = 600_000_000
     /// The sum over the functions that have been entered and have not returned.
     static let stackWeight = 250_000
     /// A new page takes 2^14 units of fuel.

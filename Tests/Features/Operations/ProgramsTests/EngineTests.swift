@@ -100,13 +100,31 @@ struct EngineTests {
             ("(memory 1) (func (local.set 0 (i32.const 0)))", "well-formed"),
             ("(memory 1) (func i32.add)", "not valid"),
             ("(memory 1) (func \(long) \(long))", "too large"),
-            ("(memory 1)" + String(repeating: "(func \(long))", count: 16), "too much code"),
+            ("(memory 1)" + String(repeating: "(func \(long))", count: 2), "too much code"),
         ]
         for (text, words) in cases {
             let code = try Guest.assemble(#"(module \#(text) (func (export "run")))"#)
             let error = #expect(throws: InvalidProgram.self) { try Program(code: code) }
             #expect(error?.message.contains(words) == true, "\(words): \(error?.message ?? "")")
         }
+    }
+
+    /// Such a function is light, and would hold a block for long while it is compiled.
+    @Test(arguments: [("local.get 0 if ", "end "), ("local.get 0 br_if 0 ", "")])
+    func manyPathsThatMergeManyLocalsAreRefused(before: String, after: String) throws {
+        func check(_ instruction: String) throws {
+            let body = [
+                "(local", String(repeating: "i32 ", count: 13), ") block",
+                String(repeating: before, count: 2_000),
+                (0..<13).map { "i32.const 1 \(instruction) \($0) drop " }.joined(), "unreachable",
+                String(repeating: after, count: 2_000), "end",
+            ].joined(separator: " ")
+            let code = try Guest.assemble(#"(module (memory 1) (func (export "a") \#(body)))"#)
+            _ = try MeteredModule(code, imports: [])
+        }
+        try check("local.get")
+        let error = #expect(throws: InvalidModule.self) { try check("local.tee") }
+        #expect(error?.message.contains("too much code to compile") == true)
     }
 
     /// An `ExecutionFailure` here would halt every node.
