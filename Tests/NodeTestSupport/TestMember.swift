@@ -11,6 +11,7 @@ import Logging
 import NodeSupport
 import PeerAPI
 import RecordStore
+import Replication
 import ServiceLifecycle
 import Synchronization
 import struct LedgerCore.Digest
@@ -22,6 +23,8 @@ final class TestMember: Sendable {
     private let process: Mutex<Process>
     /// `--offline-writes`, from its next start on.
     let takesOfflineWrites = Mutex(false)
+    /// `--slow-link`, likewise.
+    let hasSlowLink = Mutex(false)
 
     /// `--notice-host` for the nodes that start from now on.
     static let noticeHosts = Mutex<Set<String>>([])
@@ -123,7 +126,8 @@ final class TestMember: Sendable {
 
     func start() async throws {
         let started = try await TestMember.run(
-            node.configuration, clock, offlineWrites: takesOfflineWrites.withLock { $0 })
+            node.configuration, clock, offlineWrites: takesOfflineWrites.withLock { $0 },
+            slowLink: hasSlowLink.withLock { $0 })
         process.withLock { $0 = started }
     }
 
@@ -145,12 +149,14 @@ final class TestMember: Sendable {
     }
 
     private static func run(
-        _ configuration: NodeConfiguration, _ clock: HandClock, offlineWrites: Bool = false
+        _ configuration: NodeConfiguration, _ clock: HandClock, offlineWrites: Bool = false,
+        slowLink: Bool = false
     ) async throws
         -> Process
     {
         let node = try await CairnNode.open(configuration, clock: { clock.now() })
         if offlineWrites { try node.allowOfflineWrites() }
+        node.consortium.peers.isLinkSlow = slowLink
         var logger = Logger(label: "test")
         logger.logLevel = .error
         let listening = try PeerListening(listen: "127.0.0.1:0", url: nil)

@@ -22,9 +22,12 @@ final class ProxiedOrdering: Sendable {
         var progress = 0
         /// Whether the proxy has taken a submission since the last progress.
         var owesBlock = false
+        /// Set while a private channel does without a proxy.
+        var direct: EtcdOrdering?
     }
 
     private struct Stalled: Error {}
+    private struct Answered: Error {}
 
     private static let pause = Duration.milliseconds(500)
     /// After a peer has answered and been of no use.
@@ -34,9 +37,10 @@ final class ProxiedOrdering: Sendable {
 
     init(_ source: PeerCatchUp) { self.source = source }
 
-    var status: ConsortiumStatus { shared.withLock { $0.status } }
+    var status: ConsortiumStatus { shared.withLock { $0.direct?.status ?? $0.status } }
 
     func forward(_ bytes: [UInt8]) async -> FollowedOrdering.Forwarded {
+        if let direct = shared.withLock({ $0.direct }) { return await direct.forward(bytes) }
         guard let proxy = shared.withLock({ $0.proxy }), let dialer = source.peers.dialer else {
             return .uncertain
         }
@@ -46,7 +50,7 @@ final class ProxiedOrdering: Sendable {
     }
 
     /// Keeps to one proxy across cuts, since it has the transfers that broke off. Runs until it is
-    /// cancelled.
+    /// cancelled, or needs a new `etcd`.
     func run(_ etcd: EtcdOrdering, _ dialer: PeerDialer) async throws {
         var (last, useless) = (PeerAddress?.none, Set<PeerAddress>())
         while true {
@@ -55,6 +59,8 @@ final class ProxiedOrdering: Sendable {
             if let proxy = candidates.first(where: { $0 == last }) ?? candidates.first {
                 last = proxy
                 if await !use(proxy, dialer) { useless.insert(proxy) }
+            } else if source.peers.parent != nil {
+                return try await runDirectly(etcd, dialer)
             } else if reached.isEmpty {
                 disconnect("no peer is reachable, and --slow-link needs one to reach etcd")
             } else {
@@ -64,6 +70,29 @@ final class ProxiedOrdering: Sendable {
                 try await Task.sleep(for: Self.refusalPause)
             }
             try await Task.sleep(for: Self.pause)
+        }
+    }
+
+    /// Only a private channel's members have its blocks, and it may be that none can be a proxy.
+    private func runDirectly(_ etcd: EtcdOrdering, _ dialer: PeerDialer) async throws {
+        shared.withLock { $0.direct = etcd }
+        defer {
+            shared.withLock { $0.direct = nil }
+            disconnect("changing from etcd to a peer")
+        }
+        try await race({ await etcd.run() }, { try await self.waitForProxy(dialer) })
+    }
+
+    private func waitForProxy(_ dialer: PeerDialer) async throws {
+        while true {
+            try await Task.sleep(for: Self.stallTime)
+            for (peer, head) in await source.survey(dialer) {
+                do {
+                    try await dialer.stream(peer, head.height + 1, true) { _ in throw Answered() }
+                } catch {
+                    if error is Answered { return }
+                }
+            }
         }
     }
 
