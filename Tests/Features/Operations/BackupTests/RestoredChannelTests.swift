@@ -1,18 +1,26 @@
-import Backup
+@testable import Backup
 import Contracts
+import Etcd
+import EtcdOrdering
 import FeatureKit
 import Foundation
 import Identity
 import LedgerCore
 import LedgerRuntime
+import LocalEtcd
 import NodeSupport
 @testable import NodeTestSupport
 import Proofs
+import Replication
+import Synchronization
+import TestSupport
 import Testing
 
 /// The clinic follows `main` and orders the channel, so only the channel itself can stop a fork.
 @Suite("A restored node forks no private channel", .timeLimit(.minutes(5)))
 struct RestoredChannelTests {
+    private static let marker = Array("a price that only the members know".utf8)
+
     @Test func itOrdersOnlyFromTheNewestBlock() async throws {
         try await TestNetwork.with(["Hospital", "Clinic"]) { network in
             let (hospital, clinic) = (network[0], network[1])
@@ -50,6 +58,9 @@ struct RestoredChannelTests {
             try await network.start(clinic)
             try await addBlock(network)
 
+            try await network.stop(clinic)
+            try onlyItsKeysOpenTheChannel(clinic)
+
             // A lost folder must not take the channel out of the backup too.
             try await network.stop(hospital)
             try FileManager.default.removeItem(atPath: hospital.directory.channel("trade").path)
@@ -58,10 +69,81 @@ struct RestoredChannelTests {
         }
     }
 
+    /// On etcd, the pharmacy first has the maker as its proxy, then none, then the maker again.
+    @Test(.enabled(if: Soak.isOn && LocalEtcd.isInstalled), arguments: [false, true])
+    func membersAreRestoredAlsoOverSlowLinks(onEtcd: Bool) async throws {
+        let folder = try TestFolder()
+        let etcd = try LocalEtcd(folder: folder.path + "/etcd", count: 1)
+        defer { withExtendedLifetime(folder) { etcd.stop() } }
+        if onEtcd { try await etcd.start() }
+        try await TestNetwork.with(["Rival", "Maker", "Pharmacy"]) {
+            guard onEtcd else { return }
+            $0.founding.etcd = etcd.endpoints
+            $0.etcd = EtcdSettings(
+                endpoints: etcd.endpoints, authority: etcd.authority, certificate: etcd.certificate,
+                key: etcd.key)
+        } _: { network in
+            let (maker, pharmacy) = (network[1], network[2])
+            let both = [maker, pharmacy]
+            func trade() async throws {
+                for (member, ledger) in zip(both, try await network.settle("trade", both)) {
+                    try await network.eventually("it orders") { try await orders(member) }
+                    let leaf = ledger.engine.head.tip.log.size - 1
+                    #expect(try await ledger.finality.wait(covering: leaf, atMostMs: 60_000) != nil)
+                }
+            }
+            pharmacy.hasSlowLink.withLock { $0 = true }
+            try await network.restart(pharmacy)
+            for member in both { try backUp(member, as: "before") }
+            try await network.channel("trade", both)
+            for member in both { try backUp(member, as: "old") }
+            try await trade()
+            for backup in ["old", "before"] {
+                maker.hasSlowLink.withLock { $0 = backup == "old" }
+                for member in [pharmacy, maker] {
+                    try await network.stop(member)
+                    try restore(member, from: backup)
+                    try await network.start(member)
+                    try await trade()
+                }
+            }
+            try await network.eventually("the maker is the proxy again") {
+                !onEtcd
+                    || pharmacy.node.ledgers["trade"]?.consortium.status?.endpoint == maker.peerURL
+            }
+            try await trade()
+        }
+    }
+
+    private func onlyItsKeysOpenTheChannel(_ member: TestMember) throws {
+        // Of several parts, and before the last segment, so that it is copied only once.
+        let path = member.directory.channel("trade").chain + "/0"
+        let content = Data(count: 2 << 20) + Data(Self.marker)
+        try content.write(to: URL(filePath: path))
+        let target = BackupTarget(path: member.directory.path + "-new")
+        func objects(_ isWanted: (String) -> Bool) throws -> [String] {
+            try backUp(member, as: "new")
+            return try #require(try target.read()).files.filter { isWanted($0.path) }
+                .compactMap { Digest($0.digest).map(target.object) }
+        }
+        let large = try objects(path.hasSuffix)
+        let all = try objects { _ in true }
+        #expect(all.contains(large[0]))
+        for object in all {
+            #expect(try Data(contentsOf: URL(filePath: object)).range(of: Data(Self.marker)) == nil)
+        }
+        try restore(member, from: "new")
+        #expect(FileManager.default.contents(atPath: path) == content)
+
+        try FileHandle(forWritingAtPath: large[0])?.write(contentsOf: Self.marker)
+        let error = #expect(throws: NodeError.self) { try restore(member, from: "new") }
+        #expect(error?.message.hasSuffix("chain/0 was altered") == true)
+    }
+
     /// Whether a transaction gets into a block, which a refused one does too.
     private func orders(_ member: TestMember, on channel: String = "trade") async throws -> Bool {
         let refused = await #expect(throws: SharingParty.Refused.self) {
-            try await member.administrator.stamp("channels", [0], on: channel)
+            try await member.administrator.stamp("channels", Self.marker, on: channel)
         }
         return refused?.reason == RefusalReason.malformed.rawValue
     }

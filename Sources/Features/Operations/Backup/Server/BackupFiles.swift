@@ -66,12 +66,16 @@ package struct BackupTarget {
     }
 
     /// Copies the first bytes of a file, all that are there now, and gives what was copied.
-    func take(_ input: FileStream) throws -> (bytes: UInt64, digest: Digest) {
+    func take(_ input: FileStream, _ cipher: ChannelCipher?) throws -> (
+        bytes: UInt64, digest: Digest
+    ) {
         let draft = "\(objects)/\(Identifier.random()).partial"
         let output = try FileStream(creating: draft)
         var isKept = false
         defer { if !isKept { unlink(draft) } }
-        let (digest, bytes) = try input.digest(upTo: input.size, passingTo: output.write)
+        let (digest, bytes) =
+            try cipher?.encrypt(input, to: output)
+            ?? input.digest(upTo: input.size, passingTo: output.write)
         let place = object(digest)
         // One that was cut short there is replaced.
         if !holds(digest, bytes: bytes) {

@@ -93,8 +93,8 @@ package struct BackupWriter: Sendable {
         }
         let generation = Identifier.random()
         let head = KeysBackup.head(identity, createdMs: createdMs, generation: generation)
-        var list = FileList(source: source, target: target, before: before)
-        try list.addAll(of: features, identity)
+        var list = FileList(source: source, target: target, before: before, identity: identity)
+        try list.addAll(of: features)
         var manifest = WireBackupManifest()
         // The keys first: with newer ones an older list can be restored, not the other way round.
         let rows = try keep(head, &manifest)

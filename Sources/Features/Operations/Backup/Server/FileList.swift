@@ -7,11 +7,16 @@ import Vault
 struct FileList {
     private let source: DataDirectory
     private let target: BackupTarget
+    private let identity: NodeIdentity
     private let known: [String: WireBackupFile]
     private(set) var files: [WireBackupFile] = []
     private(set) var copiedBytes: UInt64 = 0
 
-    init(source: DataDirectory, target: BackupTarget, before: WireBackupManifest?) {
+    init(
+        source: DataDirectory, target: BackupTarget, before: WireBackupManifest?,
+        identity: NodeIdentity
+    ) {
+        self.identity = identity
         self.source = source
         self.target = target
         known = Dictionary(
@@ -19,7 +24,7 @@ struct FileList {
     }
 
     /// Adds everything but keys, in the order that ``Backup`` promises.
-    mutating func addAll(of features: [any Feature.Type], _ identity: NodeIdentity) throws {
+    mutating func addAll(of features: [any Feature.Type]) throws {
         let folders = features.all((any BackupParticipant.Type).self).flatMap { $0.backupFolders }
         // First, so that the copy has the founding and the secret of each.
         let channels = try channelNames()
@@ -33,7 +38,7 @@ struct FileList {
         where store.declaration.isBackedUp {
             try add(store)
         }
-        for file in features.siteFiles { try add(file, identity) }
+        for file in features.siteFiles { try add(file) }
         // Before all that it names.
         try addFolder("chain") { !$0 }
         try add("snapshot.cairn", isFixed: true, mayLack: true)
@@ -98,7 +103,7 @@ struct FileList {
         }
     }
 
-    private mutating func add(_ file: SiteFile, _ identity: NodeIdentity) throws {
+    private mutating func add(_ file: SiteFile) throws {
         guard file.isSecret else { return try add(file.name, isFixed: false, mayLack: true) }
         guard let encrypted = try file.encrypted(in: source, identity) else { return }
         try add(encrypted, as: file.backupName)
@@ -127,13 +132,14 @@ struct FileList {
         let place = "\(source.path)/\(path)"
         if mayLack, FileSystem.isAbsent(place) { return }
         let input = try FileStream(reading: place)
-        if isFixed, let earlier = known[path], earlier.bytes == (try input.size),
+        let (cipher, size) = (ChannelCipher(path, identity), try input.size)
+        if isFixed, let earlier = known[path], earlier.bytes == cipher?.encryptedSize(size) ?? size,
             let digest = Digest(earlier.digest), target.holds(digest, bytes: earlier.bytes)
         {
             files.append(earlier)
             return
         }
-        let taken = try target.take(input)
+        let taken = try target.take(input, cipher)
         copiedBytes += taken.bytes
         list(path, bytes: taken.bytes, taken.digest)
     }

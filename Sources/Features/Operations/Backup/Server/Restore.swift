@@ -143,7 +143,13 @@ package struct Restore: Sendable {
             throw damaged("the content of \(file.path) is missing")
         }
         let output = try create(file.path, in: draft)
-        guard try input.digest(passingTo: output.write) == (digest, file.bytes) else {
+        let read: (Digest, UInt64)? =
+            if let cipher = try ChannelCipher(file.path, NodeIdentity.open(draft)) {
+                try cipher.decrypt(input, to: output)
+            } else {
+                try input.digest(passingTo: output.write)
+            }
+        guard let read, read == (digest, file.bytes) else {
             throw damaged("the content of \(file.path) was altered")
         }
         try output.sync()
