@@ -138,6 +138,7 @@ struct UpgradeTests {
         #expect(before.contains { $0.hasPrefix("approvals not active") })
         let pause = try await node.server.run(["network", "pause", "records"])
         #expect(pause.exit == 3 && pause.stderr.contains("unknown-contract"), "\(pause)")
+        #expect(pause.stderr.contains("cairn network activate"), "\(pause)")
 
         let written = try await node.write("Later")
         #expect(written.status == 201)

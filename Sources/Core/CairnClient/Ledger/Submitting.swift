@@ -189,8 +189,8 @@ enum PeopleHint {
         case "key-revoked": "this wallet's key was revoked; use another wallet"
         case "outside-window": "compare this machine's clock with the server's"
         case "unknown-contract":
-            "the ledger does not run this contract; `cairn network contracts` shows what it runs, "
-                + "and activating a version requires signatures from most members' administrators"
+            "the ledger does not run this contract yet: upgrade every member's node, then run "
+                + "`cairn network activate`; `cairn network contracts` shows what it runs"
         case "version-not-active":
             "`cairn network contracts` shows which versions the ledger runs"
         case "contract-paused": "the members have paused this contract; wait until they resume it"
