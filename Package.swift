@@ -284,7 +284,7 @@ let features = [
         .operations, "Programs", uses: ["Wasm"], [.contract, .assets, .tests], settings: unoptimised
     ),
     Feature(
-        .operations, "PublicAnchor", uses: ["CEthereum", "Genomes", "Studies"],
+        .operations, "PublicAnchor", uses: ["CEthereum", "Genomes", "Insurance", "Studies"],
         settings: unoptimised),
     Feature(.operations, "Replicas", uses: ["Erasure"]),
     Feature(.operations, "SampleLogin", [.assets], settings: unoptimised),

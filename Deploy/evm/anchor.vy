@@ -86,15 +86,16 @@ def lock(hash: bytes32, deadline: uint256):
 @external
 def redeem(preimage: bytes32, amount: uint256):
     hash: bytes32 = sha256(preimage)
-    assert msg.sender == self.owner and self.locks[hash][amount].state == LOCKED
+    entry: Lock = self.locks[hash][amount]
+    assert entry.state == LOCKED and msg.sender in [self.owner, entry.payer]
     self.locks[hash][amount].state = PAID
-    raw_call(msg.sender, b"", value=amount)
+    raw_call(self.owner, b"", value=amount)
 
 
 @external
 def refund(hash: bytes32, amount: uint256):
     entry: Lock = self.locks[hash][amount]
-    assert entry.state == LOCKED and block.timestamp > entry.expiry
+    assert entry.state == LOCKED and msg.sender == entry.payer and block.timestamp > entry.expiry
     self.locks[hash][amount].state = REFUNDED
     raw_call(entry.payer, b"", value=amount)
 

@@ -7,7 +7,7 @@ block that can stay behind, and faults, all steered by the methods that begin wi
 import json
 import sys
 import threading
-from http.server import BaseHTTPRequestHandler, HTTPServer
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import rlp
 from eth_tester import EthereumTester, PyEVMBackend
@@ -17,6 +17,8 @@ rich = tester.get_accounts()[0]
 settings = {"price": 2 * 10**9, "holds": False, "down": False, "finalized": None}
 pool = {}
 received = []
+hanging = threading.Event()
+turn = threading.Lock()
 
 
 def height(name):
@@ -76,6 +78,7 @@ METHODS = {
     ),
     "test_set": lambda name, value=None: settings.update({name: value}),
     "test_received": lambda: received,
+    "test_hanging": hanging.is_set,
     "test_freeze": freeze,
     "test_reorganise": reorganise,
     "test_wait": wait,
@@ -100,9 +103,15 @@ class Handler(BaseHTTPRequestHandler):
     def do_POST(self):
         request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         if settings["down"] and request["method"].startswith("eth_"):
+            if settings["down"] == "hangs":
+                self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n{")
+                hanging.set()
+                self.rfile.read()
+                hanging.clear()
             return
         try:
-            answer = {"result": METHODS[request["method"]](*request["params"])}
+            with turn:
+                answer = {"result": METHODS[request["method"]](*request["params"])}
         except Exception as error:
             # With the path, as a careless provider might: it is the API key.
             answer = {"error": {"code": -32000, "message": f"{self.path}: {error}"}}
@@ -117,7 +126,7 @@ class Handler(BaseHTTPRequestHandler):
         pass
 
 
-server = HTTPServer(("127.0.0.1", 0), Handler)
+server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
 threading.Thread(target=server.serve_forever, daemon=True).start()
 print(server.server_port, flush=True)
 sys.stdin.read()

@@ -84,9 +84,17 @@ struct VerifyCommand: AsyncParsableCommand {
 
     func validate() throws {
         if anchorRPC != nil || anchorContract != nil || anchorConfirmations != nil {
-            guard anchorRPC != nil, anchorContract != nil, proof != nil, evidence == nil else {
+            guard anchorRPC != nil, proof != nil, evidence == nil else {
+                throw ValidationError("specify --anchor-rpc URL with --proof FILE")
+            }
+            let missing = [
+                (trust, "--trust FILE (from `cairn network keys`)"),
+                (anchorContract, "--anchor-contract ADDRESS (from `cairn anchor status`)"),
+            ].filter { $0.0 == nil }.map(\.1)
+            guard missing.isEmpty else {
                 throw ValidationError(
-                    "specify --anchor-rpc URL with --anchor-contract ADDRESS and --proof FILE")
+                    "add \(missing.joined(separator: " and ")); ask a member that you trust, "
+                        + "because anybody can found a network and anchor it")
             }
         }
         if evidence != nil {

@@ -1,18 +1,20 @@
 package import CairnClient
 package import FeatureKit
+import MemberCalls
 import NodeSupport
 import Studies
 
 /// Final checkpoints and hash-locked payments on an EVM chain.
 package enum PublicAnchorFeature: NodeFeature, StoreOwner {
-    package static let requiredServices: [any Sendable.Type] = [StudyService.self]
+    package static let requiredServices: [any Sendable.Type] = [
+        MemberCalls.self, StudyService.self,
+    ]
     package static let stores = [AnchorAccount.declaration, Payment.declaration]
 
     package static func open(_ context: NodeContext) throws {
-        context.services.add(
-            AnchorStores(
-                account: try FeatureStore(AnchorAccount.declaration, context),
-                payments: try FeatureStore(Payment.declaration, context)))
+        let stores = try AnchorStores(context)
+        context.services.add(stores)
+        context.services.add(ClaimLocks(stores: stores, services: context.services))
     }
 
     /// Makes a node anchor once it runs. Without this it has no key and no worker.

@@ -291,6 +291,7 @@ extension InsuranceService {
             guard entry.payment == .sent else {
                 throw Self.conflict(entry, "the insurer has signed no payment")
             }
+            try await requireOutOfEscrow(id, entry)
             try await act(.confirm(entry.approval), on: id, for: reader.request.caller.person)
         }
         return try await claim(reader, text)

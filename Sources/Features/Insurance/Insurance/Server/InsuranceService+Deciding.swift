@@ -285,7 +285,8 @@ private struct DecisionDraft {
             kind: review == nil ? .adjudicated : .decided, atMs: nowMs,
             text: review?.note.isEmpty == false ? review?.note : nil)
         return ClaimOutcome(
-            salt: InsuranceService.salt(), patientName: file.submission.insured.name,
+            salt: earlier?.salt ?? InsuranceService.salt(),
+            patientName: file.submission.insured.name,
             policy: policy.map { "\($0.id)" }, planName: plan.name, officer: "\(officer.person)",
             adjudication: result, events: (earlier?.events ?? []) + [event])
     }

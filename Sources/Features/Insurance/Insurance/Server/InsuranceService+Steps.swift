@@ -80,8 +80,11 @@ extension InsuranceService {
             file.outcome = try JSONEncoder().encode(outcome)
             var transfer = WireInsuranceTransfer()
             transfer.approval = entry.approval
+            let nonce = try await escrow()?
+                .nonce(releasing: ClaimPayment(entry, outcome), reference: text)
             let next = try nextVersion(of: file, id, entry, by: officer)
             transfer.file = next.named
+            if let nonce { return try await release(transfer, on: id, nonce: nonce, next.records) }
             try await act(.pay(transfer), on: id, for: officer.person, writing: next.records)
         }
         return try await claim(reader, id)

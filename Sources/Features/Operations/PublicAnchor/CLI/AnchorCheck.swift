@@ -63,6 +63,7 @@ extension PublicAnchorFeature: PublicAnchorVerifier {
             "the proof is valid, but leads to no anchor that covers it",
             hint:
                 "the newest final anchor has \(try await contract.size()) leaves; once one covers "
-                + "the record, request the proof again with `cairn proof --since LEAVES`")
+                + "the record, request the proof again with `cairn proof --since LEAVES`. "
+                + "A node that refuses is behind, or has lost anchored blocks")
     }
 }

@@ -2,10 +2,15 @@ package import ArgumentParser
 package import CLIKit
 import CairnClient
 import Contracts
+import Crypto
+import FoundationEssentials
 import HTTPKit
+import Identity
 import LedgerCore
 import NodeSupport
 import StudiesContract
+
+import struct LedgerCore.Digest
 
 extension PublicAnchorFeature: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
@@ -18,8 +23,8 @@ struct AnchorCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         "anchor", "Show the public anchor, and pay by hash lock.",
         discussion: "The node needs --anchor-rpc. See docs/guides/public-anchor.md.",
-        examples: "status", "invoice 0.25 --claim 9c2e…",
-        subcommands: [Status.self, Bill.self, Lock.self, Withdraw.self])
+        examples: "status", "lock 0.25 --claim 9c2e…",
+        subcommands: [Status.self, Bill.self, Lock.self, Withdraw.self, Redeploy.self])
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
@@ -33,53 +38,79 @@ struct AnchorCommand: ParsableCommand {
 
     struct Bill: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            "anchor invoice", "Ask for a payment for a claim or a genome, or collect it.",
-            examples: "0.25 --claim 9c2e…", "0.1 --patient 41 --study Genes --collect")
+            "anchor invoice", "Offer your genome to a study for a payment, or collect that.",
+            examples: "0.1 --patient 41 --study Genes", "0.1 --patient 41 --study Genes --collect")
 
         @Argument(help: "The amount, in the chain's currency.") var amount: String
-        @Option(help: "The id of an approved claim.") var claim: String?
-        @Option(help: "The id of the Patient whose genome is offered.") var patient: String?
-        @Option(help: "The study to which it is offered.") var study: String?
-        @Flag(help: "Once it is locked: confirm the claim's payment, or consent to the study.")
+        @Option(help: "The id of the Patient whose genome is offered.") var patient: String
+        @Option(help: "The study to which it is offered.") var study: String
+        @Flag(help: "Once the amount is locked: consent to the study, which releases it.")
         var collect = false
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
             try await server.withClient { client, wallet in
-                var request = InvoiceRequest(
-                    amount: amount, claim: claim, patient: patient, study: study, collect: collect)
-                if collect,
-                    let hex = try await client.answer(to: AnchorRoutes.invoice.call(body: request))
-                        .intent
-                {
-                    var act = CollectedAct(try Intent(bytes: Hex.decode(hex) ?? []))
-                    guard study != nil, act.intent.contract == Contracts.Name.studies.rawValue
-                    else {
-                        throw ClientError.unexpected(what: "the intent is not about a study")
-                    }
-                    try act.stamp(with: wallet)
-                    _ = try await client.submit([StampedIntent(act)], channel: act.intent.channel)
-                }
-                request.collect = nil
-                try await client.show(AnchorRoutes.invoice.call(body: request), output) { report in
-                    [report.state.map { "collected, \($0): \(report.invoice)" } ?? report.invoice]
+                let call = try AnchorRoutes.invoice.call(body: await request(client, wallet))
+                try await client.show(call, output) { report in
+                    [(report.state.map { "collected, \($0): " } ?? "") + (report.invoice ?? "")]
                 }
             }
+        }
+
+        /// Takes all steps but the last.
+        private func request(_ client: CairnHTTPClient, _ wallet: Wallet) async throws
+            -> InvoiceRequest
+        {
+            var request = InvoiceRequest(amount: amount, patient: patient, study: study)
+            let offer = try await client.answer(to: AnchorRoutes.invoice.call(body: request))
+            guard let consent = offer.consent.flatMap({ Hex.decode($0) }) else { return request }
+            let (salt, nonce) = try wallet.lockSecret(consent, wei: Ether.wei(amount))
+            request.hash = Payment.hash(salt, nonce: nonce)
+            guard collect else { return request }
+            request.salt = salt
+            _ = try await client.answer(to: AnchorRoutes.invoice.call(body: request))
+            let intent = try StampedIntent(
+                contract: Contracts.Name.studies.rawValue, command: consent, channel: "main",
+                wallet: wallet, nowMs: await client.stampClock("main")(), nonce: nonce)
+            _ = try await client.submit([intent], channel: "main")
+            request.transaction = intent.id
+            return request
         }
     }
 
     struct Lock: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            "anchor lock", "Lock an invoice's amount for seven days.",
-            examples: "1:0x5aAe…:7f3a…:0.25")
+            "anchor lock", "Lock money for a claim or a genome, for seven days.",
+            discussion: "`cairn claim pay --reference INVOICE` releases a claim's lock.",
+            examples: "0.25 --claim 9c2e…", "1:0x5aAe…:7f3a…:0.1:c41d… --study Genes")
 
-        @Argument(help: "What `cairn anchor invoice` printed.") var invoice: String
+        @Argument(help: "An amount in the chain's currency, or the invoice for a genome.")
+        var what: String
+        @Option(help: "The id of the approved claim that the amount is for.") var claim: String?
+        @Option(help: "The study that the invoice is for.") var study: String?
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
-            try await server.show(AnchorRoutes.lock.call(body: .init(invoice: invoice)), output)
+            var request = LockRequest(claim: claim, study: study)
+            if claim == nil { request.invoice = what } else { request.amount = what }
+            try await server.show(AnchorRoutes.lock.call(body: request), output)
+        }
+    }
+
+    struct Redeploy: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            "anchor redeploy", "Begin a new contract after a restore that lost anchored blocks.",
+            examples: "")
+
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            try await server.show(AnchorRoutes.redeploy.call(), output) { _ in
+                ["`cairn anchor status` will show the new contract; give it to all who verify"]
+            }
         }
     }
 
@@ -97,5 +128,24 @@ struct AnchorCommand: ParsableCommand {
             let request = PayoutRequest(amount: amount, receiver: to, id: Fresh.identifier())
             try await server.show(AnchorRoutes.withdraw.call(body: request), output)
         }
+    }
+}
+
+extension Wallet {
+    /// The secret of a genome's lock. It is derived, so an offer leaves nothing to keep.
+    func lockSecret(_ consent: [UInt8], wei: UInt128) throws -> (salt: Digest, nonce: Identifier) {
+        let key =
+            switch defaultKey.material {
+            case .ed25519(let key): SymmetricKey(data: key.rawRepresentation)
+            case .p256(let key): SymmetricKey(data: key.rawRepresentation)
+            }
+        let bytes = HKDF<SHA256>.deriveKey(
+            inputKeyMaterial: key, info: Array("cairn/v1/hash-lock\0\(wei)\0".utf8) + consent,
+            outputByteCount: Digest.size + Identifier.size
+        ).withUnsafeBytes { [UInt8]($0) }
+        return (
+            try Digest(field: bytes.prefix(Digest.size), of: "salt"),
+            try Identifier(field: bytes.suffix(Identifier.size), of: "nonce")
+        )
     }
 }

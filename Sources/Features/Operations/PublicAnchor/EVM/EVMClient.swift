@@ -2,6 +2,7 @@ import CairnClient
 import FHIR
 import LedgerCore
 import NodeSupport
+import Ordering
 
 /// Ethereum's JSON-RPC. Every failure is a `NodeError` in fixed words, since those of the endpoint
 /// and of the HTTP client may repeat the URL.
@@ -17,6 +18,9 @@ struct EVMClient: Sendable {
 
     /// A block lists the hashes of its transactions.
     private static let answerBytesMax = 8 << 20
+    /// The HTTP client limits only the wait for an answer's head.
+    private static let timeout = Duration.seconds(60)
+    private static let silence = failure("does not answer")
     /// How clients say that a transaction needs a higher price to get further.
     static let priceRefusals = [
         "underpriced", "known", "already imported", "fee too low", "replace",
@@ -35,10 +39,12 @@ struct EVMClient: Sendable {
         ])
         let answer: (status: Int, body: [UInt8])
         do {
-            answer = try await http.post(
-                endpoint.url, mediaType: "application/json", request.bytes,
-                limitBytes: Self.answerBytesMax, authorization: endpoint.authorization)
-        } catch { throw Self.failure("does not answer") }
+            answer = try await withTimeout(Self.timeout) { [body = request.bytes] in
+                try await http.post(
+                    endpoint.url, mediaType: "application/json", body,
+                    limitBytes: Self.answerBytesMax, authorization: endpoint.authorization)
+            }
+        } catch { throw Self.silence }
         let json = try? JSONDocument(parsing: answer.body).root
         if let message = json?["error"]?["message"]?.string?.lowercased() {
             let words = message.replacing("unknown", with: "")
@@ -76,7 +82,9 @@ struct EVMClient: Sendable {
         if let depth = endpoint.confirmations {
             return try await block((latest.number - min(depth, latest.number)).quantity)
         }
-        do { return try await block("finalized") } catch {
+        do {
+            return try await block("finalized")
+        } catch let error as NodeError where error.message != Self.silence.message {
             throw Self.failure(
                 "names no finalized block; such a chain needs --anchor-confirmations")
         }

@@ -2,18 +2,11 @@ import CEthereum
 import LedgerCore
 import NodeSupport
 
-/// Keccak-256: Nettle's permutation, with the padding that preceded SHA-3's.
+/// Keccak-256, which has SHA3-256's rate and capacity, and no suffix bits.
 func keccak256(_ message: some Collection<UInt8>) -> [UInt8] {
-    let rate = 136
-    var padded = Array(message) + [1] + repeatElement(0, count: rate - 1 - message.count % rate)
-    padded[padded.count - 1] |= 0x80
-    var state = sha3_state()
-    for (offset, byte) in padded.enumerated() {
-        // Lanes are little-endian, as are all machines that Cairn runs on.
-        withUnsafeMutableBytes(of: &state) { $0[offset % rate] ^= byte }
-        if offset % rate == rate - 1 { nettle_sha3_permute(&state) }
-    }
-    return withUnsafeBytes(of: &state) { Array($0.prefix(32)) }
+    var hash = [UInt8](repeating: 0, count: 32)
+    _ = KeccakWidth1600_Sponge(1_088, 512, Array(message), message.count, 1, &hash, 32)
+    return hash
 }
 
 /// The recursive length prefix encoding of a list of byte strings.

@@ -11,12 +11,8 @@ extension AnchorService {
 
     /// The most urgent first.
     func openPayments() throws -> [(key: Identifier, value: Payment)] {
-        let revision = stores.payments.revision
-        if let known = open.withLock({ $0 }), known.revision == revision { return known.payments }
-        let payments = try stores.payments.all().filter(\.value.state.isOpen)
+        try stores.allPayments().filter(\.value.state.isOpen)
             .sorted { $0.value.deadlineSeconds < $1.value.deadlineSeconds }
-        open.withLock { $0 = (revision, payments) }
-        return payments
     }
 
     /// The contract that an invoice names.
@@ -25,32 +21,65 @@ extension AnchorService {
     {
         guard invoice.chain == round.chain else {
             throw NodeError(
-                .conflict, "an invoice is for chain \(invoice.chain), not for \(round.chain)")
+                .conflict,
+                "the payee is on chain \(invoice.chain), and this node on \(round.chain)",
+                hint: "both need an --anchor-rpc on one chain")
         }
         guard let contract = try await AnchorContract(invoice.contract, at: block, client) else {
-            throw NodeError(.conflict, "\(invoice.contract) is not a final anchor contract")
+            throw NodeError(
+                .conflict, "\(invoice.contract) is not a final anchor contract",
+                hint: "ask the payee")
         }
         return contract
     }
 
-    /// Has the worker lock an invoice's amount, or with a receiver withdraw it. Safe to repeat.
-    func pay(_ invoice: Invoice, to receiver: EVMAddress? = nil) async throws -> Payment {
+    func finalLock(_ invoice: Invoice, _ round: Round) async throws -> AnchorContract.Lock {
+        try await contract(of: invoice, at: round.final, round).lock(invoice.hash, wei: invoice.wei)
+    }
+
+    /// Refuses unless a lock is final and leaves time to redeem it. Returns its expiry in seconds.
+    @discardableResult
+    func requireLocked(_ invoice: Invoice) async throws -> UInt64 {
         let round = try await observe()
-        let lock = try await contract(of: invoice, at: round.final, round)
-            .lock(invoice.hash, wei: invoice.wei)
+        let lock = try await finalLock(invoice, round)
+        guard lock.state == .locked else {
+            throw NodeError(
+                .conflict, "the lock is \(lock.state) in the chain's final block",
+                hint: "finality can take minutes; the payer's `cairn anchor status` shows more")
+        }
+        guard lock.expirySeconds > round.latest.seconds + Self.graceSeconds else {
+            throw NodeError(
+                .conflict, "the lock has less than a day left",
+                hint: "begin again with another amount")
+        }
+        return lock.expirySeconds
+    }
+
+    /// Has the worker send an invoice's amount. Safe to repeat.
+    ///
+    /// - Parameter prepare: called before the payment is stored.
+    func pay(
+        _ invoice: Invoice, as kind: Payment.Kind = .outgoing,
+        prepare: (inout Payment) async throws -> Void
+    ) async throws -> Payment {
+        let round = try await observe()
+        let lock = try await finalLock(invoice, round)
         guard lock.state != .refunded else {
             throw NodeError(
                 .conflict, "this invoice was refunded", hint: "ask for one with another amount")
         }
+        let name = try Payment.name(kind, invoice.hash)
+        if try Self.standing(stores.payments.read(name), invoice) == nil, lock.state == .absent,
+            invoice.wei >= balanceWei.withLock({ $0 ?? 0 })
+        {
+            throw NodeError(.conflict, round.lackOfFunds, hint: "it pays the amount and the gas")
+        }
         var payment = Payment(
-            kind: receiver == nil ? .outgoing : .withdrawal, invoice: invoice,
-            deadlineSeconds: round.latest.seconds + Self.graceSeconds, receiver: receiver)
-        try stores.payments.update(Payment.name(payment.kind, invoice.hash)) { stored in
-            if let earlier = try Self.standing(stored, invoice) {
-                payment = earlier
-            } else if lock.state == .absent, invoice.wei > balanceWei.withLock({ $0 ?? 0 }) {
-                throw NodeError(.conflict, "the anchor account \(round.address) needs more funds")
-            }
+            kind: kind, invoice: invoice, deadlineSeconds: round.latest.seconds + Self.graceSeconds,
+            state: lock.state == .absent ? .waiting : .locked)
+        try await prepare(&payment)
+        try stores.payments.update(name) { stored in
+            payment = try Self.standing(stored, invoice) ?? payment
             stored = payment
         }
         return payment
@@ -60,33 +89,47 @@ extension AnchorService {
     static func standing(_ stored: Payment?, _ invoice: Invoice) throws -> Payment? {
         guard let stored, !stored.state.hasFailed else { return nil }
         guard stored.invoice == invoice else {
-            throw NodeError(.conflict, "this already has the invoice \(stored.invoice)")
+            throw NodeError(
+                .conflict, "this already has the invoice \(stored.invoice)", hint: "use that one")
         }
         return stored
     }
 
     /// `nil` until the ledger has accepted a transaction that reveals it.
-    func preimage(of payment: Payment) throws -> Digest? {
-        guard let reveal = payment.reveal,
-            let found = try reveal.transactions.compactMap({ try ledger.transaction($0) }).first
-        else { return nil }
-        return Payment.Reveal.preimage(reveal.salt, nonce: found.transaction.intent.nonce)
+    private func preimage(of payment: Payment, _ name: Identifier) async throws -> Digest? {
+        guard var reveal = payment.reveal, case let tip = height(), reveal.height < tip else {
+            return payment.preimage
+        }
+        var found = payment.preimage
+        while found == nil, reveal.height < tip {
+            reveal.height += 1
+            found = try ledger.acceptedTransactions(of: ledger.whole(reveal.height))
+                .first { Payment.hash(reveal.salt, nonce: $0.intent.nonce) == payment.invoice.hash }
+                .map { Payment.preimage(reveal.salt, nonce: $0.intent.nonce) }
+            await Task.yield()
+            try Task.checkCancellation()
+        }
+        try stores.payments.update(name) {
+            $0?.preimage = found
+            $0?.reveal = found == nil ? reveal : nil
+        }
+        return found
     }
 
     /// Notes a payment's state in the final block, and returns what the latest one still lacks.
     func nextCall(for payment: Payment, _ name: Identifier, _ round: Round) async throws -> EVMCall?
     {
         let (hash, wei) = (payment.invoice.hash, payment.invoice.wei)
-        let preimage = try preimage(of: payment)
-        let final = try await contract(of: payment.invoice, at: round.final, round)
-            .lock(hash, wei: wei)
         let (isIncoming, deadline) = (payment.kind == .incoming, payment.deadlineSeconds)
-        let isLate = round.final.seconds > deadline
+        let final = try await finalLock(payment.invoice, round)
+        let isOver = final.state == .locked && round.final.seconds > final.expirySeconds
+        // A payer looks only before a refund: what it has released, it hands over instead.
+        let preimage = isIncoming || isOver ? try await preimage(of: payment, name) : nil
         let state: Payment.State =
             switch final.state {
-            case .absent: isLate ? .expired : .waiting
+            case .absent: round.final.seconds > deadline ? .expired : .waiting
             case _ where !isIncoming && final.payer != round.address: .superseded
-            case .locked: isIncoming && isLate && preimage == nil ? .expired : .locked
+            case .locked: isIncoming && isOver && preimage == nil ? .expired : .locked
             case .paid: .paid
             case .refunded: .refunded
             }
@@ -100,11 +143,11 @@ extension AnchorService {
         let contract = try await contract(of: payment.invoice, at: round.latest, round)
         let lock = try await contract.lock(hash, wei: wei)
         switch lock.state {
-        case .locked where isIncoming:
-            return preimage.map {
-                contract.call("redeem(bytes32,uint256)", [$0.bytes, wei.scalar])
+        case .locked:
+            if let preimage {
+                return contract.call("redeem(bytes32,uint256)", [preimage.bytes, wei.scalar])
             }
-        case .locked where round.latest.seconds > lock.expirySeconds:
+            guard isOver else { return nil }
             return contract.call("refund(bytes32,uint256)", [hash.bytes, wei.scalar])
         case .absent where !isIncoming && round.latest.seconds < deadline:
             let terms = [hash.bytes, deadline.scalar]

@@ -1,9 +1,11 @@
 import CairnClient
+import Contracts
 import FHIR
 import FeatureKit
 import LedgerAPI
 import LedgerCore
 import LedgerRuntime
+import MemberCalls
 import NodeSupport
 import RecordStore
 import Replication
@@ -21,6 +23,10 @@ final class AnchorService: PrimaryWorker {
         let address: EVMAddress
         let chain, nonce: UInt64
         let latest, final: EVMClient.Block
+
+        var lackOfFunds: String {
+            "the anchor account \(address) on chain \(chain) needs more funds"
+        }
     }
 
     let client: EVMClient
@@ -29,10 +35,13 @@ final class AnchorService: PrimaryWorker {
     let retries: RetryQueue<String>
     /// As of the last round.
     let balanceWei = Mutex<UInt128?>(nil)
-    /// The open payments, as of a revision of their store.
-    let open = Mutex<(revision: UInt64, payments: [(key: Identifier, value: Payment)])?>(nil)
+    /// Held while a genome's payment is collected, so that it has only one.
+    let collecting = Mutex(())
+    let member: Identifier
+    let calls: MemberCalls
+    /// Of the ledger.
+    let height: @Sendable () -> UInt64
     private let plan: AnchorPlan
-    private let member: Identifier
     private let finality: Finality
     private let clock: @Sendable () -> UInt64
     private let sent = Mutex<(nonce: UInt64, price: UInt128, atMs: UInt64)?>(nil)
@@ -48,7 +57,15 @@ final class AnchorService: PrimaryWorker {
         (self.plan, client) = (plan, EVMClient(endpoint: plan.endpoint, http: http))
         (stores, member) = (node.services[AnchorStores.self], node.identity.member)
         (ledger, finality, clock) = (node.reader, node.finality, node.records.clock)
-        retries = RetryQueue("public-anchor", node.services, pauses: Self.pause...(Self.pause * 8))
+        calls = node.services[MemberCalls.self]
+        height = { [engine = node.engine] in engine.head.tip.height }
+        retries = RetryQueue("public-anchor", node.services, pauses: Self.pause...(Self.pause * 4))
+    }
+
+    static func of(_ services: FeatureServices) throws -> AnchorService {
+        if let service = services.all(AnchorService.self).first { return service }
+        throw NodeError(
+            .notFound, "this node has no public anchor", hint: "start it with --anchor-rpc")
     }
 
     func account() throws -> AnchorAccount {
@@ -58,6 +75,8 @@ final class AnchorService: PrimaryWorker {
     }
 
     func run(_ environment: WorkerEnvironment) async {
+        // A restored node that is behind would refund what it has paid.
+        while !environment.servesRecords(), (try? await Task.sleep(for: .seconds(1))) != nil {}
         repeat {
             await retries.retry("round") { try await advance() }
         } while (try? await Task.sleep(for: Self.pause)) != nil
@@ -98,16 +117,34 @@ final class AnchorService: PrimaryWorker {
 
     /// The account sends nothing else before its contract exists, so that has an early nonce.
     private func contract(_ round: Round) async throws -> AnchorContract? {
-        for nonce in 0..<min(round.nonce, Self.deploymentsMax) {
+        let first = min(try account().firstNonces[round.chain] ?? 0, round.nonce)
+        for nonce in first..<min(round.nonce, first + Self.deploymentsMax) {
             let address = EVMAddress(word: keccak256(rlp([round.address.bytes, nonce.scalar])))
             if let found = try await AnchorContract(address, at: round.latest, client) {
                 return found
             }
         }
-        guard round.nonce < Self.deploymentsMax else {
+        guard round.nonce < first + Self.deploymentsMax else {
             throw NodeError(.unavailable, "this chain has repeatedly failed to create the contract")
         }
         return nil
+    }
+
+    /// Gives up a contract that this node's log can never extend.
+    func redeploy() async throws {
+        let round = try await observe()
+        guard let contract = try await contract(round), case let size = try await contract.size(),
+            let last = try await contract.anchor(size: size),
+            try finality.root(size: size) != last.root
+        else {
+            throw NodeError(
+                .conflict, "the log lacks no anchor, so the contract stays",
+                hint: "see `cairn anchor status`")
+        }
+        try stores.account.update(member) {
+            $0?.firstNonces[round.chain] = round.nonce
+            $0?.deployment = nil
+        }
     }
 
     private func nextAnchor(_ contract: AnchorContract, _ round: Round) async throws -> EVMCall? {
@@ -125,7 +162,9 @@ final class AnchorService: PrimaryWorker {
         if let last = try await contract.anchor(size: size) {
             guard try finality.root(size: size) == last.root else {
                 throw NodeError(
-                    .rolledBack, "this node's log lacks the anchored checkpoint of \(size) leaves")
+                    .rolledBack,
+                    "this node's log lacks the anchored checkpoint of \(size) leaves; restore a "
+                        + "newer backup, or run `cairn anchor redeploy`")
             }
             guard clock() / 1_000 >= last.seconds + plan.intervalSeconds else { return nil }
         }
@@ -148,7 +187,7 @@ final class AnchorService: PrimaryWorker {
         let price = min(base + base / 8 + min(base, 1), plan.gasPriceWeiMax)
         func require(_ wei: UInt128) throws {
             guard wei > balanceWei.withLock({ $0 ?? 0 }) else { return }
-            throw NodeError(.unavailable, "the anchor account \(round.address) needs more funds")
+            throw NodeError(.unavailable, round.lackOfFunds)
         }
         try require(call.wei + price)
         let estimate: UInt32 = try await client.number(

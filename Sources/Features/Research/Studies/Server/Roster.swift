@@ -65,7 +65,10 @@ final class Roster: Sendable {
     private var index: RecordIndex { access.records.index }
     private var state: LedgerState { access.state }
 
-    func participants(of study: Study, atMs nowMs: UInt64) throws -> Participants {
+    /// - Parameter consenting: subjects to count as if they had signed a consent to the study.
+    func participants(of study: Study, atMs nowMs: UInt64, consenting: [Identifier] = []) throws
+        -> Participants
+    {
         try contents.withLock { contents in
             try update(&contents)
             let isOptOut = try state.overlay.research().isOptOut
@@ -77,6 +80,15 @@ final class Roster: Sendable {
                     $0.holds(against: study, atMs: nowMs)
                 }
                 .map(\.subject))
+            guard consenting.isEmpty else {
+                var (assumed, yes) = (contents, WireResearchChoiceState())
+                yes.answer = .yes
+                for subject in consenting {
+                    assumed.answers[try ResearchToken.choice(subject, study.id)] = .init(yes)
+                }
+                let selection = try select(study, isOptOut, objectors, assumed)
+                return Participants(study: study, selection: selection, withheld: contents.withheld)
+            }
             let known = contents.selected[study.id].flatMap {
                 $0.isOptOut == isOptOut && $0.objectors == objectors ? $0.selection : nil
             }

@@ -149,11 +149,11 @@ extension StudyService {
     /// Refuses if a study could not use this Patient even with their consent.
     package func requireEligible(_ patient: ResearchPatient, for study: Study) throws {
         try requireApproved(study)
-        guard patient.sensitivity.isPermitted(by: study.classes),
-            try !objections(of: patient).contains(where: { $0.holds(against: study, atMs: nowMs) })
-        else {
+        let assumed = try roster.participants(of: study, atMs: nowMs, consenting: patient.signsFor)
+        guard assumed.subjects.contains(patient.subject) else {
             throw NodeError(
-                .conflict, "an objection or a label keeps the patient out of this study")
+                .conflict, "the study could not use this patient's records even with a consent",
+                hint: "look for an objection, also of a linked Patient, a label or an erasure")
         }
     }
 

@@ -7,6 +7,7 @@ enum AnchorRoutes {
     static let status = Route<NoBody, AnchorStatus>(.get, "/api/v1/anchor")
     static let invoice = Route<InvoiceRequest, InvoiceReport>(.post, "/api/v1/anchor/invoices")
     static let lock = Route<LockRequest, AnchorPayment>(.post, "/api/v1/anchor/locks")
+    static let redeploy = Route<NoBody, AnchorStatus>(.post, "/api/v1/anchor/contracts")
     static let withdraw = Route<PayoutRequest, AnchorPayment>(.post, "/api/v1/anchor/withdrawals")
 }
 
@@ -29,25 +30,26 @@ struct AnchorPayment: Codable, Sendable {
     }
 }
 
-/// For a claim, or for a patient's genome and a study.
+/// A genome's offer to a study. Each optional field adds a step to those before it.
 struct InvoiceRequest: Codable, Sendable {
-    var amount: String
-    var claim, patient, study: String?
-    /// Whether to make the Cairn transaction that releases the lock.
-    var collect: Bool?
+    let amount, patient, study: String
+    /// SHA-256(SHA-256(salt ‖ nonce)), to get the invoice.
+    var hash: Digest?
+    /// To learn that the lock allows signing the consent now.
+    var salt: Digest?
+    /// The accepted consent with that nonce, to collect.
+    var transaction: Digest?
 }
 
 struct InvoiceReport: Codable, Sendable {
-    let invoice: String
+    /// In hexadecimal: the command that the patient has to sign.
+    var consent: String?
+    var invoice: String?
     /// Once it is collected.
     var state: Payment.State?
-    /// With it, the transaction's nonce gives the preimage.
-    var salt: Digest?
-    /// In hexadecimal: the consent that the patient has to sign and submit.
-    var intent: String?
 }
 
-struct LockRequest: Codable, Sendable { let invoice: String }
+struct LockRequest: Codable, Sendable { var amount, claim, invoice, study: String? }
 
 struct PayoutRequest: Codable, Sendable {
     let amount, receiver: String
@@ -67,13 +69,21 @@ extension PublicAnchorFeature: EndpointProvider {
         .json(
             AnchorRoutes.invoice, name: "anchorInvoice",
             permission: .roles(Permissions.authors.union([.patient, .guardian])),
-            traits: [.onRecords], summary: "Make or collect an invoice for a claim or a genome.",
+            traits: [.onRecords], summary: "Make or collect an invoice for a genome.",
             problems: [404, 409, 410, 422]
         ) { try await AnchorHandler($0).invoice($1) },
         .json(
             AnchorRoutes.lock, name: "anchorLock", permission: spending,
-            summary: "Lock an invoice's amount under its hash.", problems: [404, 409]
-        ) { AnchorPayment(try await AnchorHandler($0).service.pay(Invoice($1.invoice))) },
+            summary: "Lock money for a claim or a genome.", problems: [404, 409]
+        ) { AnchorPayment(try await AnchorHandler($0).lock($1)) },
+        .json(
+            AnchorRoutes.redeploy, name: "anchorRedeploy", permission: spending,
+            summary: "Replace a contract whose anchor the log has lost.", problems: [404, 409]
+        ) {
+            let handler = try AnchorHandler($0)
+            try await handler.service.redeploy()
+            return try handler.status()
+        },
         .json(
             AnchorRoutes.withdraw, name: "anchorWithdraw", permission: spending,
             summary: "Send funds out of this member's account.", problems: [404, 409]

@@ -1,0 +1,89 @@
+import Contracts
+package import FeatureKit
+import FoundationEssentials
+import Identity
+import InsuranceContract
+package import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// A service that holds a claim's money until the insurer's signed payment releases it.
+package protocol ClaimEscrow: Sendable {
+    /// Whether this member can have anything in escrow.
+    var isInUse: Bool { get throws }
+    /// The nonce with which the payment releases what its reference names; `nil` for any nonce.
+    func nonce(releasing payment: ClaimPayment, reference: String) async throws -> Identifier?
+    /// Refuses if the reference names money that has not reached this member.
+    func requireReceived(_ payment: ClaimPayment, reference: String) async throws
+}
+
+/// One payment on a claim.
+package struct ClaimPayment: Sendable {
+    /// The same at both parties. Nothing leads from it to the claim once their files are erased.
+    package let token: Digest
+    package let provider: Identifier
+
+    init(_ entry: WireInsuranceEntry, _ outcome: ClaimOutcome) throws {
+        let number = entry.payments + (entry.payment == .due ? 1 : 0)
+        token = .sha256(Array("\(outcome.salt) \(number)".utf8))
+        provider = try Identifier(field: entry.member, of: "provider")
+    }
+}
+
+extension CairnNode {
+    /// What this insurer has to pay on a claim.
+    package func duePayment(onClaim text: String) async throws -> ClaimPayment {
+        let (id, entry) = try insurance.entry(text, isPolicy: false)
+        guard let file = try await insurance.file(id, entry) else {
+            throw InsuranceService.missing(isPolicy: false)
+        }
+        guard entry.isPayable else { throw InsuranceService.conflict(entry, "nothing is due") }
+        return try ClaimPayment(entry, file.outcome.decoded())
+    }
+}
+
+extension InsuranceService {
+    func escrow() throws -> (any ClaimEscrow)? {
+        try services.all((any ClaimEscrow).self).first { try $0.isInUse }
+    }
+
+    /// A joint commit dictates the nonce, so the file goes first. It counts only once the payment
+    /// names it.
+    func release(
+        _ transfer: WireInsuranceTransfer, on id: Identifier, nonce: Identifier, _ file: StepRecords
+    ) async throws {
+        try records.requireOnline()
+        let (committer, engine) = (records.committer, records.committer.engine)
+        let intent = committer.intentBytes(file.writes, WriteRequest(caller: file.by))
+        do {
+            _ = try await committer.commit(
+                file.writes, intentBytes: intent, stamps: [], caller: file.by, idempotency: nil)
+        } catch let refusal as LedgerRefusal {
+            var attempt = 0
+            try records.retry(refusal, attempt: &attempt)
+            throw LedgerProblem.error("version-conflict")
+        }
+        // A refused transaction would reveal the nonce too.
+        let entry = try await entry(id)
+        guard entry.revision == transfer.file.revision else {
+            throw Self.conflict(entry, "another step came first")
+        }
+        var command = WireInsuranceCommand()
+        (command.id, command.person) = (id.bytes.field, file.by.person.bytes.field)
+        command.pay = transfer
+        let transaction = try engine.transaction(
+            .claims, Wire.encode(command), nonce: nonce, nowMs: clock())
+        if let refusal = try await engine.submit(transaction).refusal {
+            throw LedgerProblem.error(refusal.rawValue)
+        }
+    }
+
+    func requireOutOfEscrow(_ id: Identifier, _ entry: WireInsuranceEntry) async throws {
+        guard let escrow = try escrow(),
+            let outcome: ClaimOutcome = try await catchUp(claim: id).outcome?.decoded(),
+            let reference = outcome.events.last(where: { $0.kind == .paid })?.text
+        else { return }
+        try await escrow.requireReceived(ClaimPayment(entry, outcome), reference: reference)
+    }
+}
