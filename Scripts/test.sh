@@ -105,8 +105,10 @@ run_tests() {
 # starve nobody. What fails all the same runs once more, alone, and counts if it fails again. It is
 # named in any case: find out why it needs the machine for itself.
 run_timed_tests() {
-    local again
-    run_tests "$width" 8 "$@" && return
+    local again events=.build/test-events.jsonl
+    run_tests "$width" 8 --event-stream-version 0 --event-stream-output-path "$events" "$@" && return
+    # The report omits a failure outside a test, as in a suite's set-up, so no repeat would cover it.
+    awk '/"issueRecorded"/ && !/"testID":"[^"]*\(/ { exit 1 }' "$events" || return 1
     again=$(Scripts/summarise-tests.py --failed .build/test-report.xml) && [ -n "$again" ] || return 1
     step "once more, alone: $again"
     run_tests "$width" 1 --filter "$again"
