@@ -20,6 +20,9 @@ struct TestNetwork: Sendable {
     /// Long enough for a machine that runs all other tests meanwhile.
     static let patience = Duration.seconds(60)
 
+    /// Whether followers get each other's addresses, as with `--partner`.
+    @TaskLocal static var connectsFollowers = true
+
     /// Runs `body` against a network of members with these names.
     ///
     /// - Parameter configure: changes what each node is told.
@@ -75,7 +78,9 @@ struct TestNetwork: Sendable {
     private func connect() async throws {
         let addresses = members.map { (node: $0.node.identity.node, url: $0.peerURL) }
         if self[0].isRunning { try await agree() }
-        for member in running { member.node.consortium.peers.learn(addresses) }
+        for member in running where Self.connectsFollowers {
+            member.node.consortium.peers.learn(addresses)
+        }
         try await settle(heardSinceMs: 0)
     }
 

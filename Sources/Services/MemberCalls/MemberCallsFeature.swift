@@ -7,6 +7,7 @@ package enum MemberCallsFeature: NodeFeature {
     package static func open(_ context: NodeContext) {
         let calls = MemberCalls(context)
         context.services.add(calls)
+        context.services.add(ForwardedCalls(calls: calls, engine: context.records.committer.engine))
         context.services.add(
             CallPoller(calls: calls, engine: context.records.committer.engine, context.services))
     }

@@ -1,5 +1,6 @@
 import FHIR
 import FHIRAPI
+import LedgerCore
 
 /// A medicine that the demo's manufacturer makes.
 struct DemoProduct: Sendable {
@@ -59,7 +60,12 @@ struct DemoLot: Sendable {
             recipient: .hospitalPharmacist, isReceived: false),
     ]
 
-    func serial(_ pack: Int) -> String { "\(number)\(1_001 + pack)" }
+    /// Pseudorandom in a private lot, and the same in every demo, so that the guide can name one.
+    func serial(_ pack: Int) -> String {
+        let plain = "\(number)\(1_001 + pack)"
+        if channel == DemoClient.channel { return plain }
+        return "\(Digest.sha256(Array(plain.utf8)))".prefix(12).uppercased()
+    }
 }
 
 extension DemoCommerce {

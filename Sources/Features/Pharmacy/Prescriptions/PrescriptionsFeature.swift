@@ -21,6 +21,7 @@ package enum PrescriptionsFeature: NodeFeature {
         let pharmacy = Pharmacy(issuer, context)
         context.services.add(issuer)
         context.services.add(pharmacy)
+        context.services.add(pharmacy.channelPacks)
         context.services.add(
             PrescriptionWorker(pharmacy: pharmacy, eraser: context.services[Eraser.self]))
         context.services.add(Recalls())

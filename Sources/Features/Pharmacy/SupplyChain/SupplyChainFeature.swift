@@ -7,7 +7,7 @@ import NodeSupport
 /// Serialised packs of medicines, from the manufacturer to the pharmacy's counter.
 package enum SupplyChainFeature: NodeFeature {
     package static let requiredServices: [any Sendable.Type] = [
-        EventRepository.self, MemberCalls.self,
+        EventRepository.self, ForwardedCalls.self,
     ]
 
     /// The roles that register products, commission packs and recall lots.

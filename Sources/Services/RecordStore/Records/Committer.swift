@@ -52,6 +52,9 @@ package struct Committer: Sendable {
         try timestamps.requireInTime()
     }
 
+    /// Makes a task's commits declare the size 0, where even a padded one would reveal too much.
+    @TaskLocal package static var withholdsSizes = false
+
     /// Validity of an intent that the node builds itself.
     private static let windowMs: UInt64 = 120_000
 
@@ -186,7 +189,7 @@ package struct Committer: Sendable {
     /// Stores the writes and returns their padded sizes, in order; 0 if nothing was written.
     private func seal(_ writes: [PlannedWrite], _ naming: PendingCommit) async throws -> [UInt64] {
         let sizes = try await put(try versions(writes, naming))
-        return writes.map { sealedSize($0, sizes) }
+        return writes.map { Committer.withholdsSizes ? 0 : sealedSize($0, sizes) }
     }
 
     /// A write's padded size, given the result of `put`; 0 if nothing was written.

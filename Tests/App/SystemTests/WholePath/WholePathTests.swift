@@ -1,4 +1,5 @@
 import Foundation
+import LedgerCore
 import TestSupport
 import Testing
 
@@ -48,7 +49,8 @@ struct WholePathTests {
         var moved = 0
         for await seeded in Soak.cases(usual: 1, long: 20, pinned: 1, seconds: 100) {
             var random = seeded.random
-            let code = "(01)09528731000010(21)AT2050\(1_001 + moved)"
+            let hash = Digest.sha256(Array("AT2050\(1_001 + moved)".utf8))
+            let code = "(01)09528731000010(10)AT2050(21)" + "\(hash)".prefix(12).uppercased()
             let (verify, scan) = ("/api/v1/packs/verify", #"{"code":"\#(code)"}"#)
             try await expect("hospital-pharmacist", verify, scan) {
                 $0["result"] as? String == "in-channel"

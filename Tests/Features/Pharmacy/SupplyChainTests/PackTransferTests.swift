@@ -46,6 +46,28 @@ import Testing
         #expect(try net["main"].pack(pack)?.status == .dispensed)
     }
 
+    @Test func aPackHasOneBindingAndLateStepsAreRefused() throws {
+        var net = try PackNetwork()
+        func bind(_ previous: String, _ new: String, by member: Int = 0, on name: String = "a")
+            throws -> RefusalReason?
+        {
+            var step = WireBindPack()
+            step.pack = PackLedger.pack("4")
+            (step.previous, step.binding) = (Data(previous.utf8), Data(new.utf8))
+            return try net.cross("a", on: name, by: member, .bind(step))
+        }
+        #expect(try bind("", "x", on: "main") == .malformed)
+        #expect(try bind("", "x") == nil)
+        #expect(try bind("", "y") == .packDispensed)
+        #expect(try bind("x", "y") == nil)
+        #expect(try bind("x", "") == .packOtherFill)
+        #expect(try bind("y", "", by: 1) == .packNotHeld)
+        net.pass(ms: Packs.undoMs + 1)
+        #expect(try bind("y", "") == nil)
+        #expect(try bind("y", "z") == .packNotDispensed)
+        #expect(try net["a"].holding(Self.lots[1], of: PackLedger.members[0])?.available == 2)
+    }
+
     @Test func aLotIsCommissionedOnOneLedger() throws {
         var net = try PackNetwork()
         try net.cross("a", by: 0, .send(PackLedger.pack("0")))
@@ -53,6 +75,11 @@ import Testing
         #expect(try net.commission(["9"], lot: "Q", on: "main") == .lotElsewhere)
         #expect(try net.commission(["9"], lot: "P", on: "a") == .lotElsewhere)
         #expect(try net.commission(["9"], lot: "R", on: "a") == .lotUnknown)
+        let moved = PackLedger.pack("0")
+        #expect(try net.apply(on: "main", by: 0) { $0.dispense = moved } == .packElsewhere)
+        #expect(try net.cross("a", on: "a", .claimExit(true)) == .packsMainOnly)
+        net.forge(.packLink("b"), WirePackLink(), on: "main")
+        #expect(try net.cross("b", .claimExit(true)) == .channelSilent)
     }
 
     @Test func aDishonestChannelTouchesOnlyItsOwnPacks() throws {

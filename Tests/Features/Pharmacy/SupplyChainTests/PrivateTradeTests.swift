@@ -1,32 +1,66 @@
 import ChannelsContract
 import Contracts
+import Etcd
 import FHIR
 import FeatureKit
 import Foundation
 import LedgerCore
 import LedgerRuntime
+import LocalEtcd
 import NodeSupport
 @testable import NodeTestSupport
 import SupplyChainContract
 import SwiftProtobuf
+import TestSupport
 import Testing
 
 /// A maker and a pharmacy trade on a channel, over HTTP, beside a rival who is not in it.
 @Suite struct PrivateTradeTests {
     @Test func packsAreTradedPrivatelyAndSurviveAnExit() async throws {
-        try await TestNetwork.with(["Rival", "Maker", "Pharmacy"]) { net in
+        try await TestNetwork.$connectsFollowers.withValue(false) {
+            try await TestNetwork.with(Self.names) { net in
+                let trade = try await Trade(net)
+                try await trade.sellThePrivateLot()
+                try await trade.refuseForgedCalls()
+                try await trade.keepDuplicatesApart()
+                let counter = try await trade.fillAPrescription()
+                try await trade.distrustAnOldCopy()
+                try await trade.finishAnInterruptedMove()
+                try await trade.leave()
+                try await counter.undoAfterTheExit()
+                try await trade.closeAnotherChannel()
+            }
+        }
+    }
+
+    @Test(.enabled(if: Soak.isOn && LocalEtcd.isInstalled, "only make soak runs it, with etcd"))
+    func etcdOrdersTradeMovesAndAnExit() async throws {
+        let folder = try TestFolder()
+        let etcd = try LocalEtcd(folder: folder.path + "/etcd", count: 1)
+        defer { withExtendedLifetime(folder) { etcd.stop() } }
+        try await etcd.start()
+        try await TestNetwork.with(Self.names) {
+            $0.founding.etcd = etcd.endpoints
+            $0.etcd = EtcdSettings(
+                endpoints: etcd.endpoints, authority: etcd.authority, certificate: etcd.certificate,
+                key: etcd.key)
+        } _: { net in
             let trade = try await Trade(net)
             try await trade.sellThePrivateLot()
-            try await trade.fillAPrescription()
-            try await trade.distrustAnOldCopy()
+            try await trade.keepDuplicatesApart()
+            let counter = try await trade.fillAPrescription()
+            try await trade.dispenseTheLastPack()
             try await trade.finishAnInterruptedMove()
             try await trade.leave()
+            try await counter.undoAfterTheExit()
             try await trade.closeAnotherChannel()
         }
     }
+
+    private static let names = ["Rival", "Maker", "Pharmacy"]
 }
 
-private struct Trade {
+struct Trade {
     let net: TestNetwork
     let rival, maker, pharmacist: TestPerson
     /// Of a lot on main, and of one on the channel.
@@ -34,8 +68,8 @@ private struct Trade {
     var hidden: [String] = []
 
     private let box = "095212340000000013"
-    private let gtin = #""gtin":"\#(PackLedger.gtin)""#
-    private var main: StateOverlay { net[0].node.engine.state.overlay }
+    let gtin = #""gtin":"\#(PackLedger.gtin)""#
+    var main: StateOverlay { net[0].node.engine.state.overlay }
 
     init(_ net: TestNetwork) async throws {
         self.net = net
@@ -74,7 +108,8 @@ private struct Trade {
         let fake = try hidden[1].replacing(PackCode(hidden[1]).serial, with: "FAKE")
         let scans = [hidden[0], hidden[1], fake]
         try await expect(pharmacist, scans, "already-dispensed", "genuine", "unknown-serial")
-        try await expect(rival, scans, "in-channel", "in-channel", "unknown-serial")
+        try await expect(rival, scans, "in-channel", "in-channel", "in-channel")
+        try await revealNoSize(real: hidden[1], fake: fake)
         #expect(try await rival.get("/api/v1/packs/stock?channel=trade").status == 404)
         #expect(try hidden.allSatisfy { try main.pack(PackCode($0).token) == nil })
         let lot = PackToken.lot(PackLedger.gtin, "Q")
@@ -94,38 +129,18 @@ private struct Trade {
         }
     }
 
-    func fillAPrescription() async throws {
-        let doctor = try await net[2].enrol(.practitioner)
-        _ = try await net[2].enrolPatient("41")
-        _ = try await doctor.put(
-            "/fhir/MedicationRequest/rx",
-            json: """
-                {"resourceType":"MedicationRequest","id":"rx","status":"active","intent":"order",
-                "subject":{"reference":"Patient/41"},"dispenseRequest":{"quantity":{"value":30}},
-                "medicationCodeableConcept":{"text":"Amoxicillin 500 mg"}}
-                """)
-        let token = try await doctor.post(
-            "/api/v1/prescriptions/token", json: #"{"prescription":"rx"}"#
-        )
-        .json.at("token")
-        for (pack, isFilled) in [
-            (hidden[0], false), (hidden[3], false), (hidden[2], true), (hidden[2], false),
-        ] {
-            let reply = try await pharmacist.post(
-                "/api/v1/prescriptions/dispense",
-                json: #"{"token":"\#(token ?? "")","quantity":10,"pack":"\#(pack)"}"#)
-            #expect(isFilled ? reply.status < 300 : reply.status == 409, "\(reply.text)")
-        }
+    func dispenseTheLastPack(after step: () throws -> Void = {}) async throws {
+        try await act(maker, "ship?", [hidden[5]], #""to":"Pharmacy""#)
+        try await act(pharmacist, "receive?", [hidden[5]])
+        try step()
+        try await act(pharmacist, "dispense?", [hidden[5]])
     }
 
     /// The pharmacy is restored to before a dispense, while the ordering node is away.
     func distrustAnOldCopy() async throws {
         let (files, folder) = (FileManager.default, net[2].directory.channel("trade"))
         let backup = net[2].directory.path + "-chain"
-        try await act(maker, "ship?", [hidden[5]], #""to":"Pharmacy""#)
-        try await act(pharmacist, "receive?", [hidden[5]])
-        try files.copyItem(atPath: folder.chain, toPath: backup)
-        try await act(pharmacist, "dispense?", [hidden[5]])
+        try await dispenseTheLastPack { try files.copyItem(atPath: folder.chain, toPath: backup) }
         let order = #"\#(gtin),"expiry":"2099-01","count":1,"lot":"S""#
         let newer = try await act(maker, "commission?", [], order).strings("codes")
         for member in [net[1], net[2]] { try await net.stop(member) }
@@ -153,13 +168,14 @@ private struct Trade {
             fails: "on the channel trade")
         let late = #""readings":[{"celsius":30,"time":"2020-01-01T00:00:00Z"}]"#
         try await act(maker, "temperature", [open[2]], late)
-        try await act(maker, "recall", [], #"\#(gtin),"lot":"Q""#)
+        try await act(maker, "recall", [], #"\#(gtin),"lot":"Q","reason":"Mislabelled""#)
         try await expect(pharmacist, [open[2], hidden[3]], "cold-chain-broken", "recalled")
         try await expect(rival, [hidden[3]], "recalled")
         try await pharmacist.wait("/api/v1/inbox", for: "lot-recalled")
+        try await pharmacist.wait("/packs/stock", for: "Amoxicillin 500 mg, lot Q", "Mislabelled")
         #expect(try await maker.get("/api/v1/packs/stock").shows(#""blocked":2"#))
         #expect(try await maker.get("/packs/stock").shows("2 to set aside"))
-        try await act(maker, "move", [open[3]], #""to":"trade""#)
+        try await act(maker, "move", [open[3], open[5]], #""to":"trade""#)
     }
 
     func leave() async throws {
@@ -170,6 +186,11 @@ private struct Trade {
         }
         try await net.stop(net[2])
         try await begin(on: "trade") { $0.destroy = try PackCode(open[3]).token.bytes.field }
+        try await begin(on: "trade") {
+            $0.cross.channel = "trade"
+            $0.cross.bind.pack = try PackCode(open[5]).token.bytes.field
+            $0.cross.bind.binding = Data("never anchored".utf8)
+        }
         try await begin(on: "main") { $0.cross = try send(open[4]) }
         #expect(try await act(maker, "exit?", []).at("summary")?.contains("defeated") == true)
         try await net.pass(days: 1)
@@ -179,10 +200,11 @@ private struct Trade {
         #expect(try main.pack(PackCode(open[0]).token)?.parent.isEmpty == false)
         try await net.start(net[2])
         try await expect(
-            rival, Array(open[1...4]), "genuine", "cold-chain-broken", "destroyed", "genuine")
+            rival, Array(open[1...5]), "genuine", "cold-chain-broken", "destroyed", "genuine",
+            "genuine")
         try await net.eventually("the channel wakes") { net[2].node.ledgers["trade"] != nil }
         try await act(pharmacist, "receive?", [box], fails: "after an exit")
-        #expect(try await pharmacist.get("/packs/stock").shows("2 dispensed"))
+        #expect(try await pharmacist.get("/packs/stock").shows("3 dispensed"))
         try await act(pharmacist, "dispense", [hidden[0]], fails: "has not left the frozen")
     }
 
@@ -205,10 +227,10 @@ private struct Trade {
     }
 
     /// The first transaction of a command, which is all that a node leaves if it is killed then.
-    private func begin(on name: String, _ fill: (inout WirePackStep) throws -> Void) async throws {
+    func begin(on name: String, _ fill: (inout WirePackStep) throws -> Void) async throws {
         var (step, command) = (WirePackStep(), WirePacksCommand())
         try fill(&step)
-        step.id = PackToken.hash("step", "\(step)").bytes.field
+        step.id = PackToken.hash("step", "\(UUID())").bytes.field
         command.steps = [step]
         let done = try await net[1].node.ledgers.require(name).engine
             .act(.packs, Wire.encode(command), nowMs: net.nowMs)
@@ -219,7 +241,7 @@ private struct Trade {
     ///
     /// - Parameter action: ends in `?` for the channel.
     @discardableResult
-    private func act(
+    func act(
         _ person: TestPerson, _ action: String, _ codes: [String], _ more: String = "",
         fails: String? = nil
     ) async throws -> JSONView {
@@ -238,8 +260,7 @@ private struct Trade {
         return try reply.json
     }
 
-    private func expect(_ person: TestPerson, _ codes: [String], _ verdicts: String...) async throws
-    {
+    func expect(_ person: TestPerson, _ codes: [String], _ verdicts: String...) async throws {
         for (code, verdict) in zip(codes, verdicts) {
             try await net.eventually("\(code) is \(verdict)") {
                 try await act(person, "verify", [], #""code":"\#(code)""#).at("result") == verdict

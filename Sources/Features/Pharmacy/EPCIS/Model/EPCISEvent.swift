@@ -1,3 +1,4 @@
+import Contracts
 package import FHIR
 
 /// A valid EPCIS event. Each property reads the JSON anew.
@@ -7,6 +8,11 @@ package struct EPCISEvent: Sendable {
     /// When the repository stored it, in ms since 1970; 0 until then.
     package let recordTimeMs: Int64
 
+    /// The extension field that names an event's private channel.
+    package static let channelKey = "urn:cairn:channel"
+
+    /// The ledger that it is about.
+    package var channel: String { json[Self.channelKey]?.string ?? Execution.main }
     /// `ObjectEvent`, `AggregationEvent` and so on.
     package var type: String { json["type"]?.string ?? "" }
     /// `ADD`, `OBSERVE` or `DELETE`; a transformation has none.

@@ -1,3 +1,4 @@
+import Contracts
 import FHIR
 import HTTPKit
 import Hummingbird
@@ -97,13 +98,17 @@ package final class EventRepository: Sendable {
                 try await plan(batch, type: RepositoryRecord.eventsType, id: id, timeMs, caller))
         }
         let committer = records.committer
+        // The size of an event shows how many packs it lists.
+        let isPrivate = new.contains { $0.event.channel != Execution.main }
         do {
             // If the client goes away, its retry must still wait for this transaction's block.
             try await withCancellationShield { [writes] in
-                _ = try await committer.commit(
-                    writes,
-                    intentBytes: committer.intentBytes(writes, WriteRequest(caller: caller)),
-                    stamps: [], caller: caller, idempotency: nil)
+                _ = try await Committer.$withholdsSizes.withValue(isPrivate) {
+                    try await committer.commit(
+                        writes,
+                        intentBytes: committer.intentBytes(writes, WriteRequest(caller: caller)),
+                        stamps: [], caller: caller, idempotency: nil)
+                }
             }
         } catch let refusal as LedgerRefusal {
             // Nothing here conflicts with another write, so there is no second attempt.

@@ -5,6 +5,30 @@ import LedgerCore
 import LedgerRuntime
 import PrescriptionsContract
 import RecordStore
+import SupplyChainContract
+
+/// Encrypts what a pharmacy keeps on a ledger about one fill or pack.
+struct FillCipher {
+    private let keys: [SymmetricKey]
+
+    init(_ id: Identifier, _ records: Records) {
+        let derived = records.reservationKeys.idempotency(
+            author: records.committer.member, key: "prescription-fill/\(id)", entry: 0)
+        keys = (derived.taken + derived.earlier).map { SymmetricKey(data: $0.bytes) }
+    }
+
+    func encrypt(_ plain: [UInt8]) throws -> Data {
+        guard let key = keys.first, let box = try AES.GCM.seal(plain, using: key).combined else {
+            throw CryptoKitError.incorrectKeySize
+        }
+        return box
+    }
+
+    /// `nil` once the key is gone.
+    func decrypt(_ box: Data) -> Data? {
+        keys.lazy.compactMap { try? AES.GCM.open(.init(combined: box), using: $0) }.first
+    }
+}
 
 /// A fill carries its own recovery data, so that one durable write decides a dispense.
 ///
@@ -13,17 +37,12 @@ extension WireFillMemo {
     /// More than the longest pack code needs. All memos have one size.
     private static let paddedBytes = 192
 
-    private static func keys(of fill: Identifier, _ records: Records) -> [SymmetricKey] {
-        let derived = records.reservationKeys.idempotency(
-            author: records.committer.member, key: "prescription-fill/\(fill)", entry: 0)
-        return (derived.taken + derived.earlier).map { SymmetricKey(data: $0.bytes) }
-    }
+    /// The token of the pack that was handed over.
+    var pack: Identifier? { gtin.isEmpty ? nil : PackToken.pack(gtin, serial) }
 
     /// `nil` once the key is gone.
     init?(decrypting memo: Data, of fill: Identifier, _ records: Records) {
-        guard let box = try? AES.GCM.SealedBox(combined: memo),
-            let plain = Self.keys(of: fill, records).lazy
-                .compactMap({ try? AES.GCM.open(box, using: $0) }).first,
+        guard let plain = FillCipher(fill, records).decrypt(memo),
             let count = plain.first,
             let opened = try? Wire.decode(
                 Self.self, from: Array(plain.dropFirst().prefix(Int(count))), what: "memo",
@@ -35,13 +54,8 @@ extension WireFillMemo {
     func encrypted(for fill: Identifier, _ records: Records) throws -> Data {
         let bytes = Wire.encode(self)
         let padding = [UInt8](repeating: 0, count: max(0, Self.paddedBytes - 1 - bytes.count))
-        guard let key = Self.keys(of: fill, records).first,
-            let memo = try AES.GCM.seal(
-                [UInt8(clamping: bytes.count)] + bytes + padding, using: key
-            )
-            .combined
-        else { throw CryptoKitError.incorrectKeySize }
-        return memo
+        return try FillCipher(fill, records)
+            .encrypt([UInt8(clamping: bytes.count)] + bytes + padding)
     }
 
     mutating func name(_ caller: Caller) {

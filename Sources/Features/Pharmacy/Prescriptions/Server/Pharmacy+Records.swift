@@ -42,11 +42,12 @@ extension Pharmacy {
     /// Commits a fill with its MedicationDispense; gives the reason if the ledger refuses them.
     func submit(
         _ fill: WireFillPrescription, _ id: Identifier, _ token: PrescriptionToken,
-        _ redeemed: Redeemed, _ supply: Supply, _ pharmacist: Caller
+        _ redeemed: Redeemed, _ supply: Supply, _ pharmacist: Caller,
+        _ binding: ChannelPacks.Binding?
     ) async throws -> RefusalReason? {
         guard try JointCommit.isActive(ledger.state.overlay),
             let memo = WireFillMemo(decrypting: fill.memo, of: id, records)
-        else { return try await submitAlone(fill, id, token, supply) }
+        else { return try await submitAlone(fill, id, token, supply, binding) }
         var (made, command) = (WireFillState(), WirePrescriptionCommand())
         (made.quantity, made.pack, made.atMs) = (fill.quantity, fill.pack, ledger.nowMs)
         command.fill = fill
@@ -54,18 +55,24 @@ extension Pharmacy {
         let write = try await records.planUpdate(
             type: DispenseRecord.type, id: DispenseRecord.id(of: id), body: body.bytes,
             WriteRequest(caller: pharmacist))
+        try binding?.requireTime(nowMs: ledger.nowMs)
         return try await records.commit(
             [write], by: pharmacist, with: Wire.encode(command), to: .prescriptions)
     }
 
     /// On a ledger without joint commits the fill goes first, and `complete` writes its record.
     private func submitAlone(
-        _ fill: WireFillPrescription, _ id: Identifier, _ token: PrescriptionToken, _ supply: Supply
+        _ fill: WireFillPrescription, _ id: Identifier, _ token: PrescriptionToken,
+        _ supply: Supply, _ binding: ChannelPacks.Binding?
     ) async throws -> RefusalReason? {
-        guard !supply.followsFromPack else { return try await ledger.submit(.fill(fill)) }
-        try await pending.put(.init(fill: "\(id)", prescription: "\(token.record)", supply: supply))
+        let isKept = !supply.followsFromPack
+        if isKept {
+            try await pending.put(
+                .init(fill: "\(id)", prescription: "\(token.record)", supply: supply))
+        }
+        try binding?.requireTime(nowMs: ledger.nowMs)
         let refusal = try await ledger.submit(.fill(fill))
-        if let refusal, refusal != .fillExists { try await pending.remove("\(id)") }
+        if isKept, let refusal, refusal != .fillExists { try await pending.remove("\(id)") }
         return refusal
     }
 
@@ -83,6 +90,7 @@ extension Pharmacy {
             let named = memo.caller(at: member), let source = try ledger.state.record(token.record),
             let custodian = Identifier(source.custodian)
         else { return }
+        if fill.undoneMs != 0, let pack = memo.pack { await channelPacks.settleSoon(pack) }
         let pharmacist = asking.flatMap { $0.person == named.person ? $0 : nil } ?? named
         let fhirID = DispenseRecord.id(of: id)
         var row = try records.index.current(type: DispenseRecord.type, fhirID: fhirID)
@@ -146,8 +154,8 @@ extension Pharmacy {
             JSONObject(["identifier": identifier(system, "\(id)"), "display": name])
         }
         let view = redeemed.view
-        let lot = try Identifier(fill.pack).flatMap { try ledger.state.overlay.pack($0) }
-            .flatMap { Identifier($0.lot) }
+        // Only packs that main knows can be dispensed without their lot number.
+        let lot = try memo.lot.isEmpty ? lot(of: memo.pack) : PackToken.lot(memo.gtin, memo.lot)
         let pack = [
             ("gtin", memo.gtin), ("serial", memo.serial), ("lot", memo.lot),
             ("expiry", memo.expiry),
@@ -180,6 +188,20 @@ extension Pharmacy {
             ]), "whenHandedOver": Instant.format(Int64(clamping: fill.atMs)),
         ])
         return supply.annotating(dispense, by: performers[0], atMs: fill.atMs)
+    }
+
+    /// The lot of a pack that main knows.
+    func lot(of pack: Identifier?) throws -> Identifier? {
+        try pack.flatMap(ledger.state.overlay.pack).flatMap { Identifier($0.lot) }
+    }
+
+    /// When the lot of a dispense was recalled, in ms since 1970.
+    func recall(of fill: WireFillState, _ dispense: JSONView) throws -> UInt64? {
+        let named = dispense.items("identifier")
+            .first { $0["system"]?.string == DispenseRecord.lotSystem }?["value"]?.string
+        let lot = try lot(of: Identifier(fill.pack)) ?? named.flatMap { Identifier(hex: $0) }
+        let recalledMs = try lot.flatMap { try ledger.state.overlay.lot($0.bytes) }?.recalledMs
+        return recalledMs == 0 ? nil : recalledMs
     }
 
     /// This member's fills of a prescription, newest first.

@@ -47,11 +47,13 @@ final class Pharmacy: Sendable {
     private let formulary: FormularyStore
     let pending: PatientRecordStore<PendingSupply>
     let turns = KeyedMutex()
+    let channelPacks: ChannelPacks
 
     init(_ issuer: Issuer, _ context: NodeContext) {
         let services = context.services
         (self.issuer, backlog, pending) = (issuer, Backlog(services), PatientRecordStore(context))
         packs = services[SupplyChain.self]
+        channelPacks = ChannelPacks(issuer.ledger, context)
         formulary = services[FormularyStore.self]
         (calls, exchange) = (services[MemberCalls.self], services[ShareExchange.self])
     }
@@ -142,16 +144,17 @@ final class Pharmacy: Sendable {
                     "this request was dispensed as \(DispenseRecord.reference(of: id)), but "
                         + error.message, hint: "do not dispense it again under another key")
             }
-            let check = try code.map(check(pack:))
+            let scan = try code.map(locate(pack:))
             var isReplay = try ledger.fill(id) != nil
             var supply: Supply?
             if !isReplay {
-                let command = try self.command(id, token, quantity, check, redeemed, pharmacist)
-                let approved = try await approve(
-                    redeemed, self.supply(gtin: check?.code.gtin, named: product, redeemed.view))
-                // The fill and its pack are dispensed in one transaction, which is on main.
-                if let code { try await packs.bringToMain(code, by: pharmacist) }
-                let refusal = try await submit(command, id, token, redeemed, approved, pharmacist)
+                let (approved, refusal) = try await attempt(
+                    id, token, quantity, scan, redeemed, pharmacist
+                ) {
+                    try await approve(
+                        redeemed,
+                        self.supply(gtin: scan?.check.code.gtin, named: product, redeemed.view))
+                }
                 if refusal == nil { supply = approved }
                 isReplay = try refusal != nil && ledger.fill(id) != nil
                 try refresh(&redeemed.view)
@@ -161,7 +164,8 @@ final class Pharmacy: Sendable {
                 }
             }
             guard let fill = try ledger.fill(id), fill.quantity == quantity.thousandths,
-                Identifier(fill.pack) == check?.code.token
+                Identifier(fill.pack) ?? WireFillMemo(decrypting: fill.memo, of: id, records)?.pack
+                    == scan?.check.code.token
             else {
                 throw NodeError(
                     .unprocessable, "the Idempotency-Key was used for another request",
@@ -177,6 +181,27 @@ final class Pharmacy: Sendable {
                 view: redeemed.view, fill: id, quantity: quantity, isReplay: isReplay,
                 supply: supply)
         }
+    }
+
+    /// Submits a fill with its pack, or after it if that is in a private channel.
+    private func attempt(
+        _ id: Identifier, _ token: PrescriptionToken, _ quantity: Amount,
+        _ scan: (check: PackCheck, ledger: ChannelLedger)?, _ redeemed: Redeemed,
+        _ pharmacist: Caller, approve: () async throws -> Supply
+    ) async throws -> (Supply, RefusalReason?) {
+        guard case (var check, let channel)? = scan, !channel.isMain else {
+            let fill = try command(id, token, quantity, scan?.check, redeemed, pharmacist)
+            let supply = try await approve()
+            return (supply, try await submit(fill, id, token, redeemed, supply, pharmacist, nil))
+        }
+        let earlier = try channelPacks.resume(&check, on: channel, for: id)
+        let fill = try command(id, token, quantity, check, redeemed, pharmacist, namesPack: false)
+        let (supply, pack) = (try await approve(), check.code.token)
+        let binding = try await channelPacks.bind(pack, on: channel, to: id, after: earlier)
+        let refusal = try await submit(fill, id, token, redeemed, supply, pharmacist, binding)
+        // An earlier attempt's fill may still be on its way.
+        if refusal != nil, earlier == nil { await channelPacks.settleSoon(pack, refused: binding) }
+        return (supply, refusal)
     }
 
     /// Compares a product with a prescription. A pack has the name that its maker registered.
@@ -252,9 +277,9 @@ final class Pharmacy: Sendable {
             hint: "sign the request with your wallet")
     }
 
-    private func check(pack code: String) throws -> PackCheck {
+    private func locate(pack code: String) throws -> (check: PackCheck, ledger: ChannelLedger) {
         do {
-            return try packs.locate(code).check
+            return try packs.locate(code)
         } catch let error as NodeError where error.code == .badRequest {
             throw NodeError(.badRequest, error.message, hint: "scan the pack's code again")
         }
@@ -262,7 +287,7 @@ final class Pharmacy: Sendable {
 
     func command(
         _ id: Identifier, _ token: PrescriptionToken, _ quantity: Amount, _ check: PackCheck?,
-        _ redeemed: Redeemed, _ pharmacist: Caller
+        _ redeemed: Redeemed, _ pharmacist: Caller, namesPack: Bool = true
     ) throws -> WireFillPrescription {
         guard redeemed.view.status.isDispensable else {
             throw redeemed.view.conflict(asking: quantity)
@@ -279,7 +304,7 @@ final class Pharmacy: Sendable {
                     "nothing was dispensed; the pack's verdict is \(check.verdict.words)",
                     hint: check.advice)
             }
-            fill.pack = check.code.token.bytes.field
+            if namesPack { fill.pack = check.code.token.bytes.field }
             (memo.gtin, memo.serial) = (check.code.gtin, check.code.serial)
             (memo.lot, memo.expiry) = (check.code.lot ?? "", check.code.expiry?.description ?? "")
         }

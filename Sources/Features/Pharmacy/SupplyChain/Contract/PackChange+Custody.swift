@@ -146,8 +146,17 @@ extension PackChange {
         }
     }
 
+    /// An encrypted fill id and deadline, with nonce and tag.
+    private static let fillBytesMax = 64
+
+    mutating func bind(_ pack: WireBindPack, _ state: inout StateOverlay) throws {
+        let token = try token(pack.pack)
+        if !pack.previous.isEmpty { try undoDispense(token, fill: [UInt8](pack.previous), &state) }
+        if !pack.binding.isEmpty { try dispense(token, fill: [UInt8](pack.binding), &state) }
+    }
+
     mutating func dispense(_ token: Identifier, fill: [UInt8], _ state: inout StateOverlay) throws {
-        guard fill.count <= Digest.size else { throw PackRefusal(.malformed) }
+        guard fill.count <= Self.fillBytesMax else { throw PackRefusal(.malformed) }
         let old = try state.known(token)
         guard let lot = try state.lot(old.lot), old.children.isEmpty else {
             throw PackRefusal(.packIsContainer, token)
@@ -169,7 +178,8 @@ extension PackChange {
         guard old.status == .dispensed else { throw PackRefusal(.packNotDispensed, token) }
         guard Identifier(old.holder) == member else { throw PackRefusal(.packNotHeld, token) }
         guard old.fill == fill.field else { throw PackRefusal(.packOtherFill, token) }
-        guard timeMs <= old.statusMs + Packs.undoMs else {
+        // Main limits the time to undo a fill. Its pack must follow, however long an outage lasts.
+        guard timeMs <= old.statusMs + Packs.undoMs || channel != nil && !fill.isEmpty else {
             throw PackRefusal(.packUndoExpired, token)
         }
         var unit = old

@@ -62,6 +62,8 @@ extension PackChange {
             guard let token = key.packToken,
                 var unit = try entries.value(key, as: WirePackState.self)
             else { throw PackRefusal(.packUnknown) }
+            // Its holder could have unbound it in the channel too.
+            if !unit.fill.isEmpty { unit.status = .active }
             guard unit.canExit(with: member) else { throw PackRefusal(.packNotHeld, token) }
             if spoilt.contains(token) { unit.coldChainBroken = true }
             if dispensed.contains(token) { unit.status = .dispensed }

@@ -16,6 +16,7 @@ extension PackChange {
             case .send(let units): return try send(units.isEmpty ? [] : tokens(units), name, &state)
             case .deliver(let proof):
                 return try deliver(state.provenOnMain([UInt8](proof)), name, &state)
+            case .bind(let pack): return try bind(pack, &state)
             default: throw PackRefusal(.packsMainOnly)
             }
         }
@@ -39,7 +40,7 @@ extension PackChange {
         case .freeze: try freeze(terms, &state)
         case .refund(let proof): try refund(frozen([UInt8](proof), name, state), name, &state)
         case .withdraw(let packs): try withdraw(packs, name, &state)
-        case nil: throw PackRefusal(.malformed)
+        case .bind, nil: throw PackRefusal(.malformed)
         }
     }
 

@@ -52,12 +52,14 @@ package enum ScannerFault: String, Sendable {
     case missingSeparator = "missing-separator"
     case capsLock = "caps-lock"
     case keyboardLayout = "keyboard-layout"
+    case missingLot = "missing-lot"
 
     var advice: String {
         switch self {
         case .missingSeparator: "the GS separator is missing; set the scanner to send it"
         case .capsLock: "upper and lower case are wrong; turn caps lock off"
         case .keyboardLayout: "Y and Z are swapped; match the scanner's keyboard layout"
+        case .missingLot: "this product's code needs its lot number (10); use the whole code"
         }
     }
 }
@@ -148,6 +150,22 @@ package struct PackCheck: Sendable {
     /// Takes the word of whoever can see `channels` on whether one of them has the pack.
     package mutating func confirm(_ exists: Bool) {
         if exists { isConfirmed = true } else { (verdict, channels) = (.unknownSerial, []) }
+    }
+
+    /// Where a product has private lots, no contract keeps their serial numbers apart. A code
+    /// without its lot could then get the status of another pack.
+    package mutating func requireLot(_ main: StateOverlay) throws {
+        guard code.lot == nil, verdict == .genuine || verdict == .alreadyDispensed,
+            try main.product(PackToken.product(code.gtin))?.channels.isEmpty == false
+        else { return }
+        (verdict, faults) = (.scannerFault, [.missingLot])
+    }
+
+    /// Judges a dispensed pack as if it were in stock, for another attempt at the same dispense.
+    package mutating func ignoreDispense(nowMs: UInt64) {
+        guard verdict == .alreadyDispensed, var pack, let lot else { return }
+        pack.status = .active
+        verdict = PackVerdict(pack, lot, nowMs: nowMs)
     }
 
     /// The code, and what it would be without each fault of a keyboard.

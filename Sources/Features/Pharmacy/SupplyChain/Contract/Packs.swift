@@ -127,10 +127,4 @@ package enum Packs: LedgerContract {
         else { return nil }
         return Identifier(lot).map(recallID)
     }
-
-    /// When a pack's lot was recalled, in ms since 1970; `nil` if it was not.
-    package static func recall(ofPack token: Identifier, _ state: StateOverlay) throws -> UInt64? {
-        let lot = try state.pack(token).flatMap { try state.lot($0.lot) }
-        return lot.flatMap { $0.recalledMs == 0 ? nil : $0.recalledMs }
-    }
 }

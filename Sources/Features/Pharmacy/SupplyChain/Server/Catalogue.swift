@@ -105,7 +105,7 @@ package final class Catalogue: Sendable {
     func manifest(_ shipment: Identifier, from sender: Identifier?) async throws -> Manifest? {
         if let own: Manifest = try await read(shipment) { return own }
         guard let sender, sender != member else { return nil }
-        let found: [Manifest] = try await services[MemberCalls.self]
+        let found: [Manifest] = try await services[ForwardedCalls.self]
             .ask(sender, "packs.manifests", ["\(shipment)"])
         return found.first { $0.id == shipment }
     }
@@ -134,7 +134,7 @@ package final class Catalogue: Sendable {
         var found: [Entry] = []
         for start in stride(from: 0, to: ids.count, by: Catalogue.askedMax) {
             let asked = Set(ids[start...].prefix(Catalogue.askedMax))
-            let answer: [Entry] = try await services[MemberCalls.self]
+            let answer: [Entry] = try await services[ForwardedCalls.self]
                 .ask(owner, name, asked.map(\.description))
             for entry in answer.prefix(asked.count) where asked.contains(entry.id) {
                 // Without the file, the owner is asked again after a restart.

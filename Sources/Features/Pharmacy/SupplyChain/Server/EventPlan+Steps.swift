@@ -47,6 +47,7 @@ extension EventPlan {
         packs.product = PackToken.product(lot.gtin).bytes.field
         packs.lot = PackToken.lotHash(lot.gtin, try GS1.text(lot.number, "lot number")).bytes.field
         packs.expiryDay = expiry.day
+        try requireRandom(serials)
         try await requireUnused(serials, of: lot)
         try await openLot(packs, lot)
         for start in stride(from: 0, to: serials.count, by: EventPlan.commissionedMax) {

@@ -83,7 +83,7 @@ extension SupplyChain {
             let events: [JourneyEvent]? =
                 next == member
                 ? try await journeyEvents(question, for: member)
-                : try? await services[MemberCalls.self].ask(next, JourneyQuestion.name, question)
+                : try? await services[ForwardedCalls.self].ask(next, JourneyQuestion.name, question)
             if events == nil { silent.append(next) }
             answers[next] = events
             containers.formUnion(

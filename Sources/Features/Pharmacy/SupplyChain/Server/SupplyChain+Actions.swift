@@ -258,7 +258,7 @@ private struct ActionRun {
             throw NodeError(
                 .conflict, "only \(try service.name(of: parties[0])) can receive this shipment")
         }
-        try await service.catalogue.write(manifest, by: caller)
+        try await service.write(manifest, by: caller)
         let run = ActionRun(
             service: service, request: request, caller: caller, seed: "\(step) \(id)")
         var outcome = try await run.observe(units, verb, step: step, disposition)

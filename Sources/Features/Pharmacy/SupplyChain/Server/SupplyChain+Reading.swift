@@ -75,15 +75,10 @@ extension SupplyChain {
         }
     }
 
-    /// Reads only what this node has, except for a serial number of another's private lot.
+    /// Reads only what this node has.
     func verify(_ text: String) async throws -> Verification {
-        var (check, home) = try locate(text)
+        let (check, home) = try locate(text)
         let code = check.code
-        if check.verdict == .inChannel, check.pack == nil,
-            let exists = try await askOwner(about: code)
-        {
-            check.confirm(exists)
-        }
         var answer = Verification(
             result: check.verdict.rawValue, message: check.sentence,
             faults: check.faults.isEmpty ? nil : check.faults.map(\.rawValue), code: "\(code)",

@@ -73,6 +73,13 @@ package final class SupplyChain: Sendable {
         if let reason = committed.refusal { throw NodeError(refusing: reason) }
     }
 
+    /// Stores a catalogue entry. On a channel, a manifest's size would show the shipment's.
+    func write(_ entry: any CatalogueEntry, by caller: Caller) async throws {
+        try await Committer.$withholdsSizes.withValue(!ledger.isMain) {
+            try await catalogue.write(entry, by: caller)
+        }
+    }
+
     func requireActive(_ version: UInt32 = 1) throws {
         guard try ContractVersions.isActive(Packs.name.rawValue, version, overlay) else {
             throw NodeError(
@@ -148,7 +155,7 @@ extension SupplyChain: CaptureParticipant {
         }
         guard refusals.isEmpty || behaviour == .proceed else { return refusals }
         if !plan.steps.isEmpty { try records.requireOnline() }
-        for note in plan.notes { try await catalogue.write(note, by: caller) }
+        for note in plan.notes { try await write(note, by: caller) }
         if events.count == 1, let step = plan.steps.first.flatMap({ Identifier($0.step.id) }) {
             try pending.keep(events[0], step: PackToken.step(step, of: member), by: caller)
         }
@@ -167,7 +174,6 @@ extension SupplyChain: MemberCallHandler {
     package func answer(_ call: MemberCall) async throws -> (any Encodable)? {
         switch call.name {
         case JourneyQuestion.name: try await journeyEvents(call.question(), for: call.member)
-        case SupplyChain.serialQuestion: try await hasCommissioned(call.question())
         default: try await catalogue.answer(call)
         }
     }

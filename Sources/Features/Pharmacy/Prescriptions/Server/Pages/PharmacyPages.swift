@@ -10,7 +10,6 @@ import NodeSupport
 import PrescriptionsContract
 import RecordStore
 import SearchIndex
-import SupplyChainContract
 
 /// The pharmacist's pages. Tokens travel in form bodies only.
 extension PrescriptionHandler {
@@ -66,9 +65,7 @@ extension PrescriptionHandler {
         else { throw Pharmacy.unknownDispense }
         let json = try stored.parsed()
         let redeemed = try await prescription(ofDispense: stored.row)
-        let recalledMs = try Identifier(fill.pack).flatMap {
-            try Packs.recall(ofPack: $0, ledger.state.overlay)
-        }
+        let recalledMs = try pharmacy.recall(of: fill, json)
         let mayUndo = fill.undoneMs == 0 && ledger.nowMs <= fill.atMs + PrescriptionContract.undoMs
         let title = json["medicationCodeableConcept"]?.concept ?? localized("Dispense")
         return await page(title: title) { html in

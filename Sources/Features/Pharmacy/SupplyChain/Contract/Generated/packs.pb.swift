@@ -239,6 +239,15 @@ package nonisolated struct WireCrossChannel: Sendable {
     set {step = .withdraw(newValue)}
   }
 
+  /// on the channel
+  package var bind: WireBindPack {
+    get {
+      if case .bind(let v)? = step {return v}
+      return WireBindPack()
+    }
+    set {step = .bind(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Step: Equatable, Sendable {
@@ -254,8 +263,29 @@ package nonisolated struct WireCrossChannel: Sendable {
     /// proof of the frozen channel's PackLink
     case refund(Data)
     case withdraw(WireWithdrawPacks)
+    /// on the channel
+    case bind(WireBindPack)
 
   }
+
+  package init() {}
+}
+
+/// Dispenses a pack for a prescription's fill on main, or takes that back.
+package nonisolated struct WireBindPack: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var pack: Data = Data()
+
+  /// its present PackState.fill; empty: it is in stock
+  package var previous: Data = Data()
+
+  /// the new one, which only its holder can decrypt; empty: back to stock
+  package var binding: Data = Data()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 }
@@ -1035,7 +1065,7 @@ nonisolated extension WireBreakColdChain: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension WireCrossChannel: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CrossChannel"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}channel\0\u{1}send\0\u{3}open_lot\0\u{1}deliver\0\u{3}claim_exit\0\u{1}freeze\0\u{1}refund\0\u{1}withdraw\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}channel\0\u{1}send\0\u{3}open_lot\0\u{1}deliver\0\u{3}claim_exit\0\u{1}freeze\0\u{1}refund\0\u{1}withdraw\0\u{1}bind\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1110,6 +1140,19 @@ nonisolated extension WireCrossChannel: SwiftProtobuf.Message, SwiftProtobuf._Me
           self.step = .withdraw(v)
         }
       }()
+      case 9: try {
+        var v: WireBindPack?
+        var hadOneofValue = false
+        if let current = self.step {
+          hadOneofValue = true
+          if case .bind(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.step = .bind(v)
+        }
+      }()
       default: break
       }
     }
@@ -1152,6 +1195,10 @@ nonisolated extension WireCrossChannel: SwiftProtobuf.Message, SwiftProtobuf._Me
       guard case .withdraw(let v)? = self.step else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 8)
     }()
+    case .bind?: try {
+      guard case .bind(let v)? = self.step else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 9)
+    }()
     case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
@@ -1160,6 +1207,46 @@ nonisolated extension WireCrossChannel: SwiftProtobuf.Message, SwiftProtobuf._Me
   package static func ==(lhs: WireCrossChannel, rhs: WireCrossChannel) -> Bool {
     if lhs.channel != rhs.channel {return false}
     if lhs.step != rhs.step {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireBindPack: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".BindPack"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}pack\0\u{1}previous\0\u{1}binding\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.pack) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.previous) }()
+      case 3: try { try decoder.decodeSingularBytesField(value: &self.binding) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.pack.isEmpty {
+      try visitor.visitSingularBytesField(value: self.pack, fieldNumber: 1)
+    }
+    if !self.previous.isEmpty {
+      try visitor.visitSingularBytesField(value: self.previous, fieldNumber: 2)
+    }
+    if !self.binding.isEmpty {
+      try visitor.visitSingularBytesField(value: self.binding, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireBindPack, rhs: WireBindPack) -> Bool {
+    if lhs.pack != rhs.pack {return false}
+    if lhs.previous != rhs.previous {return false}
+    if lhs.binding != rhs.binding {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -1,17 +1,9 @@
 import Contracts
 import EPCIS
-import FHIR
 import FeatureKit
 import LedgerCore
 import SupplyChainContract
 import SwiftProtobuf
-
-extension EPCISEvent {
-    /// The extension field that names an event's private channel.
-    static let channelKey = "urn:cairn:channel"
-
-    var channel: String { json[Self.channelKey]?.string ?? Execution.main }
-}
 
 extension SupplyChain {
     /// Refuses units that its ledger lacks and another of this member's has. They would else pass
@@ -56,6 +48,16 @@ extension EventPlan {
                         + "was already commissioned on the channel \(name)")
             }
         }
+    }
+
+    /// One pack of a sequence that reaches main would show how many were made before it.
+    func requireRandom(_ serials: [String]) throws {
+        guard !service.ledger.isMain,
+            Set(serials.map { $0.dropLast(2) }).count * 2 < Set(serials).count
+        else { return }
+        throw Refused(
+            reason: "sequential serial numbers would reveal a private lot's size; "
+                + "use random ones, as --count does")
     }
 
     /// Has main assign a new lot to the channel, and waits until the channel knows.

@@ -79,20 +79,21 @@ extension PackBridge {
     }
 
     /// Adds the bad news of this node's later blocks, which main never anchored.
-    private func withdraw(_ tokens: [Identifier], at height: UInt64) async throws {
+    func withdraw(_ tokens: [Identifier], at height: UInt64) async throws {
         var packs = WireWithdrawPacks()
         packs.proof = try proofs.anchored(channel, tokens.map(StateKey.pack), at: height).field
         let state = channel.overlay
         for token in tokens {
             guard let unit = try state.pack(token) else { continue }
             if unit.coldChainBroken { packs.spoilt += token.bytes }
-            if unit.status == .dispensed { packs.dispensed += token.bytes }
+            // A prescription is filled only after its pack's binding is anchored.
+            if unit.status == .dispensed, unit.fill.isEmpty { packs.dispensed += token.bytes }
             if unit.status == .destroyed { packs.destroyed += token.bytes }
         }
         try await submit(.withdraw(packs), to: main)
     }
 
-    private func entry<Value: SwiftProtobuf.Message>(
+    func entry<Value: SwiftProtobuf.Message>(
         _ key: StateKey, as type: Value.Type, at height: UInt64
     ) throws -> (proof: [UInt8], value: Value?) {
         let proof = try proofs.anchored(channel, [key], at: height)

@@ -2,10 +2,9 @@ import ChannelsContract
 import Contracts
 import EPCIS
 package import FeatureKit
-package import Identity
+import Identity
 import LedgerCore
 import LedgerRuntime
-import MemberCalls
 import NodeSupport
 import RecordStore
 import StandardContracts
@@ -14,9 +13,6 @@ import SwiftProtobuf
 
 /// Packs on this member's private channels.
 extension SupplyChain {
-    /// Asks a product's owner whether it commissioned a code. The answer is yes or no.
-    static let serialQuestion = "packs.serial"
-
     func bridge(to channel: ChannelLedger) -> PackBridge {
         PackBridge(main: ledgers.main, channel: channel, member: member, clock: records.clock)
     }
@@ -59,6 +55,12 @@ extension SupplyChain {
 
     /// Checks a scan on the ledger that has the pack, or on main if this member cannot see that.
     package func locate(_ text: String) throws -> (check: PackCheck, ledger: ChannelLedger) {
+        var found = try find(text)
+        try found.check.requireLot(ledgers.main.overlay)
+        return found
+    }
+
+    private func find(_ text: String) throws -> (check: PackCheck, ledger: ChannelLedger) {
         var onMain = try on(ledgers.main).check(text)
         if onMain.pack?.away.isEmpty == true { return (onMain, ledgers.main) }
         var unseen = Set(onMain.channels)
@@ -78,30 +80,6 @@ extension SupplyChain {
         }
         if onMain.pack == nil, !onMain.channels.isEmpty, unseen.isEmpty { onMain.confirm(false) }
         return (onMain, ledgers.main)
-    }
-
-    /// Whether the owner of a private lot knows a serial number; `nil` if it cannot be reached.
-    func askOwner(about code: PackCode) async throws -> Bool? {
-        let product = try records.state.overlay.product(PackToken.product(code.gtin))
-        guard let owner = product.flatMap({ Identifier($0.member) }), owner != member else {
-            return nil
-        }
-        return try? await services[MemberCalls.self].ask(owner, Self.serialQuestion, "\(code)")
-    }
-
-    /// Answers `serialQuestion`, for this member's own products only.
-    func hasCommissioned(_ text: String) async throws -> Bool {
-        guard let code = try? PackCode(text),
-            let product = try overlay.product(PackToken.product(code.gtin)),
-            Identifier(product.member) == member
-        else { throw NodeError(.forbidden, "this member does not own the product") }
-        let channels = try product.channels.map { try ledgers.require($0) }
-        func isKnown() throws -> Bool {
-            try channels.contains { try PackCheck(code, on($0).overlay, nowMs: 0).pack != nil }
-        }
-        if try isKnown() { return true }
-        for channel in channels { try await bridge(to: channel).requireCurrent() }
-        return try isKnown()
     }
 
     /// Moves units from its ledger to another, of which one is main.
@@ -125,6 +103,14 @@ extension SupplyChain {
             step.cross.channel = bridge.name
             step.cross.send = tokens
         }
+        // The other ledger would leave such a pack out, and so lock it for good.
+        let other = target.overlay
+        for (token, unit) in try overlay.contents(of: units.map(\.token))
+        where try other.pack(token)?.lot ?? unit.lot != unit.lot {
+            let label = units.first { $0.token == token }?.epc.label ?? "a pack in a container"
+            throw EventPlan.Refused(
+                reason: "\(label): another lot has this serial number on \(target.name)")
+        }
         try await submit(plan.steps)
         do {
             try await bridge.deliver(to: target)
@@ -145,23 +131,5 @@ extension SupplyChain {
                 .badRequest, "an exit leaves a private channel", hint: "name it with --channel")
         }
         return PackOutcome(summary: try await bridge(to: ledger).claimExit())
-    }
-
-    /// Moves a genuine pack out of this member's stock in a channel, if that is where it is.
-    package func bringToMain(_ text: String, by caller: Caller) async throws {
-        let (found, ledger) = try locate(text)
-        guard !ledger.isMain, found.verdict == .genuine, let pack = found.pack,
-            pack.children.isEmpty
-        else { return }
-        let code = found.code
-        let unit = EventPlan.Unit(
-            epc: .sgtin(gtin: code.gtin, serial: code.serial), token: code.token, state: pack)
-        var random = SystemRandomNumberGenerator()
-        do {
-            try await on(ledger)
-                .move([unit], to: ledgers.main, by: caller, seed: "\(Identifier(using: &random))")
-        } catch let refused as EventPlan.Refused {
-            throw NodeError(.conflict, "nothing changed: \(refused.reason)")
-        }
     }
 }

@@ -1,0 +1,122 @@
+import Contracts
+import FHIR
+import FeatureKit
+import Foundation
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+@testable import NodeTestSupport
+@testable import Prescriptions
+import SupplyChainContract
+import Testing
+
+extension Trade {
+    /// Leaves the third pack of the private lot dispensed.
+    func fillAPrescription() async throws -> Counter {
+        let counter = try await Counter(self)
+        let pack = hidden[2]
+        try await counter.dispense(hidden[0], key: "a", fails: "already dispensed")
+        try await counter.dispense(hidden[3], key: "a", fails: "another member holds it")
+        try await counter.dispense(pack, key: "a", quantity: 31, fails: "30")
+        try await counter.dispense(pack, key: "a")
+        try await counter.dispense(pack, key: "a")
+        try await counter.dispense(hidden[0], key: "a", fails: "another request")
+        try await counter.dispense(pack, key: "b", fails: "already dispensed")
+        try await act(pharmacist, "undo?", [pack], fails: "on a prescription")
+        try await counter.undo()
+        try await expect(maker, [pack], "genuine")
+
+        let lapsed = try await counter.interrupt(key: "b")
+        try await net.restart(net[2])
+        try await net.settle("trade", [net[1], net[2]])
+        try await counter.dispense(pack, key: "c", fails: "an unfinished dispense")
+        try await net.pass(ms: 301_000)
+        #expect(throws: (any Error).self) { try lapsed.requireTime(nowMs: net.nowMs) }
+        try await expect(pharmacist, [pack], "genuine")
+
+        _ = try await counter.interrupt(key: "c")
+        try await counter.dispense(pack, key: "c")
+        try await expect(rival, [pack], "in-channel")
+        let names = [
+            try PackCode(pack).token,
+            PackToken.serialHash(PackLedger.gtin, try PackCode(pack).serial),
+        ]
+        let chain = Data(try publicTransactions().flatMap(\.bytes))
+        #expect(names.allSatisfy { chain.range(of: Data($0.bytes)) == nil })
+        return counter
+    }
+
+    /// A prescription of 30 at the pharmacy.
+    struct Counter {
+        let trade: Trade
+        let patient: TestPerson
+        let token: String
+
+        private var pharmacy: TestMember { trade.net[2] }
+
+        init(_ trade: Trade) async throws {
+            self.trade = trade
+            let doctor = try await trade.net[2].enrol(.practitioner)
+            patient = try await trade.net[2].enrolPatient("41")
+            _ = try await doctor.put(
+                "/fhir/MedicationRequest/rx",
+                json: """
+                    {"resourceType":"MedicationRequest","id":"rx","status":"active",
+                    "intent":"order","subject":{"reference":"Patient/41"},
+                    "dispenseRequest":{"quantity":{"value":30}},
+                    "medicationCodeableConcept":{"text":"Amoxicillin 500 mg"}}
+                    """)
+            let reply = try await doctor.post(
+                "/api/v1/prescriptions/token", json: #"{"prescription":"rx"}"#)
+            token = try #require(try reply.json.at("token"))
+        }
+
+        func dispense(_ pack: String, key: String, quantity: Int = 10, fails: String? = nil)
+            async throws
+        {
+            let reply = try await trade.net.value("an answer to a dispense") {
+                let reply = try await trade.pharmacist.post(
+                    "/api/v1/prescriptions/dispense",
+                    json: #"{"token":"\#(token)","quantity":\#(quantity),"pack":"\#(pack)"}"#,
+                    headers: ["Idempotency-Key": key])
+                return reply.status == 503 ? nil : reply
+            }
+            try #require(
+                fails.map { reply.status >= 400 && reply.shows($0) } ?? (reply.status < 300),
+                "\(reply.text)")
+        }
+
+        func undo() async throws {
+            let reply = try await trade.pharmacist.post(
+                "/api/v1/prescriptions/undo", json: #"{"token":"\#(token)"}"#)
+            try #require(reply.status == 200, "\(reply.text)")
+        }
+
+        private func fill(_ key: String) throws -> Identifier {
+            try PrescriptionToken(text: token)
+                .fill(by: pharmacy.id, key: "\(trade.pharmacist.id)/\(key)")
+        }
+
+        /// The channel's half of a dispense, which is all that a node leaves if it is killed then.
+        func interrupt(key: String) async throws -> ChannelPacks.Binding {
+            try await pharmacy.node.services[ChannelPacks.self].bind(
+                PackCode(trade.hidden[2]).token, on: pharmacy.node.ledgers.require("trade"),
+                to: fill(key), after: nil)
+        }
+
+        /// By now the lot is recalled, and the binding's deadline has passed.
+        func undoAfterTheExit() async throws {
+            try await patient.wait("/api/v1/inbox", for: "medicine-recalled")
+            try await trade.pharmacist.wait(
+                "/pharmacy/dispenses/rx-\(fill("c"))", for: "was recalled on", PackLedger.gtin)
+            let pack = try PackCode(trade.hidden[2]).token
+            await pharmacy.node.services[ChannelPacks.self].settleSoon(pack)
+            try await trade.net.agree()
+            #expect(try trade.main.pack(pack) == nil)
+            try await undo()
+            try await trade.net.eventually("the pack is in the pharmacy's stock on main") {
+                try trade.main.pack(pack)?.canExit(with: pharmacy.id) == true
+            }
+        }
+    }
+}
