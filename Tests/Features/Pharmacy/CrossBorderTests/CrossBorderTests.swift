@@ -98,7 +98,8 @@ private struct Trip {
         let shown = try await lookup(token)
         shown.has(200, "Ada Quill", "Northside@home", "unverified", "not shared with you")
         #expect(!shown.shows("Otitis") && !shown.shows("\(doctor.id)"))
-        try await ada.get("/fhir/AuditEvent?patient=ada&_count=100").has(200, "Olivo@abroad")
+        try await ada.get("/fhir/AuditEvent?patient=ada&_count=100").has(
+            200, "Olivo@abroad", "Roig")
 
         let id = try await required(
             dispense(token, "20", key: "a").has(200, "dispensed").json.at("id"))

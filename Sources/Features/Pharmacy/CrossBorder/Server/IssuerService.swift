@@ -30,6 +30,8 @@ final class IssuerService: BridgeCallHandler {
     private static let type = "MedicationDispense"
     /// Bounds what another network writes into a record: a few lines and alerts.
     private static let questionBytesMax = 16_384
+    /// Unicode scalars of a pharmacist's name: one line of the access log.
+    private static let nameMax = 100
     /// How long a claim waits for the acknowledgement. A call lasts five seconds.
     private static let receiptWait = Duration.seconds(3)
     /// At a start, locks that changed so long before the last block are checked.
@@ -58,11 +60,14 @@ final class IssuerService: BridgeCallHandler {
             return try Identifier(field: Data(digest.bytes.prefix(Identifier.size)), of: "id")
         }
         let pharmacy = try locks.name(of: call.member, in: call.network)
+        let name = question.pharmacistName.map { String($0.unicodeScalars.prefix(Self.nameMax)) }
+        // The access log takes both names from it.
+        let place = pharmacy + (name.map { " | \($0)" } ?? "")
         let pharmacist = try Caller(
             person: local(question.pharmacist), member: local(call.member), roles: [.pharmacist],
             tier: .bearer, key: nil, evidence: .zero)
         func open(_ record: Identifier, _ proof: Identifier) async throws -> ForeignIssuer {
-            try await ForeignIssuer(record, for: pharmacist, at: pharmacy, access.services) {
+            try await ForeignIssuer(record, for: pharmacist, at: place, access.services) {
                 $0.proof(of: call.member, in: call.network) == proof
             }
         }
@@ -78,12 +83,13 @@ final class IssuerService: BridgeCallHandler {
                 prescription: opened.shown,
                 proof: opened.token.proof(of: locks.member, in: locks.engine.network))
         case .lock(let record, let proof, let id, let supply):
-            let names = [question.pharmacistName, pharmacy].compactMap(\.self)
+            let names = [name, pharmacy].compactMap(\.self)
             try await lock(id, supply, of: open(record, proof), by: names, call)
             return true
         case .dispense(let id, let step):
             guard try locks.fill(id)?.isFor(call) == true else { throw FillLedger.unknown }
-            return try await take(step, on: id, by: pharmacist, at: pharmacy)
+            let request = AccessRequest(pharmacist, purpose: .treat, workstation: place)
+            return try await take(step, on: id, by: request, at: pharmacy)
         }
     }
 
@@ -116,7 +122,8 @@ final class IssuerService: BridgeCallHandler {
     }
 
     private func take(
-        _ step: PharmacyCall.Step, on id: Identifier, by pharmacist: Caller, at pharmacy: String
+        _ step: PharmacyCall.Step, on id: Identifier, by pharmacist: AccessRequest,
+        at pharmacy: String
     ) async throws -> DispenseDetails {
         if case .claim = step { _ = try await locks.outcome(of: id, within: Self.receiptWait) }
         let turn = await turns.take(["\(id)"])
@@ -128,7 +135,7 @@ final class IssuerService: BridgeCallHandler {
         note.step = .order
         let trail = access.trail()
         trail.add(note, record: stored.row.record)
-        try await trail.settle(AccessRequest(pharmacist, purpose: .treat, workstation: pharmacy))
+        try await trail.settle(pharmacist)
         let claim = ForwardedClaim(for: stored, access.services)
         func billing(_ act: (RecordReader) async throws -> Void) async throws {
             let request = AccessRequest(

@@ -191,8 +191,8 @@ struct CounterHandler: RouteHandler {
 
     func undo() async throws -> ForeignDispense {
         try requireMayWrite()
-        let report = try await show(id)
-        guard report.state == .dispensed else { return report }
+        guard try requests.fill(id)?.stage == .dispensed else { return try await show(id) }
+        let report = try await take(.read, on: id)
         guard !["paid", "settled"].contains(report.details?.claim?.status) else {
             throw NodeError(
                 .conflict, "this dispense was paid for, so it cannot be undone",

@@ -96,7 +96,7 @@ extension PrescriptionView {
     private static let controlledStems = [
         "amfetamin", "amphetamin", "barbital", "clobazam", "ketamin", "oxybate", "phenidat",
         "tapentadol", "zopiclon", "adderall", "butalbital", "chlordiazepoxid", "codein", "concerta",
-        "ritalin", "vyvanse",
+        "ritalin", "suboxone", "vyvanse",
     ]
 
     func isControlled(_ formulary: DrugKnowledge) -> Bool {
