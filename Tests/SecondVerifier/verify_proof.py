@@ -61,7 +61,7 @@ def read_trust(data):
         parse_genesis(data)
         return SimpleNamespace(genesis=data, keys=None)
     except Malformed:
-        lines = data.splitlines()
+        lines = [b" ".join(line.split()) for line in data.splitlines()]
         listed = [line for line in lines if line != b"quorum two-thirds"]
         quorum = MAJORITY if listed == lines else TWO_THIRDS
         found = keys.parse_key_file(b"\n".join(listed))

@@ -220,6 +220,8 @@ enum PeopleHint {
                 + "can add a key with `cairn person add-key`"
         case "unknown-channel", "channel-closed", "terms-differ":
             "`cairn channel list` shows each channel's status, members and challenge period"
+        case "unknown-bridge", "bridge-closed", "bridge-frozen", "bridge-full":
+            "`cairn bridge list` shows each bridge's status and pending messages"
         case "key-not-yet": "this key is not valid yet; use another key until it is"
         case "proposal-expired", "proposal-closed": "`cairn network proposals` shows its status"
         default: RefusalReason(reason).programExplanation ?? ""

@@ -31,12 +31,15 @@ package enum ProofTrust: Sendable {
         else { throw .neither }
         var keys = [NoteKey]()
         var quorum = WireFinalityQuorum.majority
-        for line in text.split(whereSeparator: \.isNewline) where !line.hasPrefix("#") {
+        let lines = text.split(whereSeparator: \.isNewline).map {
+            $0.split { $0 == " " || $0 == "\t" }.joined(separator: " ")
+        }
+        for line in lines where !line.isEmpty && !line.hasPrefix("#") {
             if line == "quorum two-thirds" {
                 quorum = .twoThirds
                 continue
             }
-            guard let key = try? NoteKey(text: String(line)) else { throw .neither }
+            guard let key = try? NoteKey(text: line) else { throw .neither }
             guard !keys.contains(where: { $0.name == key.name }) else {
                 throw .repeatedKey(key.name)
             }
