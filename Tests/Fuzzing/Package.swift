@@ -41,6 +41,7 @@ func fuzzer(_ name: String) -> Target {
 let entries = [
     "transaction", "block", "proof", "checkpoint", "policy", "snapshot", "disclosure", "envelope",
     "reads", "application", "csv", "hl7", "document", "dicom", "dicomweb", "edf", "devices", "xds",
+    "bridge",
 ]
 
 let package = Package(
@@ -138,7 +139,7 @@ let package = Package(
             name: "FuzzEntries",
             dependencies: [
                 "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
-                "FHIRXML",
+                "FHIRXML", "BridgesContract", "ChannelsContract",
                 "ClinicalDocumentsParser", "DevicesParser", "DocumentExchangeParser", "HL7v2Parser",
                 "ImagingParser", "SignalsParser", "SpreadsheetsParser", protobuf,
             ],

@@ -4,7 +4,7 @@
 /// again as the same bytes. Anything else is a `BrokenPromise`, or a trap of the process.
 package enum FuzzEntry: String, CaseIterable, Sendable {
     case transaction, block, proof, checkpoint, policy, snapshot, disclosure, envelope
-    case reads, application, csv, hl7, document, dicom, dicomweb, edf, devices, xds
+    case reads, application, csv, hl7, document, dicom, dicomweb, edf, devices, xds, bridge
 
     /// Longest input that a fuzzer makes; the limits themselves have tests of their own.
     package static let inputBytesMax = 64 * 1024
@@ -19,6 +19,7 @@ package enum FuzzEntry: String, CaseIterable, Sendable {
         case .edf: try EDFEntry.run(bytes)
         case .transaction: try TransactionEntry.run(bytes)
         case .block: try BlockEntry.run(bytes)
+        case .bridge: try BridgeEntry.run(bytes)
         case .document: try DocumentEntry.run(bytes)
         case .proof: try ProofEntry.run(bytes)
         case .checkpoint: try CheckpointEntry.run(bytes)

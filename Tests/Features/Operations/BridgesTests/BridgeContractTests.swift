@@ -169,6 +169,16 @@ final class BridgeContractTests {
         #expect(try home.log == ["abandoned"])
     }
 
+    @Test func pendingMessagesAreLimited() throws {
+        var bridge = try #require(try home.state.bridge(abroad.id))
+        bridge.pending = Array(repeating: bridge.network, count: BridgeMessage.pendingMax - 1)
+        home.state.set(.bridge(abroad.id), bridge)
+        let last = try send(1)
+        expect(.bridgeFull) { try send(2) }
+        try relay([last])
+        _ = try send(2)
+    }
+
     @Test func aFullProofFitsAnIntent() throws {
         let payload = [UInt8](repeating: 1, count: BridgeMessage.bytesMax)
         let (member, context) = (try #require(Identifier(payload.prefix(16))), home.context)
