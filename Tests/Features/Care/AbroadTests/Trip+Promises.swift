@@ -75,7 +75,9 @@ extension Trip {
         (objection.forbids, objection.provision.everyone) = (true, true)
         try await sign(objection)
         try await requireHidden("Latex", by: home[1])
-        #expect(try await !doctor.page(visit.page).contains("Lakeview"))
+        try await abroad.eventually("the clinic is not named") {
+            try await !doctor.page(visit.page).contains("Lakeview")
+        }
         try await home[0].put(
             "Condition", "i", Self.subject + #","code":{"text":"Itching"}"# + Self.psychiatric)
         try await requireHidden("Itching", by: home[0])

@@ -31,7 +31,7 @@ final class PassService: BridgeCallHandler {
     /// In every summary, so that it does not reveal whether anything was withheld.
     static let caveat =
         "This summary may be incomplete: patients can withhold records. Ask the patient about "
-        + "allergies, medicines and conditions."
+        + "allergies, medicines and conditions. What two providers recorded is listed twice."
     /// One answer for every cause, so that it reveals no objection.
     static let refusal = NodeError(
         .gone, "this travel pass is unknown, has ended or is for another provider",

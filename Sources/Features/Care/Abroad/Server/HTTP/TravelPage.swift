@@ -128,7 +128,7 @@ extension HTML {
                     }
                 return html.paragraph(status, style: "quiet")
             }
-            html.element("p") { $0.element("code", [("dir", "ltr")], code) }
+            html.element("p") { $0.element("strong", [("dir", "ltr")], code) }
             html.element("p", localized("Valid until \(Local.minute(Int64(clamping: untilMs)))."))
             html.postButton(
                 localized("Withdraw"), action: "/travel", values: ["pass": "\(pass.id)"])

@@ -55,7 +55,8 @@ struct VisitorSummary: Codable, Sendable {
             unproven += entries.count { !$0.isPatient && !part.proven.contains($0.reference) }
         }
         var gaps = reading.silent.map {
-            "\($0) did not answer. Its allergies, medicines and other records are missing here."
+            "\($0) did not answer. Its allergies, medicines and other records are missing here. "
+                + "Try again in a moment."
         }
         if births.count > 1 {
             gaps.append("The birth dates differ. Some records may be another person's.")
