@@ -102,7 +102,8 @@ package struct ForwardedClaim: Sendable {
         }
         guard earlier.count < Self.claimsMax, current?.entry.isCancellable != false else {
             throw NodeError(
-                .conflict, "this dispense's claim was paid, disputed or corrected too often")
+                .conflict, "this dispense's claim was paid, disputed or corrected too often",
+                hint: "contact the insurer")
         }
         try await cancel(by: reader.request.caller.person)
         _ = try await service.submit(
@@ -120,7 +121,8 @@ package struct ForwardedClaim: Sendable {
     /// Signs that the pharmacy has its money.
     package func confirmPayment(_ reader: RecordReader) async throws {
         guard let id = try all().last?.id else {
-            throw NodeError(.conflict, "nothing was claimed for this dispense")
+            throw NodeError(
+                .conflict, "nothing was claimed for this dispense", hint: "bill it first")
         }
         try await service.confirmPayment(reader, "\(id)")
     }

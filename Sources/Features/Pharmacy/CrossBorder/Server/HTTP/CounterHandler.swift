@@ -186,7 +186,8 @@ struct CounterHandler: RouteHandler {
             .conflict,
             refusal == .fillTooOld
                 ? "a dispense can be undone for 10 days, and this one is older"
-                : "nothing changed: the ledger refused it (\(refusal))")
+                : "nothing changed: the ledger refused it (\(refusal))",
+            hint: "contact the prescriber")
     }
 
     func undo() async throws -> ForeignDispense {
@@ -225,7 +226,9 @@ struct CounterHandler: RouteHandler {
         switch step {
         case .read: break
         case .claim where fill.stage != .dispensed:
-            throw NodeError(.conflict, "nothing can be claimed: it is \(report.state.rawValue)")
+            throw NodeError(
+                .conflict, "nothing can be claimed: it is \(report.state.rawValue)",
+                hint: "bill only what was dispensed")
         case .claim, .confirm: try requireMayWrite()
         }
         try audit(id)

@@ -73,7 +73,7 @@ package struct ForeignSupply: Codable, Sendable {
             throw NodeError(
                 .conflict, "nothing was dispensed; \(supply.mismatch(with: view))",
                 hint: "another ingredient cannot be substituted abroad; for a local brand of the "
-                    + "same one, enter the generic name")
+                    + "same one, spell it as the prescription does")
         }
         if let refusal = supply.refusal(for: view) { throw refusal }
     }
