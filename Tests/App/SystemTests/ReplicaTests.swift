@@ -80,9 +80,7 @@ struct ReplicaTests {
             #expect(try await client.count("Patient?name=doomed") == 0)
             for path in paths { #expect(try await client.get(path).status == 200) }
         }
-        let object = try JSONSerialization.jsonObject(with: Data(share.utf8)) as? [String: Any]
-        _ = try await member.clinic.output(
-            ["share", "end", try #require(object?["share"] as? String)])
+        try await end(share, in: member)
         try await expect(404, shared, at: one)
 
         // A primary that wakes after a takeover becomes a replica.
@@ -95,6 +93,12 @@ struct ReplicaTests {
         try await missedKeysBarTheTakeover(member, one, two)
         try await member.filesThatOnlyTheReplicaHas()
         try await stopAndVerify([second, first])
+    }
+
+    private func end(_ share: String, in member: ReplicatedMember) async throws {
+        let object = try JSONSerialization.jsonObject(with: Data(share.utf8)) as? [String: Any]
+        _ = try await member.clinic.output(
+            ["share", "end", try #require(object?["share"] as? String)])
     }
 
     private func streamsAFile(_ two: HTTPClient) async throws {
