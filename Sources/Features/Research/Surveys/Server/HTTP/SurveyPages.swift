@@ -113,9 +113,14 @@ extension SurveyHandler {
         html.paragraph(
             localized("Answers are published in groups of \(batch). Published so far: \(answers)."),
             style: "quiet")
-        if answers > 0 {
-            html.element("h3", caption(survey.question))
-            html.facts(zip(survey.question.options, survey.counts).map { (label($0), "\($1)") })
+        guard answers > 0 else { return }
+        html.table([], columns: [caption(survey.question), localized("Patients")]) { html in
+            for (option, count) in zip(survey.question.options, survey.counts) {
+                html.element("tr") { html in
+                    html.element("th", [("scope", "row")], label(option))
+                    html.element("td", "\(count)")
+                }
+            }
         }
     }
 }
