@@ -37,7 +37,7 @@ struct DemoPeople {
         "administrator": "Vote on the clinic's proposal, or change somebody's roles.",
         "pharmacist": "Accept a shipment, check what expires soon, and dispense Maren's insulin.",
         "pharmacist-abroad":
-            "Under Prescriptions from abroad, dispense Maren's insulin and bill it in USD.",
+            "Under Prescriptions from abroad, dispense Maren's insulin and bill Meridian Health.",
         "hospital-pharmacist": "Accept a shipment, and see where the insulin's cold chain broke.",
         "supply-chain-officer": "Follow a pack's journey, then recall atorvastatin lot AT2041.",
         "insurer-officer": "Decide on Maren's MRI claim, and pay for her eye examination.",

@@ -45,9 +45,9 @@ struct DemoUser: Sendable {
         "Felix Brandauer", "public-health-officer", at: .institute)
 
     static let doctorAbroad = DemoUser(
-        "Lucia Ferrer", "practitioner", at: .hospitalAbroad, label: "doctor-abroad")
+        "Carmen Vidal", "practitioner", at: .hospitalAbroad, label: "doctor-abroad")
     static let pharmacistAbroad = DemoUser(
-        "Mateo Roig", "pharmacist", at: .pharmacyAbroad, label: "pharmacist-abroad")
+        "Jordi Roig", "pharmacist", at: .pharmacyAbroad, label: "pharmacist-abroad")
 
     /// With `commercial`, the people whom `--basic` leaves out.
     static let scientific = [researcher, publicHealthOfficer]
