@@ -149,10 +149,19 @@ private struct Trip {
         try await ada.stamp("claims", required(policy.json.at("signCommand").flatMap(Hex.decode)))
         try await home.agree()
 
+        func billingReads() async throws -> [String] {
+            try await ada.get("/fhir/AuditEvent?patient=ada&_count=500").json.items("entry")
+                .map { String(decoding: JSONObject(["entry": $0]).bytes, as: UTF8.self) }
+                .filter { $0.contains("HPAYMT") }
+        }
+        let before = try await billingReads()
         try await claim("10", "GBP").has(422, "pays in EUR")
         try await claim("1.005").has(422)
         for amount in ["100", "10", "10.00"] { try await claim(amount).has(200) }
         try await foreign.wait(path, for: "approved", "8.00 EUR", "2.00 EUR")
+        let reads = try await billingReads().filter { !before.contains($0) }
+        #expect(reads.contains { $0.contains("Roig") })
+        #expect(reads.filter { $0.contains("\(doctor.id)") } == [])
         #expect(try await doctor.find("Claim?patient=ada").count == 2)
         let approved = try await officer.get("/api/v1/claims?status=approved")
             .has(200, "Olivo@abroad").json.items("claims")

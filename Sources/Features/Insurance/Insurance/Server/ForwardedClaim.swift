@@ -105,10 +105,16 @@ package struct ForwardedClaim: Sendable {
                 .conflict, "this dispense's claim was paid, disputed or corrected too often",
                 hint: "contact the insurer")
         }
-        try await cancel(by: reader.request.caller.person)
-        _ = try await service.submit(
-            reader, body: claim(json, price, day, insurer, payee).bytes,
-            idempotencyKey: "\(earlier.count)")
+        var claim = claim(json, price, day, insurer, payee)
+        // One transaction replaces a claim, but only at the same insurer.
+        if let current, Identifier(current.entry.insurer) == insurer.id,
+            let prior = try reader.cited("Claim/\(current.id)")
+        {
+            claim.add("related", [JSONObject(["claim": JSONObject.reference(prior.row.reference)])])
+        } else {
+            try await cancel(by: reader.request.caller.person)
+        }
+        _ = try await service.submit(reader, body: claim.bytes, idempotencyKey: "\(earlier.count)")
     }
 
     /// Withdraws the claim, unless it was paid or disputed.

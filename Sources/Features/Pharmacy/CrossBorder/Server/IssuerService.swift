@@ -143,7 +143,10 @@ final class IssuerService: BridgeCallHandler {
                 workstation: pharmacy)
             let reader = try access.reader(request, access.trail(), records)
             try await act(reader)
-            try await reader.trail.settle(reader.request)
+            // The prescriber only lends the authority: the log names who asked.
+            try await reader.trail.settle(
+                AccessRequest(
+                    pharmacist.caller, purpose: .hpaymt, workstation: pharmacist.workstation))
         }
         switch step {
         case .read: break

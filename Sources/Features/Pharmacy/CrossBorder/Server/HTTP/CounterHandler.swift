@@ -249,6 +249,6 @@ struct CounterHandler: RouteHandler {
         return ForeignDispense(
             id: id, state: state,
             issuer: try requests.name(of: Identifier(fill.partner), in: fill.otherNetwork),
-            time: FHIRTime.minute(Int64(clamping: fill.atMs)))
+            timeMs: Int64(clamping: fill.atMs))
     }
 }

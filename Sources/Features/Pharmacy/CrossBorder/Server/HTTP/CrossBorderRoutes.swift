@@ -1,3 +1,4 @@
+import FHIR
 import HTTPKit
 import Insurance
 import LedgerCore
@@ -44,12 +45,15 @@ struct ForeignDispense: Codable, Sendable {
 
     let id: Identifier
     let state: State
-    let issuer, time: String
+    let issuer: String
+    let timeMs: Int64
     /// Whether an earlier request had dispensed it.
     var replay: Bool?
     var details: DispenseDetails?
     /// The safety check of a new dispense, and why details are missing.
     var notes: [String] = []
+
+    var time: String { FHIRTime.minute(timeMs) }
 
     var facts: [(String, String?)] {
         let claim = details?.claim
