@@ -7,6 +7,7 @@ import Foundation
 import LedgerCore
 import LedgerRuntime
 @testable import NodeTestSupport
+import TestSupport
 import Testing
 
 /// Ada of Northside, insured by Meridian, takes her prescriptions to Olivo.
@@ -20,6 +21,27 @@ struct CrossBorderTests {
             try await trip.undoingInTheConsole()
             try await trip.releasing()
             try await trip.objectingAndErasing(dispense)
+        }
+    }
+
+    @Test(.enabled(if: Soak.isOn)) func moreLocksThanOneProofHoldsAllTimeOut() async throws {
+        try await TestNetwork.bridged(["Meridian", "Northside"], ["Olivo"]) { home, abroad in
+            let trip = try await Trip(home, abroad)
+            try await trip.misdirectRelay()
+            // Weak enough that all of them together pass the dose check.
+            let product = "Amoxicillin 50 mg capsule"
+            var tokens = [String]()
+            for number in 0...WireBridgeProof.batchMax {
+                tokens.append(try await trip.prescribe("late-\(number)", product))
+                try await trip.dispense(tokens[number], "30", ["wait": 1, "product": product])
+                    .has(409, "did not arrive")
+            }
+            for network in [home, abroad] { try await network.pass(days: 1) }
+            for token in tokens { try await trip.dispenseAtHome(token, 1).has(409) }
+            try await home.bridge(to: abroad, named: "abroad")
+            try await home.relayed()
+            try await home.agree()
+            for token in tokens { try await trip.dispenseAtHome(token, 30).has(201) }
         }
     }
 }
@@ -203,14 +225,18 @@ private struct Trip {
     }
 
     /// Home has a wrong address for the other network: calls arrive, and the lock cannot leave.
-    func releasing() async throws {
-        let token = try await prescribe("stuck")
+    func misdirectRelay() async throws {
         try await abroad.relayed()
         var terms = WireBridgeTerms()
         (terms.name, terms.network) = ("abroad", abroad.id.bytes.field)
         terms.validators = try abroad[0].node.engine.state.overlay.validators()
         terms.urls = [home[0].url]
         try await home.vote(BridgeCommand.bytes(.add(terms)))
+    }
+
+    func releasing() async throws {
+        let token = try await prescribe("stuck")
+        try await misdirectRelay()
         try await dispense(token, "30", ["wait": 1]).has(409, "did not arrive")
         try await dispenseAtHome(token, 1).has(409, "locked abroad")
         for person in [ada, doctor] {
