@@ -89,7 +89,9 @@ extension Trip {
         try await requireHidden("Gout", by: home[0])
 
         try await home.stop(home[1])
-        #expect(try await doctor.get(visit.page).shows("Asthma", "Lakeview did not answer"))
+        let partial = try await doctor.get(visit.page)
+        #expect(partial.shows("Asthma", "Another provider did not answer"))
+        #expect(!partial.shows("Lakeview"))
         try await home.start(home[1])
         for network in [home, abroad] { try await network.pass(days: 15) }
         #expect(try await doctor.get(visit.page).status != 200)

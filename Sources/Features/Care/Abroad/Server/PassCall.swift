@@ -61,8 +61,6 @@ enum PartRequest: Codable {
 /// It has the field that the request asks for.
 struct PartAnswer: Codable, Sendable {
     let member: Identifier
-    /// The member did not answer the home.
-    var isSilent = false
     /// `nil` if the copy is current.
     var summary: SummaryExtract?
     /// Of the summary's records.

@@ -127,7 +127,8 @@ final class PassService: BridgeCallHandler {
             throw Self.refusal
         } catch {
             FailureLog.note("asking a member for a travel pass", error)
-            return PartAnswer(member: connection.member, isSilent: true)
+            // Only that member knows whether the pass may reveal it.
+            throw NodeError(.unavailable, "one of the patient's providers did not answer")
         }
     }
 }

@@ -86,7 +86,7 @@ extension VisitorService {
         let answer = try await ask(
             .summary(known: kept?.summary.fingerprint), of: id, entry, as: clinician)
         let fresh = answer.summary.map { Visitor.Part(member: answer.member, summary: $0) }
-        guard !answer.isSilent, var part = fresh ?? kept else { return .silent(answer.member) }
+        guard var part = fresh ?? kept else { return .silent(answer.member) }
         let resources = try part.summary.resources()
         let bridge = try entry.value.home.bridge(access.state)
         var open = part.summary.entries.filter {

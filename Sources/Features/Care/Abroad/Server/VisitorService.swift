@@ -136,7 +136,11 @@ extension VisitorService: PrimaryWorker {
         do {
             let _: PassCall.Admission = try await ask(.check, entry.value, as: nil)
             for part in entry.value.parts.keys {
-                _ = try await ask(.confirm, of: part, entry, as: nil)
+                do {
+                    _ = try await ask(.confirm, of: part, entry, as: nil)
+                } catch let error as NodeError where error.code == .unavailable {
+                    continue
+                }
             }
             return false
         } catch { return (error as? NodeError)?.code == .gone }
