@@ -116,7 +116,8 @@ class Crawl:
 
         self.log_in("patient", "ar-XA")
         everything = f"/fhir/Patient/{patient}/$everything?_count=1000"
-        self.vocabulary.add_records(self.browser.run(f"return fetch({everything!r}).then((one) => one.text())"))
+        for path in (everything, "/api/v1/surveys"):
+            self.vocabulary.add_records(self.browser.run(f"return fetch({path!r}).then((one) => one.text())"))
         thyrotropin = f"/fhir/Observation?patient={patient}&status=corrected"
         found = self.browser.run(f"return fetch({thyrotropin!r}).then((one) => one.json())")
         self.record = "Observation/" + found["entry"][0]["resource"]["id"]
