@@ -51,6 +51,8 @@ struct CommandTests {
         ["abroad"], ["abroad", "pass"], ["abroad", "list"], ["abroad", "withdraw"],
         ["abroad", "receipt"], ["abroad", "open"], ["abroad", "note"],
         ["bridge"], ["bridge", "add"], ["bridge", "list"], ["bridge", "remove"],
+        ["anchor"], ["anchor", "status"], ["anchor", "invoice"], ["anchor", "lock"],
+        ["anchor", "withdraw"], ["anchor", "redeploy"],
         ["program"], ["program", "new"], ["program", "test"], ["program", "deploy"],
         ["program", "call"], ["program", "query"], ["program", "list"], ["program", "state"],
         ["program", "events"], ["program", "pause"], ["program", "resume"],
